@@ -7,7 +7,7 @@ import { assert } from './assert.ts';
  * The newest version of frames, prepares and state that this release speaks. Raised whenever any of them changes
  * meaning; what a version brought is listed in `vsr/src/version.ts`.
  */
-export const protocolVersion = 1;
+export const protocolVersion = 2;
 
 /**
  * The oldest one that it still speaks. A release drops a version only when no cluster needs it any more: nodes are

@@ -174,7 +174,8 @@ function applySystemRequest<S>(
 function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): Applied<S> {
   const { op, timestamp } = header;
   const { client, session, checksum, body } = request;
-  const applied = r.machine.apply(r.state, { op: toOp(op), timestamp, client, session, checksum, body });
+  const version = r.versions.inForce;
+  const applied = r.machine.apply(r.state, { op: toOp(op), timestamp, client, session, checksum, body, version });
   r.state = applied.state;
   for (const effect of applied.effects) effects.push(effect);
   if (applied.dueChanged === true) r.due.changed = true;

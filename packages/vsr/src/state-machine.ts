@@ -9,6 +9,8 @@ export interface AppliedRequest {
   /** Of the body. */
   readonly checksum: Checksum;
   readonly body: Uint8Array;
+  /** The protocol version in force at this op. Defaults to 1. */
+  readonly version?: number;
 }
 
 export interface Applied<State> {
