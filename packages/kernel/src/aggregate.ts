@@ -54,7 +54,7 @@ function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, Kernel
   const [place, { type }] = found.value;
   const isNumber = type === 'int' || type === 'float';
   if (isNumber || kind === 'min' || kind === 'max') return ok({ kind, place, type });
-  return err(reject.typeMismatch(table, name, `no ${kind}: only int and float are added up`, kind));
+  return err(reject.notSummable(table, name, kind));
 }
 
 const resultType = ({ kind, type }: Fold): ColumnType => (kind === 'avg' ? 'float' : type);

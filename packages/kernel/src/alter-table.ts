@@ -63,12 +63,10 @@ function columnsProblem(table: TableState, columns: readonly Column[]): Failure 
     seen.add(column.name);
   }
   if (seen.size > columnsMax) {
-    return reject.stateTransitionFailed(`table "${table.name}" would have more than ${columnsMax} columns; drop some`);
+    return reject.tooManyColumns(table.name, columnsMax);
   }
   if (columns.length <= columnPlacesMax) return undefined;
-  return reject.stateTransitionFailed(
-    `table "${table.name}" has had ${columnPlacesMax} columns, dropped ones included; copy its rows into a new table`,
-  );
+  return reject.tooManyDroppedColumns(table.name, columnPlacesMax);
 }
 
 /** Changes the schema alone, in the time that takes: all names are those from before, and rows stay as they are. */

@@ -61,9 +61,7 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   const key = namedKey(tenantId, name);
   if (draft.indexes.has(key)) return reject.indexAlreadyExists(tenantId, name);
   if (table.indexes.length >= indexesPerTableMax) {
-    return reject.stateTransitionFailed(
-      `table "${table.name}" has ${indexesPerTableMax} indexes, the most it can; drop one first`,
-    );
+    return reject.tooManyIndexes(table.name, indexesPerTableMax);
   }
   const places = indexPlaces(table, command.columns);
   if (!isPlaces(places)) return places;

@@ -42,9 +42,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   const key = namedKey(tenantId, name);
   if (draft.tables.has(key) || draft.projections.has(key)) return reject.tableAlreadyExists(tenantId, name);
   if (table.projections.length >= projectionsPerTableMax) {
-    return reject.stateTransitionFailed(
-      `table "${table.name}" has ${projectionsPerTableMax} projections, the most it can; drop one first`,
-    );
+    return reject.tooManyProjections(table.name, projectionsPerTableMax);
   }
   const derived = {
     kind: 'projection',

@@ -1,6 +1,6 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { recordChange } from './change-log.ts';
-import { kindOf, showCell, toCell, typeTakes } from './cell.ts';
+import { kindOf, showCell, toCell } from './cell.ts';
 import { columnNames, renewedCells } from './columns.ts';
 import type { Delete, Insert, RowCommand, Update, Upsert } from './command.ts';
 import { includes } from './derived.ts';
@@ -36,7 +36,7 @@ function setCell(table: TableState, cells: (Cell | undefined)[], place: number, 
     return undefined;
   }
   const cell = toCell(column.type, value);
-  if (cell === undefined) return reject.typeMismatch(table, column.name, typeTakes[column.type], kindOf(value));
+  if (cell === undefined) return reject.wrongValueType(table, column.name, column.type, kindOf(value));
   cells[place] = cell;
   return undefined;
 }
@@ -80,7 +80,7 @@ function fillKey(table: TableState, key: Row, cells: Cell[]): Failure {
     const { name } = table.columns[place] as Column;
     const value = member(key, name);
     if (value === undefined) {
-      return reject.invalidCommand(`key.${name}`, 'is missing; give every column of the primary key');
+      return reject.keyColumnMissing(name);
     }
     const failure = setCell(table, cells, place, value);
     if (failure !== undefined) return failure;
@@ -88,7 +88,7 @@ function fillKey(table: TableState, key: Row, cells: Cell[]): Failure {
   if (memberCount(key) === keyPlaces.length) return undefined;
   const other = Object.keys(key).find((name) => !table.inKey[table.places.get(name) ?? -1]) ?? '';
   if (!table.places.has(other)) return unknownColumn(table, key);
-  return reject.invalidCommand(`key.${other}`, 'is not in the primary key; leave it out and use ifVersion to guard');
+  return reject.notKeyColumn(String(other));
 }
 
 /** Why there can be no row with this key. Asked before the key is named in any other rejection, which may be remembered. */
@@ -273,7 +273,7 @@ function fillSet(table: TableState, set: Row, cells: Cell[]): Failure {
     const place = table.places.get(name);
     if (place === undefined) return unknownColumn(table, set);
     if (table.inKey[place]) {
-      return reject.invalidCommand(`set.${name}`, 'is in the primary key, which never changes; use Delete and Insert');
+      return reject.keyColumnSet(name);
     }
     const failure = setCell(table, cells, place, set[name] as Value);
     if (failure !== undefined) return failure;

@@ -27,7 +27,7 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
   const found = draft.tenant(tenantId);
   if (found !== undefined) return reject.tenantAlreadyExists(tenantId, found.name);
   if (draft.tenants.size >= tenantsMax) {
-    return reject.stateTransitionFailed(`the cluster has ${tenantsMax} tenants, the most it can; delete one first`);
+    return reject.tooManyTenants(tenantsMax);
   }
   const { quotaBytes = null, quotaRows = null, quotaTables = null, quotaCommandsPerSecond } = command;
   const rate = quotaCommandsPerSecond === undefined ? null : newRate(quotaCommandsPerSecond);
@@ -116,9 +116,7 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
     return reject.tableAlreadyExists(tenantId, name);
   }
   if (tenant.tables >= tablesPerTenantMax) {
-    return reject.stateTransitionFailed(
-      `tenant ${tenantId} has ${tablesPerTenantMax} tables, the most it can; drop one first`,
-    );
+    return reject.tooManyTables(tenantId, tablesPerTenantMax);
   }
   if (tenant.quotaTables !== null && tenant.tables >= tenant.quotaTables) {
     return reject.tooMany('tables', tenant.tables, tenant.quotaTables);

@@ -23,6 +23,7 @@ import { query } from './query.ts';
 import { countCommand, rateProblem } from './rate.ts';
 import { duplicateIdempotencyId } from './reject.ts';
 import type { KernelState } from './state.ts';
+import { storedRejectionsVersion, storeOutcome } from './stored-rejection.ts';
 import { isInternal } from './internal.ts';
 import { fireTimers, tellTimer } from './timers.ts';
 import { applyTransaction } from './transaction.ts';
@@ -40,6 +41,8 @@ export interface CommittedCommand {
   /** Goes before the command's own. */
   readonly idempotencyId?: string;
   readonly command: LoggedCommand;
+  /** The protocol version in force. Defaults to 1. */
+  readonly version?: number;
 }
 
 export type Applied =
@@ -150,7 +153,7 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
 }
 
 /** Runs a command once per idempotency id: later ones get the first outcome, and nothing changes. */
-function runOnce(draft: Draft, command: Command, id: string): Outcome {
+function runOnce(draft: Draft, command: Command, id: string, version = 1): Outcome {
   const tenantId = windowTenant(command);
   const known = recall(draft, tenantId, id, draft.timestamp);
   const hash = commandHash(command);
@@ -171,7 +174,9 @@ function runOnce(draft: Draft, command: Command, id: string): Outcome {
   // A retryable rejection may turn out differently next time. A tenant that does not exist remembers nothing:
   // otherwise made-up tenant ids would fill the state.
   const final = outcome.ok || !outcome.error.retryable;
-  if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) remember(draft, tenantId, id, hash, outcome);
+  if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
+    remember(draft, tenantId, id, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome);
+  }
   return outcome;
 }
 
@@ -187,7 +192,8 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
   const { command } = entry;
   const id =
     command.type === 'Query' || isInternal(command) ? undefined : (entry.idempotencyId ?? command.idempotencyId);
-  const outcome = id === undefined || isInternal(command) ? runFirst(draft, command) : runOnce(draft, command, id);
+  const outcome =
+    id === undefined || isInternal(command) ? runFirst(draft, command) : runOnce(draft, command, id, entry.version);
   if (draft.work.size > 0) continueWork(draft, workRows(command));
   // Last: what is remembered of a command takes room as well, and so does what is built behind it.
   if (!wasNearlyFull && isBudgetNearlyUsed(draft)) alertOfBudget(draft);

@@ -1,4 +1,5 @@
 import { assert } from '@kimberlite/base';
+import { buildProblem } from './build-problem.ts';
 import { isRecord } from './canonical-json.ts';
 import { Digest } from './digest.ts';
 import type { Draft } from './draft.ts';
@@ -105,7 +106,12 @@ export interface Filling {
 const entity = new Digest();
 
 /** Goes on with it, within the budget. Where it cannot have a row it fails: lets go of all, and stays to say so. */
-export function fillOn(draft: Draft, derived: Derived, rowsMax: number, { digest, take, empty }: Filling): void {
+export function fillOn(
+  draft: Draft,
+  derived: Derived & { readonly name: string },
+  rowsMax: number,
+  { digest, take, empty }: Filling,
+): void {
   const table = draft.table(derived.tenantId, derived.table);
   assert(table !== undefined, 'what is made of a table goes with it');
   const before = digest(entity);
@@ -113,7 +119,7 @@ export function fillOn(draft: Draft, derived: Derived, rowsMax: number, { digest
   const failure = fill(table, derived, rowsMax, take) ?? draft.growthProblem(derived.tenantId, digest(entity) - before);
   if (failure !== undefined) {
     derived.filled = '';
-    derived.problem = failure.message;
+    derived.problem = buildProblem(derived, failure);
     empty();
   }
   const after = digest(entity);

@@ -9,6 +9,7 @@ import { idempotencyAgeMaxUs, idempotencyWindowMax } from './limits.ts';
 import type { Outcome } from './outcome.ts';
 import { PackedReader, type Plain, type PlainRecord, scratch, zeroDigest } from './packed.ts';
 import type { RememberedOutcome, ToldOutcome } from './state.ts';
+import { restoreOutcome, type StoredOutcome } from './stored-rejection.ts';
 import type { Lanes } from './value.ts';
 
 // A window per tenant, so that nobody evicts another's outcomes. The kernel page says LRU; but a hit must
@@ -95,10 +96,10 @@ export function recall(draft: Draft, tenantId: number, id: string, timestamp: nu
  * An outcome as it comes out of a checkpoint, members in order and texts without halves of a character. What is told again
  * is told so by every replica: the sessions keep it, so which of them have been restarted since must not show in it.
  */
-export function asReadBack(outcome: Outcome): Outcome {
+export function asReadBack(outcome: StoredOutcome): Outcome {
   // Plain data by its definition; only its interfaces do not say so to the compiler.
   scratch.reset().plain(outcome as unknown as Plain);
-  return new PackedReader(scratch.take()).plain() as unknown as Outcome;
+  return restoreOutcome(new PackedReader(scratch.take()).plain() as unknown as StoredOutcome);
 }
 
 const outcomeKey = (tenantId: number, position: number): string => tenantKey(tenantId) + intKey(position);
@@ -115,7 +116,7 @@ export function hashedOutcome(told: ToldOutcome, bytes: number, { a, b, c, d }: 
 }
 
 /** Remembers the outcome of the command just applied. */
-export function remember(draft: Draft, tenantId: number, id: string, hash: string, outcome: Outcome): void {
+export function remember(draft: Draft, tenantId: number, id: string, hash: string, outcome: StoredOutcome): void {
   const window = draft.ownWindow(tenantId);
   const { position, timestamp } = draft;
   const told = { idempotencyId: id, position, timestamp, commandHash: hash, outcome };

@@ -27,6 +27,15 @@ export type * from './query-types.ts';
 export { decode, decoder, type StateDecoder } from './state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './encode.ts';
 export { branchOf, type KernelState, initialState, spentIn } from './state.ts';
+export { invalidInLog, opQueryLimitReached, replyTooLarge } from './reject.ts';
+export {
+  isStoredRejection,
+  restoreOutcome,
+  type StoredOutcome,
+  storedRejectionsVersion,
+  storeOutcome,
+  withoutKey,
+} from './stored-rejection.ts';
 export { commandTypes, validate } from './validate.ts';
 export { validateQuery } from './validate-query.ts';
 export type * from './value.ts';

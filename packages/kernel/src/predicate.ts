@@ -1,5 +1,5 @@
 import { assert, unreachable } from '@kimberlite/base';
-import { kindOf, toCell, typeTakes } from './cell.ts';
+import { kindOf, toCell } from './cell.ts';
 import { columnNames } from './columns.ts';
 import type { KernelError } from './error.ts';
 import { keyPart, keyPrefix } from './key.ts';
@@ -65,15 +65,13 @@ function operandOf(column: Column, value: Value): string | undefined {
 }
 
 function mismatch(table: Readable, column: Column, value: Value): Compiled {
-  return failed(reject.typeMismatch(table, column.name, typeTakes[column.type], kindOf(value)));
+  return failed(reject.wrongValueType(table, column.name, column.type, kindOf(value)));
 }
 
 function compilePrefix(table: Readable, place: number, column: Column, value: Value): Compiled {
   const cell = value === null ? undefined : toCell(column.type, value);
   if ((column.type !== 'text' && column.type !== 'bytes') || cell === undefined) {
-    return failed(
-      reject.typeMismatch(table, column.name, 'prefix with text or bytes only', `prefix with ${kindOf(value)}`),
-    );
+    return failed(reject.wrongPrefixType(table, column.name, kindOf(value)));
   }
   assert(typeof cell === 'string' || cell instanceof Uint8Array, 'a prefix is text or bytes');
   return { ok: true, value: { kind: 'test', place, operator: 'prefix', operand: keyPrefix(column.nullable, cell) } };
@@ -95,7 +93,7 @@ function compileOperator(table: Readable, place: number, operator: Operator, val
   if (operator === 'in') return compileIn(table, place, column, value as readonly Value[]);
   if (operator === 'prefix') return compilePrefix(table, place, column, value as Value);
   if (column.type === 'json' && operator !== 'eq' && operator !== 'ne') {
-    return failed(reject.typeMismatch(table, column.name, 'eq, ne and in only, because json has no order', operator));
+    return failed(reject.wrongJsonOperator(table, column.name, operator));
   }
   const operand = operandOf(column, value as Value);
   if (operand === undefined) return mismatch(table, column, value as Value);

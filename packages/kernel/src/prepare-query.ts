@@ -122,9 +122,7 @@ export function prepare(
   const after =
     query.cursor === undefined ? undefined : decodeCursor(query, query.cursor, order.value.length, keyPlaces.length);
   if (query.cursor !== undefined && after === undefined) {
-    return err(
-      reject.invalidCommand('cursor', 'belongs to another query; repeat that query, or start without a cursor'),
-    );
+    return err(reject.cursorOfOtherQuery());
   }
   const path = choosePath(accessesOf(state, table), predicate.value, columns, order.value);
   const entries =

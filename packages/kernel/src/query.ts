@@ -129,7 +129,7 @@ function pastState(state: QueryState, asked: Query, at: Moment): Result<PastStat
   const table = findTable(state, asked);
   if (!table.ok) return table;
   if (state.projections.has(table.value.key)) {
-    return err(reject.invalidCommand('at', 'a projection shows the present alone; ask its table'));
+    return err(reject.projectionHasNoPast());
   }
   const created = findTenant(state, asked.tenantId)?.created;
   assert(created !== undefined, 'the tenant of a table exists');

@@ -1,132 +1,138 @@
 import { assert } from '@kimberlite/base';
+import { typeTakes } from './cell.ts';
 import type { KernelError } from './error.ts';
-import type { Row } from './value.ts';
+import { clip, showKey } from './shown-values.ts';
+import { defineRejection } from './stored-rejection.ts';
+import type { ColumnType, Row } from './value.ts';
 
-// Every rejection in one place, so that the catalogue and its messages can be read at once.
+// Every rejection and its message. Protocol version 1 hashes the messages; later versions store only the kind and the
+// arguments (see stored-rejection.ts). Anything that `apply` can return must therefore be defined with a kind.
 
-const clippedLength = 77;
-
-/** Just enough of a value or name for a message: long ones are cut, and no character in half. */
-export function clip(text: string): string {
-  if (text.length <= clippedLength + 3) return text;
-  const last = text.charCodeAt(clippedLength - 1);
-  const isHalf = last >= 0xd800 && last <= 0xdbff;
-  return `${text.slice(0, isHalf ? clippedLength - 1 : clippedLength)}...`;
-}
-
-const showKey = (key: Row): string =>
-  clip(
-    Object.entries(key)
-      .map(([name, value]) => `${name}=${value instanceof Uint8Array ? `${value.length} bytes` : String(value)}`)
-      .join(', '),
-  );
-
-export const tenantNotFound = (tenantId: number): KernelError => ({
-  code: 'TenantNotFound',
-  message: `there is no tenant ${tenantId}; create it with CreateTenant or check the tenantId`,
-  retryable: false,
-  tenantId,
-});
-
-export const tenantAlreadyExists = (tenantId: number, name: string): KernelError => ({
-  code: 'TenantAlreadyExists',
-  message: `tenant ${tenantId} exists already, named "${name}"; use another tenantId`,
-  retryable: false,
-  tenantId,
-});
-
-export const invalidTenantId = (tenantId: number | null): KernelError => ({
-  code: 'InvalidTenantId',
-  message: `tenantId must be a whole number from 1 to 2^53-1${tenantId === null ? '' : `, not ${tenantId}`}`,
-  retryable: false,
-  tenantId,
-});
-
-export const tableNotFound = (tenantId: number, table: string): KernelError => ({
-  code: 'TableNotFound',
-  message: `tenant ${tenantId} has no table "${clip(table)}"; create it with CreateTable or look at $tables`,
-  retryable: false,
-  tenantId,
-  table,
-});
-
-export const tableAlreadyExists = (tenantId: number, table: string): KernelError => ({
-  code: 'TableAlreadyExists',
-  message: `tenant ${tenantId} has a table or projection "${table}" already; drop it first or use another name`,
-  retryable: false,
-  tenantId,
-  table,
-});
-
-export const indexNotFound = (tenantId: number, index: string): KernelError => ({
-  code: 'IndexNotFound',
-  message: `tenant ${tenantId} has no index "${index}"; look at $indexes`,
-  retryable: false,
-  tenantId,
-  index,
-});
-
-export const projectionNotFound = (tenantId: number, projection: string): KernelError => ({
-  code: 'ProjectionNotFound',
-  message: `tenant ${tenantId} has no projection "${projection}"; look at $projections`,
-  retryable: false,
-  tenantId,
-  projection,
-});
-
-export const isProjection = (projection: string, table: string): KernelError =>
-  stateTransitionFailed(`"${projection}" is a projection: write to its table "${table}", or drop it by DropProjection`);
-
-/** `problem`: why it failed; null: it is not finished. */
-export const projectionNotReady = (projection: string, problem: string | null): KernelError =>
-  problem === null
-    ? {
-        ...stateTransitionFailed(`projection "${projection}" has not all rows yet; $projections says when`),
-        retryable: true,
-      }
-    : stateTransitionFailed(`projection "${projection}" failed, drop it: ${problem}`);
-
-export const indexAlreadyExists = (tenantId: number, index: string): KernelError => ({
-  code: 'IndexAlreadyExists',
-  message: `tenant ${tenantId} has an index "${index}" already (index names are per tenant); use another name`,
-  retryable: false,
-  tenantId,
-  index,
-});
+export { clip } from './shown-values.ts';
+export { within } from './stored-rejection.ts';
 
 interface TableName {
   readonly tenantId: number;
   readonly name: string;
 }
 
-export const columnNotFound = (at: TableName, column: string, known: readonly string[]): KernelError => ({
+/** Callers pass a whole table, of which only the name may be stored. */
+function defineInTable<Args extends readonly unknown[]>(
+  kind: string,
+  build: (at: TableName, ...args: Args) => KernelError,
+): (at: TableName, ...args: Args) => KernelError {
+  const make = defineRejection<[TableName, ...Args]>(kind, build);
+  return ({ tenantId, name }, ...args) => make({ tenantId, name }, ...args);
+}
+
+export const tenantNotFound = defineRejection('tenantNotFound', (tenantId: number) => ({
+  code: 'TenantNotFound',
+  message: `there is no tenant ${tenantId}; create it with CreateTenant or check the tenantId`,
+  retryable: false,
+  tenantId,
+}));
+
+export const tenantAlreadyExists = defineRejection('tenantAlreadyExists', (tenantId: number, name: string) => ({
+  code: 'TenantAlreadyExists',
+  message: `tenant ${tenantId} exists already, named "${name}"; use another tenantId`,
+  retryable: false,
+  tenantId,
+}));
+
+export const invalidTenantId = defineRejection('invalidTenantId', (tenantId: number | null) => ({
+  code: 'InvalidTenantId',
+  message: `tenantId must be a whole number from 1 to 2^53-1${tenantId === null ? '' : `, not ${tenantId}`}`,
+  retryable: false,
+  tenantId,
+}));
+
+export const tableNotFound = defineRejection('tableNotFound', (tenantId: number, table: string) => ({
+  code: 'TableNotFound',
+  message: `tenant ${tenantId} has no table "${clip(table)}"; create it with CreateTable or look at $tables`,
+  retryable: false,
+  tenantId,
+  table,
+}));
+
+export const tableAlreadyExists = defineRejection('tableAlreadyExists', (tenantId: number, table: string) => ({
+  code: 'TableAlreadyExists',
+  message: `tenant ${tenantId} has a table or projection "${table}" already; drop it first or use another name`,
+  retryable: false,
+  tenantId,
+  table,
+}));
+
+export const indexNotFound = defineRejection('indexNotFound', (tenantId: number, index: string) => ({
+  code: 'IndexNotFound',
+  message: `tenant ${tenantId} has no index "${index}"; look at $indexes`,
+  retryable: false,
+  tenantId,
+  index,
+}));
+
+export const projectionNotFound = defineRejection('projectionNotFound', (tenantId: number, projection: string) => ({
+  code: 'ProjectionNotFound',
+  message: `tenant ${tenantId} has no projection "${projection}"; look at $projections`,
+  retryable: false,
+  tenantId,
+  projection,
+}));
+
+export const isProjection = defineRejection('isProjection', (projection: string, table: string) =>
+  stateTransitionFailed(`"${projection}" is a projection: write to its table "${table}", or drop it by DropProjection`),
+);
+
+/** `problem`: why it failed; null: it is not finished. */
+export const projectionNotReady = defineRejection('projectionNotReady', (projection: string, problem: string | null) =>
+  problem === null
+    ? {
+        ...stateTransitionFailed(`projection "${projection}" has not all rows yet; $projections says when`),
+        retryable: true,
+      }
+    : stateTransitionFailed(`projection "${projection}" failed, drop it: ${problem}`),
+);
+
+export const indexAlreadyExists = defineRejection('indexAlreadyExists', (tenantId: number, index: string) => ({
+  code: 'IndexAlreadyExists',
+  message: `tenant ${tenantId} has an index "${index}" already (index names are per tenant); use another name`,
+  retryable: false,
+  tenantId,
+  index,
+}));
+
+const unknownColumn = defineInTable('columnNotFound', (at: TableName, column: string, known: string) => ({
   code: 'ColumnNotFound',
-  message: `table "${at.name}" has no column "${clip(column)}"; it has ${clip(known.join(', '))}`,
+  message: `table "${at.name}" has no column "${clip(column)}"; it has ${known}`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
   column,
-});
+}));
 
-export const columnAlreadyExists = (at: TableName, column: string): KernelError => ({
+export const columnNotFound = (at: TableName, column: string, known: readonly string[]): KernelError =>
+  unknownColumn(at, column, clip(known.join(', ')));
+
+export const columnAlreadyExists = defineInTable('columnAlreadyExists', (at: TableName, column: string) => ({
   code: 'ColumnAlreadyExists',
   message: `table "${at.name}" would have two columns "${column}"; use another name, or rename or drop the first`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
   column,
-});
+}));
 
-export const sessionsElsewhere = (): KernelError =>
-  stateTransitionFailed('$sessions shows the sessions of a running node: ask by a query, not by a command in the log');
+export const sessionsElsewhere = defineRejection('sessionsElsewhere', () =>
+  stateTransitionFailed('$sessions shows the sessions of a running node: ask by a query, not by a command in the log'),
+);
 
 /** `user`: what needs the column, such as `index "by_name"`. */
-export const columnInUse = (at: TableName, column: string, user: string): KernelError =>
+export const columnInUse = defineInTable('columnInUse', (at: TableName, column: string, user: string) =>
   stateTransitionFailed(
     `column "${column}" of table "${at.name}" is in ${user}, and stays as it is until that is dropped`,
-  );
+  ),
+);
 
-export const typeMismatch = (at: TableName, column: string, expected: string, got: string): KernelError => ({
+const typeMismatch = (at: TableName, column: string, expected: string, got: string): KernelError => ({
   code: 'TypeMismatch',
   message: `column "${column}" of table "${at.name}" takes ${expected}, not ${clip(got)}`,
   retryable: false,
@@ -138,21 +144,21 @@ export const typeMismatch = (at: TableName, column: string, expected: string, go
 });
 
 /** `use`: what compares values, such as `orderBy`. */
-export const jsonHasNoOrder = (at: TableName, column: string, use: string): KernelError => ({
+export const jsonHasNoOrder = defineInTable('jsonHasNoOrder', (at: TableName, column: string, use: string) => ({
   ...typeMismatch(at, column, 'values that have an order', 'json'),
   message: `column "${column}" of table "${at.name}" is json, which has no order and cannot be used for ${use}; use another column`,
-});
+}));
 
-export const notNullViolation = (at: TableName, column: string): KernelError => ({
+export const notNullViolation = defineInTable('notNullViolation', (at: TableName, column: string) => ({
   code: 'NotNullViolation',
   message: `column "${column}" of table "${at.name}" is not nullable and has no default; give it a value`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
   column,
-});
+}));
 
-export const duplicateKey = (at: TableName, key: Row, version: number): KernelError => ({
+export const duplicateKey = defineInTable('duplicateKey', (at: TableName, key: Row, version: number) => ({
   code: 'DuplicateKey',
   message: `table "${at.name}" has a row ${showKey(key)} already; use Update or Upsert to change it`,
   retryable: false,
@@ -160,9 +166,9 @@ export const duplicateKey = (at: TableName, key: Row, version: number): KernelEr
   table: at.name,
   key,
   version,
-});
+}));
 
-export const uniqueViolation = (at: TableName, index: string, key: Row): KernelError => ({
+export const uniqueViolation = defineInTable('uniqueViolation', (at: TableName, index: string, key: Row) => ({
   code: 'UniqueViolation',
   message: `unique index "${index}" of table "${at.name}" has ${showKey(key)} already; change the value, or the other row first`,
   retryable: false,
@@ -170,46 +176,62 @@ export const uniqueViolation = (at: TableName, index: string, key: Row): KernelE
   table: at.name,
   index,
   key,
-});
+}));
 
-export const rowNotFound = (at: TableName, key: Row): KernelError => ({
+export const rowNotFound = defineInTable('rowNotFound', (at: TableName, key: Row) => ({
   code: 'RowNotFound',
   message: `table "${at.name}" has no row ${showKey(key)}; use Insert or Upsert to make it`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
   key,
-});
+}));
 
-export const rowTooLarge = (at: TableName, what: string, bytes: number, bytesMax: number): KernelError => ({
-  code: 'RowTooLarge',
-  message: `the ${what} for table "${at.name}" takes ${bytes} bytes and may take ${bytesMax}; split it or keep large values elsewhere`,
-  retryable: false,
-  tenantId: at.tenantId,
-  table: at.name,
-  bytes,
-  bytesMax,
-});
+export const rowTooLarge = defineInTable(
+  'rowTooLarge',
+  (at: TableName, what: string, bytes: number, bytesMax: number) => ({
+    code: 'RowTooLarge',
+    message: `the ${what} for table "${at.name}" takes ${bytes} bytes and may take ${bytesMax}; split it or keep large values elsewhere`,
+    retryable: false,
+    tenantId: at.tenantId,
+    table: at.name,
+    bytes,
+    bytesMax,
+  }),
+);
 
 /** `expected` 0: no such row; null: one of any version. */
-export function preconditionFailed(at: TableName, key: Row, expected: number | null, actual: number): KernelError {
-  const [row, table] = [`row ${showKey(key)}`, `table "${at.name}"`];
-  const found =
-    actual === 0
-      ? `there is no ${row} in ${table}${expected === null ? '' : `, so it is not at version ${expected}`}`
-      : `${row} of ${table} is at version ${actual}, ${expected === 0 ? 'and should not exist' : `not ${expected}`}`;
-  return versionConflict(at, key, expected, actual, `${found}; read ${actual === 0 ? '' : 'it '}again and decide anew`);
-}
+export const preconditionFailed = defineInTable(
+  'preconditionFailed',
+  (at: TableName, key: Row, expected: number | null, actual: number) => {
+    const [row, table] = [`row ${showKey(key)}`, `table "${at.name}"`];
+    const found =
+      actual === 0
+        ? `there is no ${row} in ${table}${expected === null ? '' : `, so it is not at version ${expected}`}`
+        : `${row} of ${table} is at version ${actual}, ${expected === 0 ? 'and should not exist' : `not ${expected}`}`;
+    return versionConflict(
+      at,
+      key,
+      expected,
+      actual,
+      `${found}; read ${actual === 0 ? '' : 'it '}again and decide anew`,
+    );
+  },
+);
 
 /** A row that exists but is not as the columns in a precondition's `where` say. */
-export const columnsDiffer = (at: TableName, key: Row, columns: readonly string[], actual: number): KernelError =>
+const unmetWhere = defineInTable('columnsDiffer', (at: TableName, key: Row, columns: string, actual: number) =>
   versionConflict(
     at,
     key,
     null,
     actual,
-    `row ${showKey(key)} of table "${at.name}" is not as where (${clip(columns.join(', '))}) says; read it again and decide anew`,
-  );
+    `row ${showKey(key)} of table "${at.name}" is not as where (${columns}) says; read it again and decide anew`,
+  ),
+);
+
+export const columnsDiffer = (at: TableName, key: Row, columns: readonly string[], actual: number): KernelError =>
+  unmetWhere(at, key, clip(columns.join(', ')), actual);
 
 const versionConflict = (
   at: TableName,
@@ -228,13 +250,6 @@ const versionConflict = (
   actualVersion,
 });
 
-/** The same rejection, of a part of a transaction: none of which took effect. */
-export const within = (part: string, error: KernelError): KernelError => ({
-  ...error,
-  message: `${part}: ${error.message}`,
-  at: part,
-});
-
 export interface QuotaUse {
   readonly scope: 'cluster' | 'tenant';
   readonly usedBytes: number;
@@ -242,7 +257,7 @@ export interface QuotaUse {
   readonly limitBytes: number;
 }
 
-export function quotaExceeded(use: QuotaUse): KernelError {
+export const quotaExceeded = defineRejection('quotaExceeded', (use: QuotaUse) => {
   assert(use.neededBytes > 0, 'only what grows can exceed a quota');
   const owner = use.scope === 'cluster' ? 'the cluster' : 'the tenant';
   const remedy =
@@ -255,10 +270,10 @@ export function quotaExceeded(use: QuotaUse): KernelError {
     retryable: true,
     ...use,
   };
-}
+});
 
 /** Of the things that a tenant may have so many of. */
-export const tooMany = (scope: 'rows' | 'tables', used: number, limit: number): KernelError => ({
+export const tooMany = defineRejection('tooMany', (scope: 'rows' | 'tables', used: number, limit: number) => ({
   code: 'QuotaExceeded',
   message:
     `the tenant has ${used} ${scope} and may have ${limit}; ` +
@@ -268,16 +283,16 @@ export const tooMany = (scope: 'rows' | 'tables', used: number, limit: number): 
   scope,
   used,
   limit,
-});
+}));
 
-export const rateExceeded = (commandsPerSecond: number, retryAfterMs: number): KernelError => ({
+export const rateExceeded = defineRejection('rateExceeded', (commandsPerSecond: number, retryAfterMs: number) => ({
   code: 'QuotaExceeded',
   message: `the tenant has used its ${commandsPerSecond} commands of this second; try again in ${retryAfterMs} ms, or raise quotaCommandsPerSecond with SetQuota`,
   retryable: true,
   scope: 'rate',
   commandsPerSecond,
   retryAfterMs,
-});
+}));
 
 /** A bound on what one query looks at, and what it counts. */
 export interface QueryBound {
@@ -285,53 +300,138 @@ export interface QueryBound {
   readonly limit: number;
 }
 
-export const queryTooExpensive = (
-  at: TableName,
-  { bound, limit }: QueryBound,
-  suggestedIndex: readonly string[],
-): KernelError => ({
-  code: 'QueryTooExpensive',
-  message:
-    `the query on table "${at.name}" would look at more than ${limit} ` +
-    `${bound === 'rowsExaminedMax' ? 'rows' : 'characters of text'} (${bound}); ` +
-    (suggestedIndex.length > 0
-      ? `create an index on (${suggestedIndex.join(', ')}), or wait until $indexes shows it as ready`
-      : 'narrow it with a condition on the primary key or an indexed column; CreateProjection keeps counts and sums of many rows'),
-  retryable: false,
-  tenantId: at.tenantId,
-  table: at.name,
-  bound,
-  limit,
-  suggestedIndex,
-});
+export const queryTooExpensive = defineInTable(
+  'queryTooExpensive',
+  (at: TableName, { bound, limit }: QueryBound, suggestedIndex: readonly string[]) => ({
+    code: 'QueryTooExpensive',
+    message:
+      `the query on table "${at.name}" would look at more than ${limit} ` +
+      `${bound === 'rowsExaminedMax' ? 'rows' : 'characters of text'} (${bound}); ` +
+      (suggestedIndex.length > 0
+        ? `create an index on (${suggestedIndex.join(', ')}), or wait until $indexes shows it as ready`
+        : 'narrow it with a condition on the primary key or an indexed column; CreateProjection keeps counts and sums of many rows'),
+    retryable: false,
+    tenantId: at.tenantId,
+    table: at.name,
+    bound,
+    limit,
+    suggestedIndex,
+  }),
+);
 
 /** Of a query of the past, which no condition makes cheaper: it undoes the changes of the whole tenant since then. */
-export const tooFarBack = (at: TableName, { bound, limit }: QueryBound): KernelError => ({
+export const tooFarBack = defineInTable('tooFarBack', (at: TableName, { bound, limit }: QueryBound) => ({
   ...queryTooExpensive(at, { bound, limit }, []),
   message: `the tenant of table "${at.name}" has made more than ${limit} changes since then (${bound}); ask for a later moment`,
-});
+}));
 
 /** `oldest` null: the position is still to come. */
-export const positionUnavailable = ({ oldest, newest }: { oldest: number | null; newest: number }): KernelError => ({
-  code: 'PositionUnavailable',
-  message:
-    oldest === null
-      ? `the newest position here is ${newest}; ask for that or an earlier one, or again later`
-      : `the change log of this tenant goes back to position ${oldest}; ask for that or a later one, or keep more with SetRetention`,
-  retryable: oldest === null,
-  oldest,
-  newest,
+export const positionUnavailable = defineRejection(
+  'positionUnavailable',
+  ({ oldest, newest }: { oldest: number | null; newest: number }) => ({
+    code: 'PositionUnavailable',
+    message:
+      oldest === null
+        ? `the newest position here is ${newest}; ask for that or an earlier one, or again later`
+        : `the change log of this tenant goes back to position ${oldest}; ask for that or a later one, or keep more with SetRetention`,
+    retryable: oldest === null,
+    oldest,
+    newest,
+  }),
+);
+
+export const duplicateIdempotencyId = defineRejection(
+  'duplicateIdempotencyId',
+  (idempotencyId: string, firstPosition: number) => ({
+    code: 'DuplicateIdempotencyId',
+    message: `idempotencyId "${idempotencyId}" was used at position ${firstPosition} for a different command; use a new id for each new command`,
+    retryable: false,
+    idempotencyId,
+    firstPosition,
+  }),
+);
+
+export const tooManyColumns = defineRejection('tooManyColumns', (table: string, max: number) =>
+  stateTransitionFailed(`table "${table}" would have more than ${max} columns; drop some`),
+);
+
+export const tooManyDroppedColumns = defineRejection('tooManyDroppedColumns', (table: string, max: number) =>
+  stateTransitionFailed(
+    `table "${table}" has had ${max} columns, dropped ones included; copy its rows into a new table`,
+  ),
+);
+
+export const tooManyIndexes = defineRejection('tooManyIndexes', (table: string, max: number) =>
+  stateTransitionFailed(`table "${table}" has ${max} indexes, the most it can; drop one first`),
+);
+
+export const tooManyProjections = defineRejection('tooManyProjections', (table: string, max: number) =>
+  stateTransitionFailed(`table "${table}" has ${max} projections, the most it can; drop one first`),
+);
+
+export const tooManyTenants = defineRejection('tooManyTenants', (max: number) =>
+  stateTransitionFailed(`the cluster has ${max} tenants, the most it can; delete one first`),
+);
+
+export const tooManyTables = defineRejection('tooManyTables', (tenantId: number, max: number) =>
+  stateTransitionFailed(`tenant ${tenantId} has ${max} tables, the most it can; drop one first`),
+);
+
+export const keyColumnMissing = defineRejection('keyColumnMissing', (column: string) =>
+  invalidCommand(`key.${column}`, 'is missing; give every column of the primary key'),
+);
+
+export const notKeyColumn = defineRejection('notKeyColumn', (column: string) =>
+  invalidCommand(`key.${column}`, 'is not in the primary key; leave it out and use ifVersion to guard'),
+);
+
+export const keyColumnSet = defineRejection('keyColumnSet', (column: string) =>
+  invalidCommand(`set.${column}`, 'is in the primary key, which never changes; use Delete and Insert'),
+);
+
+export const cursorOfOtherQuery = defineRejection('cursorOfOtherQuery', () =>
+  invalidCommand('cursor', 'belongs to another query; repeat that query, or start without a cursor'),
+);
+
+export const projectionHasNoPast = defineRejection('projectionHasNoPast', () =>
+  invalidCommand('at', 'a projection shows the present alone; ask its table'),
+);
+
+export const wrongValueType = defineInTable(
+  'wrongValueType',
+  (at: TableName, column: string, type: ColumnType, got: string) => typeMismatch(at, column, typeTakes[type], got),
+);
+
+export const notSummable = defineInTable('notSummable', (at: TableName, column: string, aggregate: string) =>
+  typeMismatch(at, column, `no ${aggregate}: only int and float are added up`, aggregate),
+);
+
+export const wrongPrefixType = defineInTable('wrongPrefixType', (at: TableName, column: string, got: string) =>
+  typeMismatch(at, column, 'prefix with text or bytes only', `prefix with ${got}`),
+);
+
+export const wrongJsonOperator = defineInTable('wrongJsonOperator', (at: TableName, column: string, operator: string) =>
+  typeMismatch(at, column, 'eq, ne and in only, because json has no order', operator),
+);
+
+export const opQueryLimitReached = defineRejection('opQueryLimitReached', () => {
+  const reason = 'the queries that came into the log with it have used up what they may look at together';
+  const message = `The query was not answered: ${reason}. Send it again, or as a query that takes no place in the log.`;
+  return { code: 'StateTransitionFailed', message, retryable: true, reason };
 });
 
-export const duplicateIdempotencyId = (idempotencyId: string, firstPosition: number): KernelError => ({
-  code: 'DuplicateIdempotencyId',
-  message: `idempotencyId "${idempotencyId}" was used at position ${firstPosition} for a different command; use a new id for each new command`,
-  retryable: false,
-  idempotencyId,
-  firstPosition,
+export const replyTooLarge = defineRejection('replyTooLarge', (bytesMax: number) => {
+  const reason = `the outcomes of this request do not fit into a reply of ${bytesMax} bytes`;
+  const message = `The query was not answered: ${reason}. Send it alone, or with a lower limit.`;
+  return { code: 'StateTransitionFailed', message, retryable: false, reason };
 });
 
-/** `problem` says what is wrong and what would be right. */
+/** A committed command that fails validation. Admission normally prevents this, so the details are not stored. */
+export const invalidInLog = defineRejection('invalidInLog', (path: string) =>
+  invalidCommand(path, 'is not valid; send it again to see the reason'),
+);
+
+/** For validation, which runs before consensus. `problem` says what is wrong and what would be right. */
 export const invalidCommand = (path: string, problem: string): KernelError => ({
   code: 'InvalidCommand',
   message: `${path === '' ? 'command' : clip(path)}: ${problem}`,
@@ -339,7 +439,7 @@ export const invalidCommand = (path: string, problem: string): KernelError => ({
   path,
 });
 
-export const stateTransitionFailed = (reason: string): KernelError => ({
+const stateTransitionFailed = (reason: string): KernelError => ({
   code: 'StateTransitionFailed',
   message: reason,
   retryable: false,

@@ -5,7 +5,7 @@ import type { IdempotencyWindow } from './idempotency-window.ts';
 import { tenantKey } from './key.ts';
 import { budgetBytesDefault } from './limits.ts';
 import { type Edit, OrderedMap } from './ordered-map.ts';
-import type { Outcome } from './outcome.ts';
+import type { StoredOutcome } from './stored-rejection.ts';
 import type { ProjectionState } from './projection.ts';
 import type { Cell, Column, Lanes, StoredRow } from './value.ts';
 
@@ -95,7 +95,7 @@ export interface ToldOutcome {
   readonly timestamp: number;
   /** Hash of the command's canonical form, 32 hex digits. */
   readonly commandHash: string;
-  readonly outcome: Outcome;
+  readonly outcome: StoredOutcome;
 }
 
 /** One remembered outcome, with its hash and the bytes it counts for. */

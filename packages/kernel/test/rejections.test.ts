@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { CommandInput } from '../src/index.ts';
+import { asReadBack } from '../src/idempotency.ts';
+import { type CommandInput, storeOutcome, validate } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 import { before, rejections } from './rejections.ts';
 
@@ -13,7 +14,11 @@ test.each(entries)('%s can be rejected as %s', (type, code, commands) => {
   const last = commands.at(-1) as CommandInput;
   expect(last.type).toBe(type);
   const hash = kernel.state.digest;
-  expect(kernel.error(...commands)).toMatchObject({ code });
+  const error = kernel.error(...commands);
+  expect(error).toMatchObject({ code });
+  const stored = storeOutcome({ ok: false, error, position: 1 });
+  expect(asReadBack(stored)).toEqual({ ok: false, error, position: 1 });
+  if (validate(last).ok) expect(stored).not.toHaveProperty('error.message');
   // What provokes it may change something; it does not.
   if (commands.length === 1) expect(kernel.state.digest).toEqual(hash);
 });

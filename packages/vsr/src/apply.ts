@@ -134,14 +134,18 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
       assert(entry !== undefined, 'a request runs in a session');
       const applied = execute(r, header, request, effects);
       // A rejection is an outcome like any other and uses up its number (pitfall 37).
-      const outcome = sealedOutcome({ checksum: request.checksum, op, timestamp, body: applied.reply });
+      const body = applied.storedReply ?? applied.reply;
+      const outcome = sealedOutcome({ checksum: request.checksum, op, timestamp, body });
       keepOutcome(r, entry, request.number, outcome);
       seal(entry);
-      if (answers) replyOutcome(r, request, outcome);
+      if (answers) replyOutcome(r, request, outcome, applied.reply);
       return applied.checkpoint === true;
     }
     case 'skip-evicted':
-      if (answers) notify(r, request.client, { type: 'evicted', session: request.session });
+      if (!answers) return false;
+      // Refuse first: a client that sent the request only once then knows that it did not run, and can retry it.
+      refuseRequest(r, request, 'window-full');
+      notify(r, request.client, { type: 'evicted', session: request.session });
       return false;
     case 'skip-window-full':
       if (answers) refuseRequest(r, request, 'window-full');
@@ -188,8 +192,9 @@ export function replySession<S>(r: Replica<S>, request: ClientRequest): void {
   if (entry !== undefined) notify(r, request.client, { type: 'registered', session: entry.session });
 }
 
-export function replyOutcome<S>(r: Replica<S>, request: ClientRequest, outcome: Outcome): void {
+export function replyOutcome<S>(r: Replica<S>, request: ClientRequest, outcome: Outcome, reply?: Uint8Array): void {
   const { client, session, number } = request;
-  const { op, timestamp, body } = outcome;
+  const { op, timestamp } = outcome;
+  const body = reply ?? r.machine.restoreReply?.(outcome.body) ?? outcome.body;
   notify(r, client, { type: 'outcome', session, number, op: toOp(op), timestamp: timestamp as Timestamp, body });
 }

@@ -15,8 +15,10 @@ export interface AppliedRequest {
 
 export interface Applied<State> {
   readonly state: State;
-  /** Kept in the session table by every replica, sent by the primary. */
+  /** What the primary sends to the client. */
   readonly reply: Uint8Array;
+  /** What the session table keeps, identical on every replica. Defaults to `reply`. */
+  readonly storedReply?: Uint8Array;
   /** Handed on to the host unread, in order. */
   readonly effects: readonly unknown[];
   /** The op it is part of becomes an extra checkpoint op. */
@@ -94,6 +96,8 @@ export type AuditStep =
 export interface StateMachine<State> {
   readonly initial: () => State;
   readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
+  /** Turns a `storedReply` back into a reply, for a repeated request. Total. Defaults to the same bytes. */
+  readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
   /** Read only and total: a bad query is an error inside the answer. */
   readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
   /** Position of the last command applied. */

@@ -29,6 +29,10 @@ export const createVersions = (range: VersionRange, inForce: number): Versions =
 export const features = {
   /** A checkpoint says the version in force (form 3 of its content). */
   'version-in-checkpoints': 2,
+  /** Stored replies and remembered rejections depend on neither error messages nor the MessagePack library. */
+  'stable-replies': 2,
+  /** The session table has a place for every client that a node can admit. */
+  'large-session-table': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -18,11 +18,13 @@ import {
   type Effect,
   encodeChunks,
   initialState,
+  invalidInLog,
   type KernelError,
   type KernelState,
   type LoggedCommand,
   namedKey,
   nextExpiry,
+  opQueryLimitReached,
   type Outcome,
   query as ask,
   type Query,
@@ -42,6 +44,8 @@ import {
   type Applied,
   type AppliedRequest,
   type DueCommand,
+  firstVersion,
+  isInForce,
   type Present,
   type StateMachine,
   systemClient,
@@ -52,20 +56,14 @@ import { type ChangeFeed, changeFeed } from './changes.ts';
 import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readCommands } from './commands.ts';
 import { pack } from './msgpack.ts';
 import { cutOutcome, encodeOutcomes } from './outcomes.ts';
+import { packStable } from './stable-msgpack.ts';
+import { encodeReply, restoreReply } from './stored-reply.ts';
 
 // The kernel as the replica sees it: bytes in, bytes out. Everything here runs on every replica for every
 // committed request, so it is total and depends on nothing but its arguments. What admission let through is
 // valid; the rest is here because a log may outlive the rules it was admitted under.
 
 type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
-
-const tooMuch = 'the queries that came into the log with it have used up what they may look at together';
-const queriesTooMany: KernelError = {
-  code: 'StateTransitionFailed',
-  message: `The query was not answered: ${tooMuch}. Send it again, or as a query that takes no place in the log.`,
-  retryable: true,
-  reason: tooMuch,
-};
 
 const invalid = (message: string): KernelError => ({ code: 'InvalidCommand', message, retryable: false, path: '' });
 
@@ -76,6 +74,8 @@ function passOver(state: KernelState, { op, timestamp }: When): KernelState {
 
 interface Run {
   state: KernelState;
+  /** The protocol version in force. */
+  readonly version: number;
   readonly outcomes: Outcome[];
   readonly effects: Effect[];
   /** Of the cursors among the outcomes, each of which may be as long as the row it names. */
@@ -88,11 +88,14 @@ interface Run {
   dueChanged: boolean;
 }
 
+const hasStableReplies = ({ version }: Run): boolean => isInForce('stable-replies', version);
+
 function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, session: SessionNumber): void {
   if (commands.length === 0) return;
   const first = run.state.position + 1;
   const { op, timestamp } = when;
-  const entries = commands.map((command, i) => ({ position: first + i, op, timestamp, session, command }));
+  const { version } = run;
+  const entries = commands.map((command, i) => ({ position: first + i, op, timestamp, session, command, version }));
   const { state, outcomes, effects } = applyBatch(run.state, entries);
   run.state = state;
   run.outcomes.push(...outcomes);
@@ -115,7 +118,7 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
 function applyQuery(run: Run, command: QueryCommand, when: When, session: SessionNumber): void {
   const before = spentIn(run.state, when.op);
   const { examined, answerBytes } = before;
-  if (examined > rowsExaminedMax || answerBytes > queryReplyBytesMax) return reject(run, queriesTooMany, when);
+  if (examined > rowsExaminedMax || answerBytes > queryReplyBytesMax) return reject(run, opQueryLimitReached(), when);
   const spend = (rows: number, bytes: number): void => {
     const spent = { ...before, examined: examined + rows, answerBytes: answerBytes + bytes };
     run.state = { ...run.state, spent };
@@ -128,7 +131,7 @@ function applyQuery(run: Run, command: QueryCommand, when: When, session: Sessio
   assert(outcome.result !== undefined && 'rows' in outcome.result, 'a query that went well has an answer');
   const { plan, ...answer } = outcome.result;
   assert(plan !== undefined, 'an explained answer says what it looked at');
-  spend(plan.examined + 1, pack(answer.rows).length);
+  spend(plan.examined + 1, (hasStableReplies(run) ? packStable : pack)(answer.rows).length);
   run.cursorBytes += answer.cursor?.length ?? 0;
   const answered = asked.explain === true ? outcome : { ...outcome, result: answer };
   run.outcomes[run.outcomes.length - 1] = isTooMuch(run) ? cutOutcome(answered) : answered;
@@ -142,6 +145,11 @@ function reject(run: Run, error: KernelError, when: When): void {
   run.outcomes.push({ ok: false, error, position: run.state.position });
 }
 
+/** Validation errors are free text, which only version 1 stores. */
+function rejectInvalid(run: Run, error: KernelError, when: When): void {
+  reject(run, hasStableReplies(run) && error.code === 'InvalidCommand' ? invalidInLog(error.path) : error, when);
+}
+
 /** Queries one by one, everything between them together. */
 function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError>[], request: AppliedRequest): void {
   let writes: LoggedCommand[] = [];
@@ -152,7 +160,7 @@ function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError
     }
     applyValid(run, writes, request, request.session);
     writes = [];
-    if (!command.ok) reject(run, command.error, request);
+    if (!command.ok) rejectInvalid(run, command.error, request);
     else if (command.value.type === 'Query') applyQuery(run, command.value, request, request.session);
   }
   applyValid(run, writes, request, request.session);
@@ -165,6 +173,7 @@ function apply(
 ): Applied<KernelState> {
   const run: Run = {
     state,
+    version: request.version ?? firstVersion,
     outcomes: [],
     effects: [],
     cursorBytes: 0,
@@ -178,12 +187,15 @@ function apply(
     const read: (value: unknown) => Result<LoggedCommand, KernelError> =
       request.client === systemClient ? readInternal : validate;
     if (commands.ok) applyAll(run, commands.value.map(read), request);
-    else reject(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
+    else rejectInvalid(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
   }
   const { checkpoint, compact, dueChanged } = run;
+  const stable = hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run)) : undefined;
+  const reply = stable?.reply ?? encodeOutcomes(run.outcomes, isTooMuch(run));
   return {
     state: run.state,
-    reply: encodeOutcomes(run.outcomes, isTooMuch(run)),
+    reply,
+    storedReply: stable?.storedReply ?? reply,
     effects: run.effects,
     ...(checkpoint && { checkpoint }),
     ...(compact && { compact }),
@@ -273,6 +285,7 @@ export function createKernelStateMachine({ decodeText }: KernelStateMachineOptio
       return ok(undefined);
     },
     apply: (state, request) => apply(state, request, admitted.take(request.checksum)),
+    restoreReply,
     query,
     due,
     position: (state) => state.position,

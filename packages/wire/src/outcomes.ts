@@ -1,19 +1,25 @@
 import { assert, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
-import type { CommandResult, KernelError, Outcome } from '@kimberlite/kernel';
+import {
+  type CommandResult,
+  type KernelError,
+  type Outcome,
+  replyTooLarge,
+  type StoredOutcome,
+} from '@kimberlite/kernel';
 import { pack, unpack } from './msgpack.ts';
 import { type WireError, wireError } from './wire-error.ts';
 
-// A reply's body: what became of each command of the request, in order. It is kept in the session table of
-// every replica, so it is compact, bounded, and depends on the outcomes alone.
+// A reply's body: what became of each command of the request, in order. Protocol version 1 keeps these bytes in the
+// session table; stored-reply.ts has the form of later versions.
 
 /** Characters of an error's message in a reply that had to be cut. */
 const cutMessageLengthMax = 200;
 
 type Packed =
   | readonly [position: number, op: number, timestamp: number, isReplay: boolean, result: CommandResult | null]
-  | readonly [position: number, error: KernelError];
+  | readonly [position: number, error: object];
 
-const packedOutcome = (outcome: Outcome): Packed =>
+export const packedOutcome = (outcome: StoredOutcome): Packed =>
   outcome.ok
     ? [outcome.position, outcome.op, outcome.timestamp, outcome.isReplay, outcome.result ?? null]
     : [outcome.position, outcome.error];
@@ -24,10 +30,7 @@ const isAnswer = (result: CommandResult): boolean => 'rows' in result;
 export function cutOutcome(outcome: Outcome): Outcome {
   if (outcome.ok) {
     if (outcome.result === undefined || !isAnswer(outcome.result)) return outcome;
-    const reason = `the outcomes of this request do not fit into a reply of ${replyBytesMax} bytes`;
-    const message = `The query was not answered: ${reason}. Send it alone, or with a lower limit.`;
-    const error: KernelError = { code: 'StateTransitionFailed', message, retryable: false, reason };
-    return { ok: false, position: outcome.position, error };
+    return { ok: false, position: outcome.position, error: replyTooLarge(replyBytesMax) };
   }
   const message = outcome.error.message.slice(0, cutMessageLengthMax);
   const error = 'key' in outcome.error ? { ...outcome.error, message, key: {} } : { ...outcome.error, message };
@@ -57,7 +60,7 @@ function isKernelError(value: unknown): value is KernelError {
   );
 }
 
-function unpackedOutcome(value: unknown): Outcome | null {
+export function unpackedOutcome(value: unknown): Outcome | null {
   if (!Array.isArray(value)) return null;
   const fields: readonly unknown[] = value;
   const [position] = fields;

@@ -60,7 +60,7 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
     for (const [number, { request, reply }] of kept) {
       const outcome = entry.outcomes.get(number);
       const same = outcome?.op === request.op && outcome.timestamp === request.timestamp;
-      if (!same || !bytesEqual(outcome.body, reply))
+      if (!same || !bytesEqual(replica.machine.restoreReply?.(outcome.body) ?? outcome.body, reply))
         fail('sessions', `${what} and another outcome of request ${number}`);
     }
   };

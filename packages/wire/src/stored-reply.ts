@@ -1,0 +1,58 @@
+import { assert, concatBytes, isNatural, replyBytesMax } from '@kimberlite/base';
+import { isStoredRejection, type Outcome, restoreOutcome, storeOutcome, withoutKey } from '@kimberlite/kernel';
+import { unpack } from './msgpack.ts';
+import { cutOutcome, encodeOutcomes, packedOutcome, unpackedOutcome } from './outcomes.ts';
+import { packStable } from './stable-msgpack.ts';
+
+// What the session table keeps of a reply from protocol version 2. A reply without rejections is stored as it is sent.
+// Any other is stored as a marker byte and the same list, with each error replaced by its kind and arguments.
+
+/** MessagePack never uses this byte, so no reply on the wire starts with it. */
+const marker = 0xc1;
+
+function store(outcomes: readonly Outcome[]): Uint8Array {
+  const bytes = packStable(outcomes.map((outcome) => packedOutcome(storeOutcome(outcome))));
+  return outcomes.every(({ ok }) => ok) ? bytes : concatBytes([Uint8Array.of(marker), bytes]);
+}
+
+const reduced = (outcome: Outcome): Outcome =>
+  outcome.ok ? cutOutcome(outcome) : { ok: false, position: outcome.position, error: withoutKey(outcome.error) };
+
+/** Both forms of a reply, each within `replyBytesMax`. `isTooLarge`: the caller knows that the results do not fit. */
+export function encodeReply(
+  outcomes: readonly Outcome[],
+  isTooLarge: boolean,
+): { readonly reply: Uint8Array; readonly storedReply: Uint8Array } {
+  const kept = isTooLarge ? outcomes.map(reduced) : outcomes;
+  const storedReply = store(kept);
+  if (storedReply.length > replyBytesMax) {
+    assert(!isTooLarge, 'the outcomes of a request fit into a reply once results are left out');
+    return encodeReply(outcomes, true);
+  }
+  return { reply: storedReply[0] === marker ? encodeOutcomes(kept) : storedReply, storedReply };
+}
+
+function readOutcome(item: unknown): Outcome | null {
+  const [position, error]: readonly unknown[] = Array.isArray(item) ? item : [];
+  if (isNatural(position) && isStoredRejection(error)) return restoreOutcome({ ok: false, position, error });
+  return unpackedOutcome(item);
+}
+
+/** Damaged bytes pass unchanged: the client refuses them, and the audit finds them. */
+function rebuildReply(stored: Uint8Array): Uint8Array {
+  const items = unpack(stored.subarray(1));
+  if (!items.ok || !Array.isArray(items.value)) return stored;
+  const outcomes = items.value.map(readOutcome);
+  return outcomes.every((outcome) => outcome !== null) ? encodeOutcomes(outcomes) : stored;
+}
+
+/** One frame can repeat a request thousands of times, so each reply is rebuilt only once. */
+const rebuilt = new WeakMap<Uint8Array, Uint8Array>();
+
+/** The reply to a repeated request. */
+export function restoreReply(stored: Uint8Array): Uint8Array {
+  if (stored[0] !== marker) return stored;
+  const reply = rebuilt.get(stored) ?? rebuildReply(stored);
+  rebuilt.set(stored, reply);
+  return reply;
+}
