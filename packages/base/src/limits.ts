@@ -39,7 +39,7 @@ export const commandsPerRequestMax = 512;
 /** W: requests of one session in flight; the table keeps at most this many outcomes a session. */
 export const sessionWindowMax = 512;
 
-/** Sessions in the table; the one with the least last op is evicted for a new one. */
+/** Sessions in the table under protocol version 1. `vsr/src/session-eviction.ts` has the later limits. */
 export const sessionsMax = 1024;
 
 /**

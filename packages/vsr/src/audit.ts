@@ -30,14 +30,15 @@ function nextSlice<S>(r: Replica<S>): AuditStep | null {
 const sliceBytes = 131_072;
 const sliceSessions = 256;
 
-/** Sessions with numbers above `after`. */
-function auditSessions<S>(r: Replica<S>, after: number): AuditStep {
-  const left = [...r.sessions.values()].filter(({ session }) => session > after);
+/** Continues after the first `done` sessions. Those that an eviction moves past the cursor wait for the next round. */
+function auditSessions<S>(r: Replica<S>, done: number): AuditStep {
+  let seen = 0;
   let bytes = 0;
-  for (const [i, entry] of left.sort((a, b) => a.session - b.session).entries()) {
-    if (bytes >= sliceBytes || i >= sliceSessions) return { type: 'more' };
+  for (const entry of r.sessions.values()) {
+    if (++seen <= done) continue;
+    if (bytes >= sliceBytes || seen > done + sliceSessions) return { type: 'more' };
     if (!isSound(entry)) return { type: 'damaged', where: `session ${entry.session}` };
-    r.auditCursor = entry.session;
+    r.auditCursor = seen;
     bytes += entry.outcomeBytes;
   }
   r.auditCursor = null;

@@ -11,10 +11,10 @@ import {
   replyBytesMax,
   type Result,
   type SessionNumber,
-  sessionsMax,
   sessionWindowMax,
 } from '@kimberlite/base';
 import { encodeMembership, type Membership, readMembership } from './group.ts';
+import { largeSessionTable } from './session-eviction.ts';
 import { seal, sealedOutcome, type SessionEntry, sizeOfOutcome } from './sessions.ts';
 import type { StateDecoder, StateMachine } from './state-machine.ts';
 import { firstVersion, isInForce } from './version.ts';
@@ -197,7 +197,7 @@ export class ContentDecoder<S> {
       this.membership = membership.value;
     }
     const count = reader.u32();
-    if (reader.failed || count > sessionsMax) return 'its head is out of bounds';
+    if (reader.failed || count > largeSessionTable.max) return 'its head is out of bounds';
     this.schedule = { op, bytes };
     this.living = living;
     this.sessionsLeft = count;

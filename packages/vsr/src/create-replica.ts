@@ -22,6 +22,7 @@ import { nothingAnswered } from './lines.ts';
 import { createMembers } from './members.ts';
 import { nothingMended } from './mend.ts';
 import type { Replica } from './replica.ts';
+import { largeSessionTable, type SessionLimits } from './session-eviction.ts';
 import type { StateMachine } from './state-machine.ts';
 import { defaultTiming, type Timing } from './timeouts.ts';
 import { createVersions, whyNotSpoken } from './version.ts';
@@ -41,6 +42,8 @@ export interface ReplicaOptions<S> {
   readonly durable: DurableState;
   /** What the log found in its slots. */
   readonly recovered: RecoveredLog;
+  /** For simulations, which need a table that they can fill. Must be equal on all replicas. */
+  readonly sessionLimits?: SessionLimits | undefined;
   readonly timing?: Partial<Timing>;
   /** What it speaks. Left out: the versions of this release. */
   readonly versions?: VersionRange;
@@ -72,6 +75,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     hasher,
     machine: options.stateMachine,
     timing: { ...defaultTiming, ...options.timing },
+    sessionLimits: options.sessionLimits ?? largeSessionTable,
     root,
     nonce: options.nonce,
     mark: options.mark ?? unheard,

@@ -41,3 +41,4 @@ export { type DivergenceStatus, type ReplicaStatus, replicaStatus } from './stat
 export { step } from './step.ts';
 export { features, type Feature, firstVersion, foundingVersion, isInForce, whyNotSpoken } from './version.ts';
 export { defaultTiming, type Timing } from './timeouts.ts';
+export { type SessionLimits, smallSessionTable } from './session-eviction.ts';

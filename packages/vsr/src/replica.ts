@@ -28,6 +28,7 @@ import type { Admission } from './pipeline.ts';
 import type { Quorums, ReplicaSet } from './quorum.ts';
 import type { PositionQuery, WaitingQuery } from './reads.ts';
 import type { Asking, Fetch, HeaderWalk, LogRead } from './repair.ts';
+import type { SessionLimits } from './session-eviction.ts';
 import type { SessionEntry } from './sessions.ts';
 import type { Loading } from './state-load.ts';
 import type { StateAuditor, StateMachine } from './state-machine.ts';
@@ -217,6 +218,8 @@ export interface Replica<S> {
   syncing: Syncing<S> | null;
   state: S;
   sessions: Map<ClientId, SessionEntry>;
+  /** The limits of `sessions` from protocol version 2. */
+  readonly sessionLimits: SessionLimits;
   /** Bytes of the outcomes in `sessions`. At most `sessionTableBytesMax` between two requests. */
   outcomeBytes: number;
   /** Ops up to here were committed before this boot. */
@@ -227,7 +230,7 @@ export interface Replica<S> {
   divergence: Divergence;
   /** Looks for damage to the state in memory, a little at a time. Null: the state machine cannot tell. No part of the state. */
   auditor: StateAuditor<S> | null;
-  /** Sessions up to this number have been looked through in this round. Null: the state's turn. */
+  /** How many sessions this round has audited, in table order. Null: the state's turn. */
   auditCursor: number | null;
 
   // Clock.

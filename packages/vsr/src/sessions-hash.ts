@@ -26,7 +26,10 @@ const shareOf = (client: ClientId): number => Number.parseInt(client.slice(0, 8)
 export function sessionsHash(sessions: ReadonlyMap<ClientId, SessionEntry>, op: number, hasher: Hasher): Checksum {
   const shares = Math.max(1, Math.ceil(sessions.size / sessionsPerReport));
   const share = Math.floor(op / stateHashInterval) % shares;
-  const chosen = [...sessions].filter(([client]) => shareOf(client) % shares === share);
+  const chosen: (readonly [ClientId, SessionEntry])[] = [];
+  sessions.forEach((entry, client) => {
+    if (shareOf(client) % shares === share) chosen.push([client, entry]);
+  });
   const pieces: Uint8Array[] = [new FixedWriter(4).u32(sessions.size).bytes];
   let left = outcomeBytesMax;
   for (const [client, entry] of chosen.sort(([a], [b]) => compareText(a, b))) {

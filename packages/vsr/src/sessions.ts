@@ -5,12 +5,13 @@ import {
   crc32,
   type SessionNumber,
   sessionTableBytesMax,
-  sessionsMax,
   sessionWindowMax,
 } from '@kimberlite/base';
 import type { ClientRequest } from './client.ts';
 import type { Replica } from './replica.ts';
+import { sessionsToEvict, smallSessionTable } from './session-eviction.ts';
 import type { SessionInfo } from './state-machine.ts';
+import { isInForce } from './version.ts';
 
 // Client sessions (Table G; VR Revisited, section 4, the client table). The table changes only when ops
 // are applied (pitfall 6), and keeps every outcome the client may still ask for (pitfall 58).
@@ -203,16 +204,10 @@ export function keepOutcome<S>(r: Replica<S>, entry: SessionEntry, number: numbe
   }
 }
 
-/** Inserts a session; a full table first evicts the one with the least last op, then the least client id. */
+/** Inserts a session, after evicting others if the table is full. */
 export function insertSession<S>(r: Replica<S>, client: ClientId, session: SessionNumber): void {
-  if (r.sessions.size >= sessionsMax) {
-    let victim: { client: ClientId; lastOp: number } | null = null;
-    for (const [candidate, { lastOp }] of r.sessions) {
-      const less = victim === null || lastOp < victim.lastOp || (lastOp === victim.lastOp && candidate < victim.client);
-      if (less) victim = { client: candidate, lastOp };
-    }
-    if (victim !== null) evict(r, victim.client);
-  }
+  const limits = isInForce('large-session-table', r.versions.inForce) ? r.sessionLimits : smallSessionTable;
+  for (const victim of sessionsToEvict(r.sessions, session, limits)) evict(r, victim);
   const outcomes = new Map<number, Outcome>();
   const entry: SessionEntry = { session, floor: 1, outcomes, lastOp: session, executed: 0, outcomeBytes: 0, seal: 0 };
   seal(entry);

@@ -82,6 +82,7 @@ export const fieldRules: { readonly [Field in keyof Subject]-?: FieldRule } = {
   hasher: same('one hasher'),
   machine: same('one state machine'),
   timing: same('one timing'),
+  sessionLimits: same('one set of limits'),
   mark: same('heard by nobody'),
   root: same('that of the cluster'),
   nonce: state,
