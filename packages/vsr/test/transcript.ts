@@ -2,6 +2,7 @@ import {
   type ClientId,
   clusterId,
   op as toOp,
+  protocolVersion,
   replicaId,
   requestNumber,
   sessionNumber,
@@ -149,7 +150,8 @@ export class Transcript {
   private form(count: number): void {
     this.nodes = Array.from({ length: count }, (_, id) => ({
       id,
-      disk: new TestDisk(initialDurableState()),
+      // Start in the newest version, so that no upgrade op interleaves with the script.
+      disk: new TestDisk({ ...initialDurableState(), foundedIn: protocolVersion, versionInForce: protocolVersion }),
       replica: null,
       boots: 0,
       timers: new Map(),
