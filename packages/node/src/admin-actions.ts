@@ -1,4 +1,3 @@
-import type { IncomingMessage } from 'node:http';
 import type { MemberChange } from '@kimberlite/vsr';
 
 /** What an operator may ask of a node. Answered by the primary; another node says why not. */
@@ -55,16 +54,28 @@ export const actionHeader = 'x-kimberlite-action';
  * Why a request is not for this node; null: it is. The address that a primary tells of itself may be a loopback one, where
  * on the operator's machine another cluster's node answers.
  */
-export function misdirected(meant: unknown, own: string): string | null {
+function misdirected(meant: unknown, own: string): string | null {
   if (meant === own || meant === '1') return null;
   return `a node of cluster ${own} answers at the admin address that the primary names: give each node an \`admin\` or \`advertisedAdmin\` that is reached from here, or run this on the primary's machine`;
 }
 
-type Action = () => Promise<ReplaceAnswer | ChangeAnswer | TransferAnswer>;
+export type ActionAnswer = ReplaceAnswer | ChangeAnswer | TransferAnswer;
+type Action = () => Promise<ActionAnswer>;
 
-/** The action a request is for; null: none there is. */
-export function actionOf(request: IncomingMessage, actions: AdminActions): Action | null {
-  const [path, query] = splitUrl(request.url ?? '/');
+/** Runs the action of a route, unless the caller meant another cluster. Null: there is no such route. */
+export async function runAction(
+  actions: AdminActions,
+  route: string,
+  cluster: { readonly meant: unknown; readonly own: string },
+): Promise<ActionAnswer | null> {
+  const action = actionOf(route, actions);
+  if (action === null) return null;
+  const reason = misdirected(cluster.meant, cluster.own);
+  return reason === null ? action() : { ok: false, reason, again: false };
+}
+
+function actionOf(route: string, actions: AdminActions): Action | null {
+  const [path, query] = splitUrl(route);
   if (path === '/transfer') return async () => actions.transfer();
   const match = /^\/members\/(\d)\/(replace|add|promote|remove|hand-over)$/.exec(path);
   if (match === null) return null;

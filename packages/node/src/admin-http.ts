@@ -3,16 +3,18 @@ import type { StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
 import type { Access } from './access.ts';
 import type { Address } from './address.ts';
-import { type AdminActions, actionHeader, actionOf, misdirected } from './admin-actions.ts';
+import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
 import { listenOn } from './listen.ts';
-import { headerBytesMax, idleConnectionsMax, livenessTickMs } from './socket-limits.ts';
+import type { SocketBudget } from './socket-budget.ts';
+import { headerBytesMax, livenessTickMs } from './socket-limits.ts';
 
 /** HTML by path, such as `/`; each complete in itself. */
 export type Pages = Readonly<Record<string, string>>;
 
 export interface AdminOptions {
   readonly access: Access;
+  readonly budget: SocketBudget;
   readonly pages: Pages;
   readonly registry: Registry;
   readonly status: () => StatusRow;
@@ -44,13 +46,14 @@ export class AdminHttp {
         connectionsCheckingInterval: livenessTickMs,
       },
       (request, response) => {
+        options.budget.established(request.socket);
         this.answer(request, response).catch((error: unknown) => {
           if (!response.headersSent) reply(response, 500, 'text/plain', `${String(error)}\n`);
           else response.destroy();
         });
       },
     );
-    this.server.maxConnections = idleConnectionsMax;
+    options.budget.guard(this.server);
     // An answer that nobody reads has no other end, and enough of them would keep the health checks out.
     this.server.setTimeout(options.idleMaxMs ?? idleMaxDefaultMs);
   }
@@ -99,8 +102,9 @@ export class AdminHttp {
 
   /** The command line's `member`, `recover` and `transfer`. The body is not read. */
   private async act(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const action = actionOf(request, this.options.actions);
-    if (action === null) {
+    const cluster = { meant: request.headers[actionHeader], own: this.options.status().cluster };
+    const answer = await runAction(this.options.actions, request.url ?? '/', cluster);
+    if (answer === null) {
       return reply(
         response,
         404,
@@ -108,8 +112,6 @@ export class AdminHttp {
         'try /transfer or /members/N/ with add, promote, remove, hand-over or replace\n',
       );
     }
-    const reason = misdirected(request.headers[actionHeader], this.options.status().cluster);
-    const answer = reason === null ? await action() : { ok: false, reason, again: false };
     reply(response, answer.ok ? 200 : 409, 'application/json', `${JSON.stringify(answer)}\n`);
   }
 

@@ -1,28 +1,40 @@
-import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
+import type { ReplicaId } from '@kimberlite/base';
 import { type Clients, type ConnectionId, FewATurn, type Journal } from '@kimberlite/host';
-import type { Codec, ConnectionErrorCode } from '@kimberlite/wire';
-import { WebSocketServer } from 'ws';
+import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
+import { type WebSocket, WebSocketServer } from 'ws';
 import type { Access } from './access.ts';
+import { type Act, actionPath, serveAction } from './action-socket.ts';
 import type { Address } from './address.ts';
+import { actionHeader } from './admin-actions.ts';
 import { ClientLink } from './client-link.ts';
 import { listenOn } from './listen.ts';
 import type { NodeMetrics } from './metrics.ts';
+import type { PeerForwarding } from './peer-forwarding.ts';
 import { SaidLately } from './said-lately.ts';
+import type { SocketBudget } from './socket-budget.ts';
 import {
   clientsPerTurn,
   handshakeTimeoutMs,
-  idleConnectionsMax,
   livenessTickMs,
   serverSocketOptions,
   upgradeServerOptions,
 } from './socket-limits.ts';
-import { refuseUpgrade } from './upgrade.ts';
+import { refuseUpgrade, type Upgrade } from './upgrade.ts';
 
 export interface ClientNetworkOptions {
+  readonly replica: ReplicaId;
   readonly access: Access;
   readonly codec: Pick<Codec, 'encodeServerFrame'>;
+  /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
+  /** File descriptors that those may hold. The rest of the budget is for handshakes and refusals. */
+  readonly descriptorsMax: number;
+  readonly budget: SocketBudget;
+  readonly forwarding: Pick<PeerForwarding, 'open'>;
+  readonly isPrimary: () => boolean;
+  readonly act: Act;
   /** For one connection. */
   readonly queueBytesMax: number;
   /** Over all connections. */
@@ -46,6 +58,9 @@ export class ClientNetwork implements Clients {
   private readonly server: Server;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
   private readonly links = new Map<ConnectionId, ClientLink>();
+  /** The client sockets that this node forwards to another replica. */
+  private readonly tunnels = new Set<Duplex>();
+  private readonly actions = new Set<WebSocket>();
   /** After a failover all clients come at once: heartbeats and messages of peers go in between. */
   private readonly entrance = new FewATurn((turn) => setImmediate(turn), clientsPerTurn);
   private readonly saidToStrangers = new SaidLately();
@@ -58,16 +73,12 @@ export class ClientNetwork implements Clients {
   constructor(options: ClientNetworkOptions) {
     this.options = options;
     const server = createServer(upgradeServerOptions);
-    server.maxConnections = options.connectionsMax + idleConnectionsMax;
+    options.budget.guard(server);
     server.on('request', (_request, response) => {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
       response.end('This is the client port: connect with the SDK or `kimberlite --endpoints ws://…`.\n');
     });
-    server.on('upgrade', (request, socket, head) => {
-      // It may go while it waits, and nobody else listens yet.
-      socket.on('error', () => socket.destroy());
-      this.entrance.add(() => this.onUpgrade(request, socket, head));
-    });
+    server.on('upgrade', (request, socket, head) => this.enqueue(socket, () => this.route({ request, socket, head })));
     this.server = server;
   }
 
@@ -103,6 +114,12 @@ export class ClientNetwork implements Clients {
     link.close(reason);
   };
 
+  /** Serves a connection that another node forwarded. It is never forwarded again, so there are no loops. */
+  acceptForwarded(upgrade: Upgrade): void {
+    this.options.budget.add(upgrade.socket);
+    this.enqueue(upgrade.socket, () => this.serve(upgrade));
+  }
+
   /** No new connections; those there are stay. */
   refuseNew(): void {
     this.stopped = true;
@@ -114,57 +131,125 @@ export class ClientNetwork implements Clients {
     this.stopped = true;
     clearInterval(this.liveness);
     for (const link of this.links.values()) this.hangUp(link, 'stopping', 'this node stops; use another one');
+    for (const socket of this.tunnels) socket.destroy();
+    for (const socket of this.actions) socket.terminate();
     await new Promise<void>((resolve) => {
       this.server.close(() => resolve());
       this.server.closeIdleConnections();
     });
   }
 
-  private onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const { access, connectionsMax, metrics, journal } = this.options;
-    const { origin, host } = request.headers;
-    const refuse = (status: number, reason: string, why: string): void => {
-      metrics.countReason('client_refusals_total', reason);
-      if (this.saidToStrangers.isNews(why)) journal.write('warn', 'turned away a client', { why, origin, host });
-      refuseUpgrade(socket, status, why);
-    };
-    if (!access.hostAllowed(host, request.socket.localAddress))
-      return refuse(
-        403,
-        'host',
-        `this node is not called "${host ?? ''}": add the name to allowedHosts if it is yours`,
-      );
-    if (!access.originAllowed(origin))
-      return refuse(
-        403,
-        'origin',
-        `pages of ${origin ?? ''} may not connect: add the origin to allowedOrigins if it is yours`,
-      );
-    if (this.stopped) return refuse(503, 'stopping', 'this node stops; use another one');
-    if (this.links.size >= connectionsMax)
-      return refuse(503, 'too-many', `${connectionsMax} connections are open already: clientsMax on this node`);
-    this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      this.lastId += 1;
-      const link = new ClientLink({
-        id: this.lastId,
-        socket: webSocket,
-        raw: socket,
-        queueBytesMax: this.options.queueBytesMax,
-        events: {
-          frame: (from, frame) => {
-            metrics.count('client_frames_received_total', 1);
-            this.options.receive(from.id, frame);
-          },
-          badFrame: (from, what) => this.onBadFrame(from, what),
-          ended: (from) => this.onEnded(from),
-        },
-      });
-      this.links.set(link.id, link);
-      metrics.gauge('client_connections', this.links.size);
-      // After the sockets have been read: a hello that came while this process slept is in time.
-      setTimeout(() => setImmediate(() => this.expectGreeting(link)), handshakeTimeoutMs).unref();
-      this.options.opened(link.id);
+  private enqueue(socket: Duplex, handle: () => void): void {
+    // The client may leave while it waits, and the socket has no other listener yet.
+    socket.on('error', () => socket.destroy());
+    this.entrance.add(() => {
+      if (!socket.destroyed) handle();
     });
+  }
+
+  private route(upgrade: Upgrade): void {
+    const { access, replica } = this.options;
+    const { headers, socket, url = '/' } = upgrade.request;
+    if (!access.hostAllowed(headers.host, socket.localAddress)) {
+      const why = `this node is not called "${headers.host ?? ''}": add the name to allowedHosts if it is yours`;
+      return this.refuse(upgrade, 403, 'host', why);
+    }
+    if (!access.originAllowed(headers.origin)) {
+      const why = `pages of ${headers.origin ?? ''} may not connect: add the origin to allowedOrigins if it is yours`;
+      return this.refuse(upgrade, 403, 'origin', why);
+    }
+    const wanted = replicaOfUrl(url);
+    if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
+    if (wanted.value === null || wanted.value === replica) this.serve(upgrade);
+    else this.forward(wanted.value, upgrade);
+  }
+
+  private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {
+    const { metrics, journal } = this.options;
+    const { origin, host } = request.headers;
+    metrics.countReason('client_refusals_total', reason);
+    if (this.saidToStrangers.isNews(why)) journal.write('warn', 'turned away a client', { why, origin, host });
+    refuseUpgrade(socket, status, why);
+  }
+
+  /** Refuses the upgrade and returns false unless there is capacity for it. */
+  private admit(upgrade: Upgrade, purpose: 'serve' | 'forward'): boolean {
+    const { connectionsMax, descriptorsMax, isPrimary } = this.options;
+    const served = this.links.size + this.actions.size + (purpose === 'serve' ? 1 : 0);
+    const forwarded = this.tunnels.size + (purpose === 'forward' ? 1 : 0);
+    // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
+    // Without a reserve for that, a full backup would hold clients of which none can write.
+    const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
+    if (this.stopped) this.refuse(upgrade, 503, 'stopping', 'this node stops; use another one');
+    else if (Math.max(served, forwarded) > connectionsMax) {
+      this.refuse(upgrade, 503, 'too-many', `${connectionsMax} connections are open already: clientsMax on this node`);
+    } else if (served + 2 * forwarded + reserve > descriptorsMax) {
+      const why = `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
+      this.refuse(upgrade, 503, 'too-many', why);
+    } else return true;
+    return false;
+  }
+
+  private forward(to: ReplicaId, upgrade: Upgrade): void {
+    if (!this.admit(upgrade, 'forward')) return;
+    const { budget, forwarding, metrics } = this.options;
+    const { socket } = upgrade;
+    const target = forwarding.open(to, upgrade);
+    if (!target.ok) {
+      // Not logged: clients try this whenever a replica is down, which the peer network already reports.
+      metrics.countReason('client_refusals_total', 'no-route');
+      return refuseUpgrade(socket, 502, target.error);
+    }
+    budget.established(socket);
+    budget.add(target.value);
+    budget.established(target.value);
+    this.tunnels.add(socket);
+    metrics.gauge('client_connections_forwarded', this.tunnels.size);
+    socket.once('close', () => {
+      this.tunnels.delete(socket);
+      metrics.gauge('client_connections_forwarded', this.tunnels.size);
+    });
+  }
+
+  private serve(upgrade: Upgrade): void {
+    const { request, socket, head } = upgrade;
+    const isAction = request.url?.split('?', 1)[0] === actionPath;
+    const cluster = request.headers[actionHeader];
+    if (isAction && cluster === undefined) {
+      return this.refuse(upgrade, 403, 'bad-url', `${actionPath} is for the kimberlite command; connect clients to /`);
+    }
+    if (!this.admit(upgrade, 'serve')) return;
+    this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      this.options.budget.established(socket);
+      if (!isAction) return this.addLink(webSocket, socket);
+      this.actions.add(webSocket);
+      webSocket.once('close', () => this.actions.delete(webSocket));
+      serveAction(webSocket, cluster, this.options.act);
+    });
+  }
+
+  private addLink(webSocket: WebSocket, socket: Duplex): void {
+    const { metrics } = this.options;
+    this.lastId += 1;
+    const link = new ClientLink({
+      id: this.lastId,
+      socket: webSocket,
+      raw: socket,
+      queueBytesMax: this.options.queueBytesMax,
+      events: {
+        frame: (from, frame) => {
+          metrics.count('client_frames_received_total', 1);
+          this.options.receive(from.id, frame);
+        },
+        badFrame: (from, what) => this.onBadFrame(from, what),
+        ended: (from) => this.onEnded(from),
+      },
+    });
+    this.links.set(link.id, link);
+    metrics.gauge('client_connections', this.links.size);
+    // After the sockets have been read: a hello that came while this process slept is in time.
+    setTimeout(() => setImmediate(() => this.expectGreeting(link)), handshakeTimeoutMs).unref();
+    this.options.opened(link.id);
   }
 
   private expectGreeting(link: ClientLink): void {

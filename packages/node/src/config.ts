@@ -133,7 +133,8 @@ function withDefaults(values: ConfigValues): NodeConfig {
     // What the answers to one burst of questions may take up before a client that reads has had a turn to read them.
     clientQueueBytes: values.clientQueueBytes ?? 64 * mebibyte,
     clientQueueBytesTotal: values.clientQueueBytesTotal ?? 256 * mebibyte,
-    clientsMax: values.clientsMax ?? 2048,
+    // 10,000 clients, plus this node's share of their watch connections.
+    clientsMax: values.clientsMax ?? 16_384,
     checkpointInterval: values.checkpointInterval ?? null,
     scrubSeconds: values.scrubSeconds ?? scrubSecondsDefault,
     stopGraceMs: values.stopGraceMs ?? 5000,

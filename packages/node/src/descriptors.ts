@@ -1,12 +1,18 @@
 import { readFileSync } from 'node:fs';
+import { replicasMax } from '@kimberlite/base';
 import type { ConfigProblem } from './config-problem.ts';
+import type { PortKey } from './listen.ts';
 import { idleConnectionsMax } from './socket-limits.ts';
 
-// Each connection takes a file descriptor. A node that has none left for its log stops; its clients then go to the next one, and
-// it stops as well. So no more of them are let in than leave some.
+// A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is
+// divided up at the start, and no port can take more than its share.
 
-/** For the files of the log, the other replicas and the admin port; and for connections that have yet to say what they want. */
-const keptFree = 2 * idleConnectionsMax;
+/** Descriptors for the runtime (about 25), the disk's open files (64), dials to peers, and short-lived files. */
+const reservedMax = 128;
+/** Below this limit the reserve shrinks, and a node with many log files may still run out. */
+const descriptorsMin = 176;
+/** The smallest useful share of a port: a dashboard, a scrape and a few probes at once. */
+const smallShare = 16;
 
 /** What the system lets this process have open at a time. Elsewhere than on Linux it is not known, and taken to be enough. */
 function descriptorsMax(): number {
@@ -18,14 +24,29 @@ function descriptorsMax(): number {
   }
 }
 
-/** Of `clientsMax` connections, those there is room for: half of the descriptors where there are very few. */
-export const clientsWithin = (clientsMax: number, descriptors = descriptorsMax()): number =>
-  Math.min(clientsMax, Math.max(descriptors - keptFree, Math.ceil(descriptors / 2)));
+export interface DescriptorPlan {
+  /** Descriptors for admitted clients. A client that this node forwards takes two. */
+  readonly clients: number;
+  /** The most sockets that each port may hold, including those in a handshake. */
+  readonly sockets: Readonly<Record<PortKey, number>>;
+}
+
+export function planDescriptors(clientsMax: number, descriptors = descriptorsMax()): DescriptorPlan {
+  const available = descriptors - Math.min(reservedMax, Math.floor(descriptors * 0.75)) - replicasMax;
+  const wanted = Math.max(available / 20, Math.min(smallShare, available / 8), 1);
+  const share = Math.floor(Math.min(idleConnectionsMax, wanted));
+  // With enough descriptors `clientsMax` is the tighter bound, on served and on forwarded connections.
+  const clients = Math.max(1, Math.min(4 * clientsMax + 2, available - 3 * share));
+  return { clients, sockets: { client: clients + share, peer: replicasMax + share, admin: share } };
+}
 
 export function descriptorProblems(clientsMax: number, descriptors = descriptorsMax()): readonly ConfigProblem[] {
-  const within = clientsWithin(clientsMax, descriptors);
-  if (within === clientsMax) return [];
-  const message = `is ${clientsMax}, and this process may have ${descriptors} files open: it takes ${within} clients`;
-  const fix = `Allow ${clientsMax + keptFree} open files (ulimit -n, LimitNOFILE of systemd), or make it smaller.`;
+  const admitted = Math.min(clientsMax, planDescriptors(clientsMax, descriptors).clients);
+  const isTooLow = descriptors < descriptorsMin;
+  if (admitted === clientsMax && !isTooLow) return [];
+  const risk = isTooLow ? `, and with fewer than ${descriptorsMin} its own files may not fit` : '';
+  const message = `is ${clientsMax}, and this process may have ${descriptors} files open: it takes ${admitted} clients${risk}`;
+  const needed = clientsMax + reservedMax + replicasMax + 3 * idleConnectionsMax;
+  const fix = `Allow ${needed} open files (ulimit -n, LimitNOFILE of systemd)${isTooLow ? '' : ', or make it smaller'}.`;
   return [{ severity: 'warning', key: 'clientsMax', message, fix }];
 }

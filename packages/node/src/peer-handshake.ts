@@ -37,8 +37,8 @@ export type HandshakeSide = 'dialer' | 'acceptor';
 export type HandshakeStep =
   /** Our introduction, to be sent. */
   | { readonly type: 'introduce'; readonly frame: Uint8Array }
-  /** `version` is what this connection speaks. */
-  | { readonly type: 'accepted'; readonly hello: PeerHello; readonly version: number }
+  /** `version` is what this connection speaks. Both sides derive the same `key`, which is never sent. */
+  | { readonly type: 'accepted'; readonly hello: PeerHello; readonly version: number; readonly key: Uint8Array }
   | { readonly type: 'refused'; readonly refusal: PeerRefusal };
 
 export interface HandshakeOptions {
@@ -118,7 +118,16 @@ export class PeerHandshake {
     if (refusal !== null) return { type: 'refused', refusal };
     const version = commonVersion(rangeOf(this.options.own), rangeOf(their));
     assert(version !== null, 'two nodes that may speak have a version in common');
-    return { type: 'accepted', hello: their, version };
+    return { type: 'accepted', hello: their, version, key: this.connectionKey(theirNonce) };
+  }
+
+  private connectionKey(theirNonce: Uint8Array): Uint8Array {
+    const { secret, side } = this.options;
+    const nonces = side === 'dialer' ? [this.nonce, theirNonce] : [theirNonce, this.nonce];
+    return createHmac('sha256', secret ?? '')
+      .update('kimberlite forwarding 1\n')
+      .update(concatBytes(nonces))
+      .digest();
   }
 
   /** Each side's proof names that side, so it cannot be sent back as the other's. */

@@ -11,7 +11,7 @@ import type { PeerHello } from '@kimberlite/wire';
 
 export interface PeerLinkEvents {
   /** Both sides have accepted: frames may be sent. Not called after `ended`. */
-  readonly accepted: (hello: PeerHello, version: number) => void;
+  readonly accepted: (hello: PeerHello, version: number, key: Uint8Array) => void;
   readonly frame: (frame: Uint8Array) => void;
   /** Exactly once. `refusal` when one side refused the other; `byThem` when it was the other one. */
   readonly ended: (why: PeerLinkEnd) => void;
@@ -43,7 +43,7 @@ export class PeerLink {
   private readonly queueBytesMax: number;
   private handshake: PeerHandshake | null;
   /** Accepted here, while nothing has shown yet that the other side accepts us. */
-  private met: { readonly hello: PeerHello; readonly version: number } | null = null;
+  private met: { readonly hello: PeerHello; readonly version: number; readonly key: Uint8Array } | null = null;
   private readonly deadline: NodeJS.Timeout;
   private liveness: NodeJS.Timeout | undefined;
   private silentTicks = 0;
@@ -150,11 +150,11 @@ export class PeerLink {
   /** Something came that only a side sends which has accepted us. */
   private confirm(): void {
     if (this.met === null || this.over || this.refusal !== null) return;
-    const { hello, version } = this.met;
+    const { hello, version, key } = this.met;
     this.met = null;
     clearTimeout(this.deadline);
     this.liveness = setInterval(() => this.tick(), livenessTickMs);
-    this.events.accepted(hello, version);
+    this.events.accepted(hello, version, key);
   }
 
   private tick(): void {

@@ -9,17 +9,14 @@ import { type Address, formatAddress, parseAddress } from './address.ts';
 import { redialDelayMs } from './backoff.ts';
 import { listenOn } from './listen.ts';
 import type { NodeMetrics } from './metrics.ts';
+import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
 import type { HandshakeSide } from './peer-handshake.ts';
 import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
+import { PeerNames } from './peer-names.ts';
 import { SaidLately } from './said-lately.ts';
-import {
-  dialOptions,
-  idleConnectionsMax,
-  serverSocketOptions,
-  strangersMax,
-  upgradeServerOptions,
-} from './socket-limits.ts';
-import { refuseUpgrade } from './upgrade.ts';
+import type { SocketBudget } from './socket-budget.ts';
+import { dialOptions, serverSocketOptions, strangersMax, upgradeServerOptions } from './socket-limits.ts';
+import { refuseUpgrade, type Upgrade } from './upgrade.ts';
 
 export interface PeerNetworkOptions {
   readonly replica: ReplicaId;
@@ -31,6 +28,9 @@ export interface PeerNetworkOptions {
   readonly secret: string | null;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
   readonly queueBytesMax: number;
+  readonly budget: SocketBudget;
+  /** Takes over a client connection that another node has forwarded. */
+  readonly forwarded: (upgrade: Upgrade) => void;
   /** Jitter. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
@@ -78,7 +78,9 @@ const failuresBeforeWord = 4;
 
 /** Connections to the other replicas, one a pair, dialled by the higher id. Owns the peer port. */
 export class PeerNetwork implements Network {
+  readonly forwarding: PeerForwarding;
   private readonly options: PeerNetworkOptions;
+  private readonly names: PeerNames;
   private readonly peers: readonly Peer[];
   private readonly server: Server;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
@@ -89,6 +91,8 @@ export class PeerNetwork implements Network {
 
   constructor(options: PeerNetworkOptions) {
     this.options = options;
+    this.names = new PeerNames(options.journal);
+    this.forwarding = new PeerForwarding(options.replica, this.names, options.journal);
     this.peers = Array.from({ length: replicasMax }, (_, index) => ({
       replica: replicaId(index),
       name: String(index),
@@ -103,7 +107,7 @@ export class PeerNetwork implements Network {
       problem: 'not connected yet',
     }));
     const server = createServer(upgradeServerOptions);
-    server.maxConnections = replicasMax + idleConnectionsMax;
+    options.budget.guard(server);
     server.on('request', (_request, response) => {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
       response.end('This port is for the other replicas of the cluster.\n');
@@ -161,7 +165,14 @@ export class PeerNetwork implements Network {
 
   /** Replica by replica, what keeps it apart; null where the connection is up. This replica is left out. */
   problems(): ReadonlyMap<ReplicaId, string | null> {
-    return new Map(this.others().map((peer) => [peer.replica, peer.link?.accepted === true ? null : peer.problem]));
+    return new Map(this.others().map((peer) => [peer.replica, this.problemOf(peer)]));
+  }
+
+  private problemOf({ link, address, problem }: Peer): string | null {
+    if (link?.accepted === true) return null;
+    return address !== null && this.names.isStalled(address.host)
+      ? `waiting for the DNS lookup of ${address.host}`
+      : problem;
   }
 
   async close(): Promise<void> {
@@ -191,22 +202,37 @@ export class PeerNetwork implements Network {
       refuseUpgrade(socket, status, why);
     };
     if (request.headers.origin !== undefined) return refuse(403, 'web pages have no business on the peer port');
+    if (isForwarded(request)) {
+      const upgrade = { request, socket, head };
+      if (!this.forwarding.accept(upgrade)) return refuse(403, 'only a connected replica may forward clients');
+      this.options.budget.release(socket);
+      return this.options.forwarded(upgrade);
+    }
     if (request.url !== path) return refuse(404, 'this port is for the other replicas of the cluster');
     const own = this.options.hello();
     // Every start goes through this: nothing to warn of.
     if (own === null) return refuseUpgrade(socket, 503, 'this node is reading its directory');
     if (this.closed || this.strangers.size >= strangersMax) return refuse(503, 'too many connections at once');
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      const link = this.makeLink(webSocket, 'acceptor', null, own);
+      const link = this.makeLink(webSocket, 'acceptor', null, own, socket);
       link.opened(socket);
     });
   }
 
   private dialOne(peer: Peer): void {
-    const own = this.options.hello();
-    if (this.closed || peer.address === null || own === null) return;
+    const { address } = peer;
+    if (this.closed || address === null) return;
     this.options.metrics.countPeer('peer_dials_total', peer.name, 1);
-    const webSocket = new WebSocket(`ws://${formatAddress(peer.address)}${path}`, dialOptions);
+    this.names.resolve(address.host, (resolved) => {
+      const own = this.options.hello();
+      if (this.closed || own === null) return;
+      if (!resolved.ok) return this.onFailed(peer, { refusal: null, byThem: false, met: null, reason: resolved.error });
+      const options = { ...dialOptions, ...resolved.value };
+      this.onDialled(peer, new WebSocket(`ws://${formatAddress(address)}${path}`, options), own);
+    });
+  }
+
+  private onDialled(peer: Peer, webSocket: WebSocket, own: PeerHello): void {
     const link = this.makeLink(webSocket, 'dialer', peer, own);
     webSocket.on('unexpected-response', (_request, response) => link.turnedAway(response));
     webSocket.on('upgrade', (response) => {
@@ -214,7 +240,13 @@ export class PeerNetwork implements Network {
     });
   }
 
-  private makeLink(webSocket: WebSocket, side: HandshakeSide, dialled: Peer | null, own: PeerHello): PeerLink {
+  private makeLink(
+    webSocket: WebSocket,
+    side: HandshakeSide,
+    dialled: Peer | null,
+    own: PeerHello,
+    incoming?: Duplex,
+  ): PeerLink {
     const { acquaintances, secret, codec, queueBytesMax } = this.options;
     const remembered = (their: PeerHello): string | null => acquaintances.problem(their.replica, their);
     const known: { peer: Peer | null } = { peer: null };
@@ -222,10 +254,11 @@ export class PeerNetwork implements Network {
       handshake: { side, own, remembered, expected: dialled?.replica ?? null, secret, codec },
       queueBytesMax,
       events: {
-        accepted: (their, version) => {
+        accepted: (their, version, key) => {
+          if (incoming !== undefined) this.options.budget.established(incoming);
           this.strangers.delete(link);
           known.peer = this.peers[their.replica] ?? null;
-          if (known.peer !== null) this.onAccepted(known.peer, link, their, version);
+          if (known.peer !== null) this.onAccepted(known.peer, link, their, version, key);
         },
         frame: (frame) => {
           const from = known.peer;
@@ -245,7 +278,7 @@ export class PeerNetwork implements Network {
     return link;
   }
 
-  private onAccepted(peer: Peer, link: PeerLink, hello: PeerHello, version: number): void {
+  private onAccepted(peer: Peer, link: PeerLink, hello: PeerHello, version: number, key: Uint8Array): void {
     const old = peer.link;
     this.options.acquaintances.heard(hello.replica, hello);
     peer.link = link;
@@ -254,6 +287,8 @@ export class PeerNetwork implements Network {
     peer.failures = 0;
     peer.said.clear();
     peer.problem = '';
+    const addresses = (): readonly Address[] => [peer.address, peer.elsewhere].filter((address) => address !== null);
+    this.forwarding.connected(peer.replica, { addresses, version, key });
     const { endpoint } = hello;
     this.options.journal.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     // Only the other end can know that the old one is dead: the newest connection is the true one.
@@ -261,16 +296,21 @@ export class PeerNetwork implements Network {
   }
 
   private onEnded(peer: Peer | null, link: PeerLink, why: PeerLinkEnd): void {
-    const { refusal, byThem, reason } = why;
+    const { refusal, reason } = why;
     if (refusal !== null && refusal.code !== 'replaced' && refusal.code !== 'stopping') this.sayRefusal(peer, why);
     if (refusal?.isOfGroups === true) this.options.disagreed?.(refusal.message);
     if (peer === null) return;
     if (peer.link === link) {
       peer.link = null;
+      this.forwarding.disconnected(peer.replica);
       if (!this.closed)
         this.options.journal.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });
       if (refusal?.code === 'replaced') this.onReplaced(peer);
     } else if (peer.link !== null) return;
+    this.onFailed(peer, why);
+  }
+
+  private onFailed(peer: Peer, { refusal, byThem, reason }: PeerLinkEnd): void {
     const who = byThem ? 'it refuses us: ' : '';
     peer.problem = refusal === null ? reason : `${who}${refusal.code}: ${refusal.message}`;
     if (refusal === null && peer.link === null && peer.failures >= failuresBeforeWord) this.sayOnce(peer, reason);

@@ -1,6 +1,14 @@
-import { STATUS_CODES } from 'node:http';
+import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { closeGraceMs } from './socket-limits.ts';
+
+/** A request for a WebSocket that has not been answered yet. */
+export interface Upgrade {
+  readonly request: IncomingMessage;
+  readonly socket: Duplex;
+  /** Bytes that arrived after the request. */
+  readonly head: Buffer;
+}
 
 /** Answers an upgrade request with an HTTP error that says why, and ends the connection. */
 export function refuseUpgrade(socket: Duplex, status: number, why: string): void {

@@ -7,8 +7,9 @@ import { Access } from '../src/access.ts';
 import type { AdminActions } from '../src/admin-actions.ts';
 import { AdminHttp, type AdminOptions } from '../src/admin-http.ts';
 import { ListenError } from '../src/listen.ts';
+import { SocketBudget } from '../src/socket-budget.ts';
 import { eventually } from './eventually.ts';
-import { quietMetrics } from './records.ts';
+import { quietMetrics, RecordingJournal } from './records.ts';
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
@@ -58,6 +59,7 @@ async function admin(changes: Partial<AdminOptions> = {}) {
   const metrics = quietMetrics();
   metrics.watchReplica(() => ({ ...row, applied: 8, hasUnfinishedWork: true }));
   const http = new AdminHttp({
+    budget: new SocketBudget('admin', 256, new RecordingJournal()),
     access: new Access({ hosts: ['db-1.example.com'], origins: () => ['http://db-0.example.com:7021'] }),
     pages: { '/': '<!doctype html><title>page</title>' },
     registry: metrics.registry,
@@ -248,6 +250,7 @@ it.each([
 it('a busy port is named with its key and the fix', async () => {
   const port = await admin();
   const second = new AdminHttp({
+    budget: new SocketBudget('admin', 256, new RecordingJournal()),
     access: new Access({ hosts: [], origins: () => [] }),
     pages: {},
     registry: quietMetrics().registry,

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { err, replicaId } from '@kimberlite/base';
 import { createCodec, type ServerMessage } from '@kimberlite/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
@@ -7,6 +8,7 @@ import { Access } from '../src/access.ts';
 import { ClientLink } from '../src/client-link.ts';
 import { ClientNetwork, type ClientNetworkOptions } from '../src/client-network.ts';
 import { clientsPerTurn, handshakeTimeoutMs, idleConnectionsMax } from '../src/socket-limits.ts';
+import { SocketBudget } from '../src/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal, sample } from './records.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';
@@ -28,7 +30,13 @@ async function server(bounds: Bounds = {}) {
   const network = new ClientNetwork({
     access: new Access({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
     codec,
+    replica: replicaId(0),
     connectionsMax: 10,
+    descriptorsMax: Number.POSITIVE_INFINITY,
+    budget: new SocketBudget('client', (bounds.connectionsMax ?? 10) + idleConnectionsMax, journal),
+    forwarding: { open: () => err('there are no peers') },
+    isPrimary: () => true,
+    act: async () => null,
     queueBytesMax: 1_000_000,
     queueBytesTotalMax: 10_000_000,
     ...bounds,

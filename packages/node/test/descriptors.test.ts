@@ -1,16 +1,34 @@
 import { expect, test } from 'vitest';
-import { clientsWithin, descriptorProblems } from '../src/descriptors.ts';
+import { checkConfig } from '../src/config.ts';
+import { descriptorProblems, planDescriptors } from '../src/descriptors.ts';
 
-test('clients leave file descriptors for the log', () => {
-  expect(clientsWithin(2048, 65_536)).toBe(2048);
-  expect(clientsWithin(2048, 1024)).toBe(512);
-  expect(clientsWithin(2048, 100)).toBe(50);
-  expect(clientsWithin(10)).toBeGreaterThan(0);
+test('all ports together leave 128 descriptors for files', () => {
+  for (let limit = 176; limit <= 70_000; limit += 37) {
+    const { client, peer, admin } = planDescriptors(65_536, limit).sockets;
+    expect(limit - client - peer - admin).toBeGreaterThanOrEqual(128);
+  }
 });
 
-test('a limit that is too low for them is said, with the one that would do', () => {
-  expect(descriptorProblems(2048, 65_536)).toEqual([]);
+test.each([
+  [256, 77, 15],
+  [1024, 758, 44],
+  [4096, 3368, 198],
+  [65_536, 64_634, 256],
+])('a limit of %i leaves %i descriptors for clients and %i for the admin port', (limit, clients, admin) => {
+  expect(planDescriptors(16_384, limit)).toMatchObject({ clients, sockets: { admin } });
+});
+
+test('the default admits 10,000 clients where descriptors allow', () => {
+  const checked = checkConfig({ clusterId: 'a'.repeat(32), replica: '0', replicas: ['127.0.0.1:7011'], dataDir: 'd' });
+  const clientsMax = checked.ok ? checked.value.config.clientsMax : 0;
+  expect(Math.min(clientsMax, planDescriptors(clientsMax, 11_000).clients)).toBeGreaterThanOrEqual(10_000);
+});
+
+test('a limit that is too low is reported, with one that would do', () => {
   expect(descriptorProblems(2048, 1024)).toMatchObject([
-    { key: 'clientsMax', message: expect.stringContaining('takes 512 clients'), fix: expect.stringContaining('2560') },
+    { key: 'clientsMax', message: expect.stringContaining('takes 758 clients'), fix: expect.stringContaining('2950') },
   ]);
+  expect(descriptorProblems(2048, 2950)).toEqual([]);
+  expect(descriptorProblems(2048, Number.POSITIVE_INFINITY)).toEqual([]);
+  expect(descriptorProblems(1, 100)).toMatchObject([{ message: expect.stringContaining('files may not fit') }]);
 });

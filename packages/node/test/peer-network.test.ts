@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Address } from '../src/address.ts';
 import { PeerNetwork } from '../src/peer-network.ts';
+import { SocketBudget } from '../src/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal, sample } from './records.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';
@@ -70,6 +71,8 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     secret: changes.secret ?? null,
     codec,
     queueBytesMax: changes.queueBytesMax ?? 1_000_000,
+    budget: new SocketBudget('peer', 256, journal),
+    forwarded: ({ socket }) => socket.destroy(),
     random: seedRandom(replica),
     receive: (from, frame) => received.push({ from, text: Buffer.from(frame).toString() }),
     disagreed: changes.disagreed ?? (() => {}),

@@ -1,0 +1,70 @@
+import { replicaUrl } from '@kimberlite/wire';
+import { WebSocket } from 'ws';
+import { type ActionAnswer, actionHeader } from './admin-actions.ts';
+import { dialOptions } from './socket-limits.ts';
+
+// Operator actions over the client port: one text message with the admin route, one JSON answer. A WebSocket passes the
+// same balancers and tunnels as a client, and a dial that fails is known to have changed nothing.
+
+export const actionPath = '/admin';
+
+/** Runs the action of an admin route for the cluster that the caller named. Null: there is no such route. */
+export type Act = (route: string, cluster: unknown) => Promise<ActionAnswer | null>;
+
+/** How long an action's connection may stay open: longer than the primary waits for a quorum. */
+export const actionTimeoutMs = 15_000;
+
+export function serveAction(socket: WebSocket, cluster: unknown, act: Act): void {
+  const deadline = setTimeout(() => socket.terminate(), actionTimeoutMs).unref();
+  const reply = (answer: ActionAnswer | null): void => {
+    socket.send(JSON.stringify(answer ?? { ok: false, reason: 'this node knows no such action', again: false }));
+    socket.close(1000);
+  };
+  socket.on('error', () => socket.terminate());
+  socket.once('close', () => clearTimeout(deadline));
+  socket.once('message', (route: Buffer) => {
+    act(route.toString(), cluster).then(reply, (error: unknown) => reply({ ok: false, reason: String(error) }));
+  });
+}
+
+export interface ActionRequest {
+  /** The client endpoint of any node, or of a balancer. */
+  readonly endpoint: string;
+  readonly cluster: string;
+  readonly replica: number;
+  /** A route of the admin port, such as `/transfer`. */
+  readonly route: string;
+}
+
+export type ActionResult =
+  | { readonly type: 'answered'; readonly json: string }
+  /** `not-delivered`: the action did not run and may be sent again. `unknown`: it may have run. */
+  | { readonly type: 'not-delivered' | 'unknown'; readonly reason: string };
+
+/** Asks one replica to run an action. Never rejects. */
+export function requestAction({ endpoint, cluster, replica, route }: ActionRequest): Promise<ActionResult> {
+  return new Promise((resolve) => {
+    const options = { ...dialOptions, handshakeTimeout: actionTimeoutMs, headers: { [actionHeader]: cluster } };
+    const socket = new WebSocket(replicaUrl(endpoint, replica, actionPath), options);
+    let failure: 'not-delivered' | 'unknown' = 'not-delivered';
+    let deadline: NodeJS.Timeout | undefined;
+    const end = (result: ActionResult): void => {
+      clearTimeout(deadline);
+      resolve(result);
+      socket.terminate();
+    };
+    const fail = (reason: string): void => end({ type: failure, reason });
+    socket.on('error', (error) => fail(error.message));
+    socket.once('close', () => fail('the connection was closed'));
+    socket.once('open', () => {
+      failure = 'unknown';
+      deadline = setTimeout(() => fail(`no answer within ${actionTimeoutMs} ms`), actionTimeoutMs);
+      socket.send(route);
+    });
+    socket.once('message', (data: Buffer, isBinary: boolean) => {
+      // An older node takes any path for a client, and rejects the text message with a binary error frame.
+      if (isBinary) end({ type: 'not-delivered', reason: 'the node runs an older release' });
+      else end({ type: 'answered', json: data.toString() });
+    });
+  });
+}

@@ -1,0 +1,37 @@
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { clientSilentTicksMax, closeGraceMs, livenessTickMs } from './socket-limits.ts';
+import { refuseUpgrade } from './upgrade.ts';
+
+/**
+ * The target pings its clients every tick and drops silent ones. A tunnel blocked by a client that does not read never
+ * sees that close, so it has its own, longer timeout. It also exceeds the time an operator action may take.
+ */
+const idleMaxMs = 2 * clientSilentTicksMax * livenessTickMs;
+
+/**
+ * Copies bytes both ways between a client and a connected target until either side closes. A side is read only as fast
+ * as the other accepts, so a tunnel holds no more than its stream buffers.
+ */
+export function joinSockets(client: Duplex, target: Socket): void {
+  target.setTimeout(idleMaxMs, () => target.destroy());
+  client.pipe(target);
+  target.pipe(client, { end: false });
+}
+
+/** Closes each socket after the other. If the target never answered, the client gets an HTTP error from `explain`. */
+export function closeTogether(client: Duplex, target: Socket, explain: (cause: string) => string): void {
+  let cause = 'the connection was closed';
+  target.on('error', (error: NodeJS.ErrnoException) => {
+    cause = error.code ?? error.message;
+  });
+  client.once('close', () => target.destroy());
+  target.once('close', () => {
+    if (client.destroyed) return;
+    client.unpipe(target);
+    client.resume();
+    if (target.bytesRead === 0 && !client.readableEnded) return refuseUpgrade(client, 502, explain(cause));
+    client.end();
+    setTimeout(() => client.destroy(), closeGraceMs).unref();
+  });
+}
