@@ -1,14 +1,16 @@
 import { clusterStatus } from '@kimberlite/client';
+import { actionTimeoutMs, requestAction } from '@kimberlite/node';
+import { forwardingVersion } from '@kimberlite/wire';
 import type { Endpoints } from './endpoints.ts';
 import { fail } from './failure.ts';
 import { type AnsweredRow, type ReplicaRow, type StatusDocument, statusDocument } from './status-document.ts';
 
-// What operators ask of the primary, over its admin port.
+// What operators ask of the primary, over the endpoint that reached it or else over its admin port.
 
 const answerTimeoutMs = 2000;
-/** A primary waits for a quorum of the others that long. */
-const actionTimeoutMs = 15_000;
 const actionHeader = 'x-kimberlite-action';
+
+type Answer = Readonly<Record<string, unknown>>;
 
 export async function statusOf(endpoints: Endpoints): Promise<StatusDocument> {
   const document = statusDocument(await clusterStatus(endpoints, { timeoutMs: answerTimeoutMs }));
@@ -27,11 +29,34 @@ export function newestOf(rows: readonly ReplicaRow[]): AnsweredRow {
 }
 
 /** The primary's answer; a refusal too where there is no primary, or it cannot be reached. */
-export async function askPrimary(endpoints: Endpoints, path: string): Promise<Readonly<Record<string, unknown>>> {
+export async function askPrimary(endpoints: Endpoints, path: string): Promise<Answer> {
   const { cluster, primary, replicas } = await statusOf(endpoints);
   const row = replicas.find(({ replica }) => replica === primary);
-  const adminUrl = row?.reachable === true ? row.adminUrl : null;
-  if (adminUrl === null) return { ok: false, reason: 'there is no primary just now', again: true };
+  if (row?.reachable !== true) return { ok: false, reason: 'there is no primary just now', again: true };
+  const { via, replica, adminUrl, versionNewest } = row;
+  const problems = new Set<string>();
+  // A balancer may pick a node that is down, so allow one attempt per member.
+  for (
+    let attempt = 0;
+    via !== undefined && versionNewest >= forwardingVersion && attempt < replicas.length;
+    attempt++
+  ) {
+    const result = await requestAction({ endpoint: via, cluster, replica, route: path });
+    if (result.type === 'answered') return JSON.parse(result.json) as Answer;
+    if (result.type === 'unknown')
+      return { ok: false, reason: `the primary did not answer at ${via}: ${result.reason}` };
+    problems.add(`${via} did not take the request: ${result.reason}`);
+  }
+  if (adminUrl === null) return { ok: false, reason: 'the primary names no admin port', again: true };
+  return askAdminPort(adminUrl, cluster, path, [...problems]);
+}
+
+async function askAdminPort(
+  adminUrl: string,
+  cluster: string,
+  path: string,
+  earlier: readonly string[],
+): Promise<Answer> {
   try {
     const response = await fetch(`${adminUrl}${path}`, {
       method: 'POST',
@@ -43,7 +68,10 @@ export async function askPrimary(endpoints: Endpoints, path: string): Promise<Re
     return JSON.parse(text) as Record<string, unknown>;
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    return { ok: false, reason: `the primary's admin port ${adminUrl} does not answer: ${reason}` };
+    return {
+      ok: false,
+      reason: [...earlier, `the primary's admin port ${adminUrl} does not answer: ${reason}`].join('; '),
+    };
   }
 }
 

@@ -3,12 +3,12 @@ import { Driver, durationRule, isDuration, isSignal, signalRule } from './driver
 import { failure, KimberliteError } from './session/failure.ts';
 import type { ClientTiming } from './session/limits.ts';
 import type { Notice } from './session/session-types.ts';
-import { platform } from './socket.ts';
+import { awaitsDnsText, lookupWaitMaxMs, platform } from './socket.ts';
 
 export interface ConnectOptions {
   /** `ws://host:port` of client ports; any of them is enough, the others are learnt. */
   readonly endpoints: readonly string[];
-  /** Milliseconds until `connect` gives up; default 5000. */
+  /** Milliseconds until `connect` gives up; default 5000, plus up to 30,000 of waiting for DNS. */
   readonly connectTimeoutMs?: number;
   /** Milliseconds of every call without its own; default 30,000. */
   readonly timeoutMs?: number;
@@ -64,9 +64,11 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   // Also in the meantime: a signal that has fired does so no second time.
   if (isAborted()) throw abortedFailure();
   const driver = new Driver(here, endpoints, timing, options.onNotice ?? (() => {}));
-  const welcomed = await driver.open(connectTimeoutMs, signal);
+  const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
+  const welcomed = await driver.open(connectTimeoutMs, lookupMs, signal);
   if (welcomed) return new Database(driver, ints);
-  const { troubles } = driver.look();
+  const unresolved = endpoints.filter(here.awaitsDns).map((endpoint) => `${endpoint}: ${awaitsDnsText}`);
+  const troubles = [...unresolved, ...driver.look().troubles];
   await driver.close();
   if (isAborted()) throw abortedFailure();
   const said = troubles.length > 0 ? troubles.join('; ') : `${endpoints.join(', ')}: no answer`;

@@ -133,6 +133,7 @@ export class Driver {
       hasher,
       random: seedRandom(seed),
       timing,
+      forwarding: true,
     });
   }
 
@@ -144,14 +145,18 @@ export class Driver {
   watches(): WatchDriver {
     if (this.closed !== null) throw thrown(failure('Closed', 'not-applied', 'The client was closed.'));
     const { platform, timing } = this;
-    const { endpoints, cluster } = this.look();
+    const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
-    this.watching ??= new WatchDriver({ platform, endpoints, cluster, members, timing });
+    this.watching ??= new WatchDriver({ platform, endpoints, reached, cluster, members, timing });
     return this.watching;
   }
 
-  /** Resolves with true at the first welcome from any endpoint, or false after the time, without that in which the process stood still. */
-  open(timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+  /**
+   * Resolves with true at the first welcome from any endpoint, or false after the timeout. The timeout excludes time in
+   * which the process stalled, and up to `lookupMs` of waiting for DNS.
+   */
+  open(timeoutMs: number, lookupMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    let lookupLeftMs = lookupMs;
     const heldUp = new HeldUp(2 * lookMs);
     let nowMs = performance.now();
     heldUp.lostMs(nowMs);
@@ -167,6 +172,10 @@ export class Driver {
       const look = (): void => {
         nowMs = performance.now();
         untilMs += heldUp.lostMs(nowMs);
+        if (lookupLeftMs > 0 && this.look().endpoints.some(this.platform.awaitsDns)) {
+          lookupLeftMs -= lookMs;
+          untilMs += lookMs;
+        }
         if (nowMs >= untilMs) return end(false);
         timer = setTimeout(look, Math.min(untilMs - nowMs, lookMs));
       };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
+import dns from 'node:dns';
 import { crc32 } from 'node:zlib';
-import { frameBytesMax, type Hasher } from '@kimberlite/base';
+import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } from '@kimberlite/base';
 import { WebSocket as NodeSocket } from 'ws';
 import { closeGraceMs, describeError, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 
@@ -12,9 +13,28 @@ function refusalOf(statusCode: number | undefined, text: string): string {
   return `HTTP ${statusCode ?? 'error'}${why === '' ? '' : `: ${why.slice(0, refusalLengthMax)}`}`;
 }
 
+function createResolver(): NameResolver {
+  let hasWarned = false;
+  return new NameResolver({
+    lookup: (host, done) => dns.lookup(host, { all: true }, done),
+    after: (delayMs, fire) => {
+      const timer = setTimeout(fire, delayMs).unref();
+      return () => clearTimeout(timer);
+    },
+    slow: (host) => {
+      const message = `slow DNS: the lookup of ${host} is taking more than ${slowLookupMs} ms; check the resolver`;
+      if (!hasWarned) process.emitWarning(message, { code: 'KIMBERLITE_SLOW_DNS' });
+      hasWarned = true;
+    },
+  });
+}
+
 export function nodePlatform(): Platform {
+  const resolver = createResolver();
+  const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
   const dial = (endpoint: string, listener: SocketListener): Socket => {
     const socket = new NodeSocket(endpoint, {
+      ...socketOptions,
       perMessageDeflate: false,
       skipUTF8Validation: true,
       maxPayload: frameBytesMax,
@@ -62,6 +82,7 @@ export function nodePlatform(): Platform {
   const defer: Platform['defer'] = (turn) => setImmediate(turn);
   return {
     dial: safely(dial, defer),
+    awaitsDns: (endpoint) => URL.canParse(endpoint) && resolver.isStalled(new URL(endpoint).hostname),
     defer,
     hasher: (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 32) as ReturnType<Hasher>,
     crc32: (bytes, seed) => crc32(bytes, seed),

@@ -20,6 +20,8 @@ export interface SocketListener {
 export interface Platform {
   /** Whoever dials decides how long to wait, and closes. */
   readonly dial: (endpoint: string, listener: SocketListener) => Socket;
+  /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */
+  readonly awaitsDns: (endpoint: string) => boolean;
   /** Runs `turn` once what can run now has run: where calls of one turn are gathered. */
   readonly defer: (turn: () => void) => void;
   readonly hasher: Hasher;
@@ -27,6 +29,10 @@ export interface Platform {
   /** Of the web page that this runs in: nodes let in only the pages that they know. Null: in none. */
   readonly origin: string | null;
 }
+
+/** The longest that a timeout is extended for DNS: three unresponsive servers, each tried twice for 5 s. */
+export const lookupWaitMaxMs = 30_000;
+export const awaitsDnsText = 'the DNS lookup has not finished';
 
 /** How long a closing handshake may take before the socket is cut. */
 export const closeGraceMs = 250;
@@ -86,6 +92,7 @@ function browserPlatform(): Platform {
   };
   return {
     dial: safely(dial, defer),
+    awaitsDns: () => false,
     defer,
     hasher: sha256Hasher,
     crc32,

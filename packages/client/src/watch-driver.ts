@@ -19,6 +19,8 @@ export interface WatchListener {
 export interface WatchDriverOptions {
   readonly platform: Platform;
   readonly endpoints: readonly string[];
+  /** The endpoint that the client's calls use. */
+  readonly reached: string | null;
   readonly cluster: ClusterId | null;
   /** As the client's calls know them by now. */
   readonly members: () => readonly MemberAddress[];
@@ -35,14 +37,23 @@ export class WatchDriver {
   private readonly ticker: Ticker;
   private isClosed = false;
 
-  constructor({ platform, endpoints, cluster, members, timing }: WatchDriverOptions) {
+  constructor({ platform, endpoints, reached, cluster, members, timing }: WatchDriverOptions) {
     this.members = members;
     const { hasher, crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'one number was asked for');
     const codec = createCodec({ hasher, crc32 });
     const random = seedRandom(seed);
-    this.session = new WatchSession({ endpoints, client: randomClientId(), codec, random, cluster, timing });
+    this.session = new WatchSession({
+      endpoints,
+      client: randomClientId(),
+      codec,
+      random,
+      cluster,
+      timing,
+      reached,
+      forwarding: true,
+    });
     this.sockets = new Sockets(platform, (input) => this.input(input));
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
   }

@@ -1,5 +1,5 @@
 import { assert, epochOf, randomFloat, type RandomState, type ReplicaId } from '@kimberlite/base';
-import type { MemberAddress, ServerMessage } from '@kimberlite/wire';
+import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire';
 import { type ClientTiming, endpointsMax } from './limits.ts';
 
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
@@ -14,11 +14,39 @@ interface Entry {
   /** Not to be dialled before this time. */
   nextTryMs: number;
   trouble: string | null;
+  /** A node has welcomed this client there. An advertised address may not be reachable from the client's network. */
+  wasReached: boolean;
+  /** When the current run of failures began. */
+  failingSinceMs: number;
+  /** For a forwarded route, the entry that is dialled; null for a plain endpoint. */
+  readonly via: Entry | null;
+  /** The forwarded routes through this endpoint, by their target. */
+  readonly routes: Map<ReplicaId, Entry>;
 }
+
+const newEntry = (endpoint: string, replica: ReplicaId | null, isGiven: boolean, via: Entry | null): Entry => ({
+  endpoint,
+  isGiven,
+  replica,
+  failures: 0,
+  nextTryMs: 0,
+  trouble: null,
+  wasReached: via !== null,
+  failingSinceMs: 0,
+  via,
+  routes: new Map(),
+});
+
+/** The first of the entries that failed least. */
+const healthiest = (entries: readonly Entry[]): Entry | undefined =>
+  entries.toSorted((a, b) => a.failures - b.failures)[0];
 
 /**
  * Where replicas can be reached: the endpoints the caller gave, and those that members told. Owns the pauses
  * between dials of an endpoint that failed, so that many clients do not dial in step (pitfall 30).
+ *
+ * A replica without a working address gets a forwarded route: a URL that asks a reachable node to pass the connection
+ * on. Callers dial it and report on it like any other endpoint.
  */
 export class EndpointBook {
   private readonly entries: Entry[] = [];
@@ -27,14 +55,21 @@ export class EndpointBook {
   private members: readonly MemberAddress[] = [];
   /** Of these members. */
   private epoch = 0;
-  private turn = 0;
+  /** Positions in the rotations over all routes, and over those that have worked before. */
+  private readonly turns = { all: 0, reached: 0 };
+  /** What `next` returned last. */
+  private previous: Entry | undefined;
+  private readonly forwarding: boolean;
+  /** A forwarded route has worked. */
+  private wasForwarded = false;
   /** Only endpoints with TLS were given: no others are dialled, whoever tells of them. */
   private readonly isSecure: boolean;
 
-  constructor(endpoints: readonly string[], timing: ClientTiming, random: RandomState) {
+  constructor(endpoints: readonly string[], timing: ClientTiming, random: RandomState, forwarding = false) {
     assert(endpoints.length > 0, 'a client knows at least one endpoint');
     this.timing = timing;
     this.random = random;
+    this.forwarding = forwarding;
     this.isSecure = endpoints.every((endpoint) => endpoint.startsWith('wss:'));
     for (const endpoint of endpoints) this.add(endpoint, null, true);
   }
@@ -46,14 +81,50 @@ export class EndpointBook {
     return this.members;
   }
   troubles(): readonly string[] {
-    return this.entries.flatMap(({ endpoint, trouble }) => (trouble === null ? [] : [`${endpoint}: ${trouble}`]));
+    return this.withRoutes().flatMap(({ endpoint, trouble }) => (trouble === null ? [] : [`${endpoint}: ${trouble}`]));
   }
 
   /** An endpoint greeted as this replica. What was dialled beats what members say of each other. */
-  greeted(endpoint: string, { replica, view, members }: Welcome): void {
+  greeted(endpoint: string, { replica, view, members }: Welcome, nowMs: number): void {
     const entry = this.find(endpoint);
-    if (entry !== undefined) Object.assign(entry, { replica, failures: 0, nextTryMs: 0, trouble: null });
+    const working = { failures: 0, nextTryMs: 0, trouble: null, wasReached: true };
+    if (entry?.via === null) Object.assign(entry, working, { replica });
+    else if (entry?.replica === replica) {
+      Object.assign(entry, working);
+      Object.assign(entry.via, working);
+      this.wasForwarded = true;
+    } else this.failed(endpoint, `replica ${replica} did not forward the connection; upgrade it`, nowMs);
     this.told(epochOf(view), members);
+  }
+
+  /** Another connection of this client has been welcomed at the endpoint. */
+  reached(endpoint: string): void {
+    const entry = this.find(endpoint);
+    if (entry !== undefined) entry.wasReached = true;
+  }
+
+  /** The endpoint that a forwarded route goes through, or null if this is not such a route. */
+  viaOf(endpoint: string): string | null {
+    return this.find(endpoint)?.via?.endpoint ?? null;
+  }
+
+  /** This client has needed forwarding, and the address has never answered: it is probably in another network. */
+  isUnlikely(endpoint: string): boolean {
+    return this.wasForwarded && this.isUnproven(endpoint);
+  }
+
+  /** The address has never answered, and another one that could forward has. */
+  isUnproven(endpoint: string): boolean {
+    return (
+      this.forwarding && this.find(endpoint)?.wasReached === false && this.entries.some((entry) => entry.wasReached)
+    );
+  }
+
+  /** An address that would replace this forwarded route with a direct connection. */
+  shortcut(route: string): string | null {
+    const { via, replica } = this.find(route) ?? {};
+    if (via === null) return null;
+    return healthiest(this.entries.filter((entry) => entry.replica === replica && entry !== via))?.endpoint ?? null;
   }
 
   /** Whether there may be members by now that this book lacks: whoever stays connected while they change has to ask. */
@@ -88,26 +159,66 @@ export class EndpointBook {
     entry.trouble = trouble;
     const { redialMs, redialMaxMs } = this.timing;
     const pauseMs = Math.min(redialMaxMs, redialMs * 2 ** Math.min(entry.failures, 16));
+    if (entry.failures === 0) entry.failingSinceMs = nowMs;
     entry.failures++;
     entry.nextTryMs = nowMs + pauseMs * (0.5 + randomFloat(this.random));
   }
 
   /** Where this replica can be dialled now. */
   of(replica: ReplicaId, nowMs: number): string | null {
-    const candidates = this.entries.filter((entry) => entry.replica === replica && entry.nextTryMs <= nowMs);
-    const [best] = candidates.sort((a, b) => a.failures - b.failures);
-    return best?.endpoint ?? null;
+    const route = this.forwardedRoute(replica, nowMs);
+    const candidates = route?.via?.failures === 0 ? [route] : this.entries.filter((entry) => entry.replica === replica);
+    return healthiest(candidates.filter((entry) => entry.nextTryMs <= nowMs))?.endpoint ?? null;
   }
 
   /** The next endpoint in turn that may be dialled now, leaving one out. */
   next(except: string | null, nowMs: number): string | null {
-    for (let i = 0; i < this.entries.length; i++) {
-      const entry = this.entries[(this.turn + i) % this.entries.length];
-      if (entry === undefined || entry.endpoint === except || entry.nextTryMs > nowMs) continue;
-      this.turn = (this.turn + i + 1) % this.entries.length;
-      return entry.endpoint;
-    }
-    return null;
+    const routes = this.rotation(nowMs);
+    const pick = (turn: 'all' | 'reached'): Entry | undefined => {
+      for (let i = 0; i < routes.length; i++) {
+        const entry = routes[(this.turns[turn] + i) % routes.length];
+        if (entry === undefined || entry.endpoint === except || entry.nextTryMs > nowMs) continue;
+        if (turn === 'reached' && !entry.wasReached) continue;
+        this.turns[turn] = (this.turns[turn] + i + 1) % routes.length;
+        return entry;
+      }
+      return undefined;
+    };
+    // Each unreachable address may cost a whole timeout, so a proven one gets a turn after each.
+    const wasInVain = this.forwarding && this.previous?.wasReached === false;
+    this.previous = (wasInVain ? pick('reached') : undefined) ?? pick('all');
+    return this.previous?.endpoint ?? null;
+  }
+
+  /** How many routes `next` goes through. */
+  routeCount(nowMs: number): number {
+    return this.rotation(nowMs).filter((entry) => entry !== undefined).length;
+  }
+
+  /** Has a slot for every member, so that positions stay put when forwarded routes come and go. */
+  private rotation(nowMs: number): readonly (Entry | undefined)[] {
+    if (!this.forwarding) return this.entries;
+    return [...this.entries, ...this.members.map(({ replica }) => this.forwardedRoute(replica, nowMs))];
+  }
+
+  /** Undefined while a direct address is worth trying: it has not failed, or it worked until a moment ago. */
+  private forwardedRoute(replica: ReplicaId, nowMs: number): Entry | undefined {
+    const isPromising = ({ failures, wasReached, failingSinceMs }: Entry): boolean =>
+      failures === 0 || (wasReached && nowMs - failingSinceMs < this.timing.greetingTimeoutMs);
+    if (!this.forwarding || this.entries.some((entry) => entry.replica === replica && isPromising(entry)))
+      return undefined;
+    const gateways = this.entries.filter((entry) => entry.wasReached && entry.replica !== replica);
+    const working = gateways.filter(({ failures }) => failures === 0);
+    const routes = (working.length > 0 ? working : gateways).map((via) => {
+      const route = via.routes.get(replica) ?? newEntry(replicaUrl(via.endpoint, replica), replica, false, via);
+      via.routes.set(replica, route);
+      return route;
+    });
+    return healthiest(routes);
+  }
+
+  private withRoutes(): readonly Entry[] {
+    return this.entries.flatMap((entry) => [entry, ...entry.routes.values()]);
   }
 
   private add(endpoint: string, replica: ReplicaId | null, isGiven: boolean): void {
@@ -121,7 +232,7 @@ export class EndpointBook {
       if (left < 0) return;
       this.entries.splice(left, 1);
     }
-    this.entries.push({ endpoint, isGiven, replica, failures: 0, nextTryMs: 0, trouble: null });
+    this.entries.push(newEntry(endpoint, replica, isGiven, null));
   }
 
   /** Nobody is said to be there any more. One that was given may be a name that no member calls itself by. */
@@ -131,6 +242,6 @@ export class EndpointBook {
 
   /** Undefined: it had to make room while it was dialled. */
   private find(endpoint: string): Entry | undefined {
-    return this.entries.find((candidate) => candidate.endpoint === endpoint);
+    return this.withRoutes().find((candidate) => candidate.endpoint === endpoint);
   }
 }

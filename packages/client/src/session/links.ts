@@ -12,6 +12,8 @@ type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 export interface Link {
   readonly number: ConnectionNumber;
   readonly endpoint: string;
+  /** Dialled with a request to forward it. */
+  readonly isForwarded: boolean;
   phase: 'dialling' | 'greeting' | 'ready';
   /** When the phase began. */
   sinceMs: number;
@@ -37,6 +39,8 @@ const lateFactor = 10;
 const slowLineBytes = 500_000;
 /** After so many connections that went silent a line is taken for no slower: over a minute for the largest request. */
 const silencesMax = 5;
+/** How often the pause between a forwarded client's direct dials doubles: from a second to about a minute. */
+const shortcutDoublingsMax = 6;
 
 /**
  * Which connections there are and which of them requests go to. Mostly two: the active one, and a scout that
@@ -70,6 +74,11 @@ export class Links {
   private quiet: Link | null = null;
   /** Not welcomed in time: nobody is there, or the line is slow, and then the next dial would take as long again. */
   private late: Link | null = null;
+  /** A direct dial to the primary beside a forwarded active link, which it replaces if it succeeds. */
+  private shortcut: Link | null = null;
+  /** Such dials since the active link became active, and when the last one ended. */
+  private shortcuts = 0;
+  private shortcutMs = 0;
 
   constructor(
     options: SessionOptions,
@@ -87,7 +96,9 @@ export class Links {
   }
 
   find(number: ConnectionNumber): Link | null {
-    return [this.active, this.scout, this.quiet, this.late].find((link) => link?.number === number) ?? null;
+    return (
+      [this.active, this.scout, this.quiet, this.late, this.shortcut].find((link) => link?.number === number) ?? null
+    );
   }
 
   isPrimary(link: Link | null): boolean {
@@ -101,6 +112,7 @@ export class Links {
 
   connected(link: Link, nowMs: number): void {
     link.phase = 'greeting';
+    link.sinceMs = nowMs;
     link.heardMs = nowMs;
     const { client, cluster } = this;
     const { newest: protocolVersion, oldest: protocolVersionOldest } = this.codec.versions;
@@ -115,7 +127,7 @@ export class Links {
     link.sinceMs = nowMs;
     link.replica = welcome.replica;
     link.version = welcome.protocolVersion;
-    this.book.greeted(link.endpoint, welcome);
+    this.book.greeted(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
   }
 
@@ -143,6 +155,7 @@ export class Links {
     this.book.failed(link.endpoint, reason, nowMs);
     if (this.active !== link) {
       if (this.scout === link) this.scout = null;
+      else if (this.shortcut === link) this.shortcut = null;
       else this.late = null;
       return false;
     }
@@ -168,13 +181,58 @@ export class Links {
       if (link !== null) link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
     this.passLateScout(nowMs);
     this.lookAfterLate(nowMs);
-    const promoted = this.promote(nowMs, doubt, anybodyHelps);
+    const promoted = this.promote(nowMs, doubt, anybodyHelps) || this.takeShortcut(nowMs);
     // A link that was just promoted has not had the time to disappoint.
     const doubted = doubt && !promoted;
     if (this.isPrimary(this.active) && !doubted) this.releaseScouts();
     else if (this.scout === null) this.dial(nowMs, doubted);
     this.askForMembers(nowMs);
     return promoted;
+  }
+
+  /** The active link is forwarded although the primary has an address of its own, which is tried now and then. */
+  seeksShortcut(): boolean {
+    return this.active?.isForwarded === true && this.book.shortcut(this.active.endpoint) !== null;
+  }
+
+  /**
+   * A direct link is ready, and takes over once the forwarded one has nothing in flight. Nothing may be sent until then:
+   * a query that had to be repeated on the new link could see writes issued after it.
+   */
+  isDraining(): boolean {
+    return this.isPrimary(this.shortcut);
+  }
+
+  /** True when a direct link has replaced the forwarded one. */
+  private takeShortcut(nowMs: number): boolean {
+    const { shortcut, timing } = this;
+    const active = this.toPrimary();
+    if (active?.isForwarded !== true) this.releaseShortcut();
+    else if (shortcut === null) this.dialShortcut(active, nowMs);
+    else if (this.isDraining() && this.flight.oldestSentMs() === Number.POSITIVE_INFINITY) {
+      this.emit({ type: 'disconnect', connection: active.number });
+      this.active = shortcut;
+      this.shortcut = null;
+      return true;
+    } else {
+      this.shortcutMs = nowMs;
+      const timeoutMs = timing.greetingTimeoutMs * (shortcut.phase === 'dialling' ? lateFactor : 1);
+      if (nowMs - shortcut.sinceMs > timeoutMs) this.drop(shortcut, `not usable within ${timeoutMs} ms`, nowMs);
+    }
+    return false;
+  }
+
+  private dialShortcut(active: Link, nowMs: number): void {
+    if (nowMs - this.shortcutMs < this.timing.redialMaxMs * 2 ** Math.min(this.shortcuts, shortcutDoublingsMax)) return;
+    this.shortcuts += 1;
+    this.shortcutMs = nowMs;
+    const endpoint = this.book.shortcut(active.endpoint);
+    if (endpoint !== null) this.shortcut = this.open(endpoint, nowMs);
+  }
+
+  private releaseShortcut(): void {
+    if (this.shortcut !== null) this.emit({ type: 'disconnect', connection: this.shortcut.number });
+    this.shortcut = null;
   }
 
   /** There are some to ask for, also while nobody calls. */
@@ -223,6 +281,7 @@ export class Links {
   closeAll(): void {
     this.releaseQuiet();
     this.releaseScouts();
+    this.releaseShortcut();
     if (this.active !== null) this.emit({ type: 'disconnect', connection: this.active.number });
     this.active = null;
   }
@@ -236,9 +295,14 @@ export class Links {
     // The primary itself is worth more patience than somebody who might know where it is.
     const primary = known === null ? null : this.book.of(known.primary, nowMs);
     const inTheWay = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
-    const patienceMs = inTheWay ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
+    const patienceMs =
+      inTheWay || this.book.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
     if (waitedMs <= patienceMs) return;
     const reason = `no welcome within ${patienceMs} ms`;
+    // A slow route that is known to exist needs the extra time more than an address that has never answered.
+    if (this.late !== null && this.book.isUnproven(this.late.endpoint) && !this.book.isUnproven(scout.endpoint)) {
+      this.drop(this.late, 'no welcome after all', nowMs);
+    }
     if (this.late !== null) return void this.drop(scout, reason, nowMs);
     this.book.failed(scout.endpoint, reason, nowMs);
     this.late = scout;
@@ -270,6 +334,9 @@ export class Links {
       else if (active !== null) this.emit({ type: 'disconnect', connection: active.number });
       this.active = scout;
       this.scout = null;
+      this.releaseShortcut();
+      this.shortcuts = 0;
+      this.shortcutMs = nowMs;
       return true;
     }
     // It is no better; after a while somebody else may know more.
@@ -306,9 +373,14 @@ export class Links {
     // A primary quiet for long is dialled afresh too: it may be the connection that is dead. In turn with others, if
     // there are any who may be dialled now.
     const isDead = this.isDead(doubt, nowMs);
-    const useful = primary !== null && (primary !== except || (isDead && this.nextNumber % 2 === 0));
+    // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
+    const isOther = primary !== except || !this.isPrimary(this.active);
+    const useful = primary !== null && (isOther || (isDead && this.nextNumber % 2 === 0));
     const endpoint = useful ? primary : (this.book.next(except, nowMs) ?? (isDead ? primary : null));
-    if (endpoint === null) return;
+    if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
+  }
+
+  private open(endpoint: string, nowMs: number): Link {
     const number = this.nextNumber++;
     const times = {
       sinceMs: nowMs,
@@ -317,7 +389,8 @@ export class Links {
       unheardMs: Number.POSITIVE_INFINITY,
       askedMs: nowMs,
     };
-    this.scout = { number, endpoint, phase: 'dialling', replica: null, version: 0, isAsked: false, ...times };
+    const isForwarded = this.book.viaOf(endpoint) !== null;
     this.emit({ type: 'connect', connection: number, endpoint });
+    return { number, endpoint, isForwarded, phase: 'dialling', replica: null, version: 0, isAsked: false, ...times };
   }
 }

@@ -24,6 +24,11 @@ export interface SessionOptions {
   /** For jitter; advanced by the session. */
   readonly random: RandomState;
   readonly timing?: Partial<ClientTiming>;
+  /**
+   * The shell can dial `ws://host:port/?replica=N`, which reaches a replica through another node.
+   * @default false
+   */
+  readonly forwarding?: boolean;
 }
 
 export type SessionInput =

@@ -61,7 +61,7 @@ class Session implements ClientSession {
   constructor(options: SessionOptions) {
     this.options = options;
     this.timing = { ...defaultTiming, ...options.timing };
-    this.book = new EndpointBook(options.endpoints, this.timing, options.random);
+    this.book = new EndpointBook(options.endpoints, this.timing, options.random, options.forwarding);
     const emit = (output: SessionOutput): void => {
       this.outputs.push(output);
     };
@@ -87,7 +87,7 @@ class Session implements ClientSession {
     if (this.closed) return null;
     if (this.calls.size > 0 || this.links.scout !== null || !this.welcomed) return tickMs;
     if (this.links.toPrimary() === null) return idleTickMs;
-    return this.links.lacksMembers() ? restTickMs : null;
+    return this.links.lacksMembers() || this.links.seeksShortcut() ? restTickMs : null;
   }
 
   look(): SessionView {
@@ -96,7 +96,7 @@ class Session implements ClientSession {
       endpoints: this.book.list(),
       members: this.book.known(),
       cluster: this.links.cluster,
-      connectedTo: active?.endpoint ?? null,
+      connectedTo: active === null ? null : (this.book.viaOf(active.endpoint) ?? active.endpoint),
       view: known?.view ?? null,
       primary: known?.primary ?? null,
       registered: this.sender.session !== noSession,
@@ -170,9 +170,10 @@ class Session implements ClientSession {
       const { reason, message } = this.refusals.last;
       return `the cluster refused with "${reason}"${message === undefined ? '' : ` (${message})`}`;
     }
-    if (active === null) return `no endpoint answers (${this.book.troubles().join('; ') || 'still dialling'})`;
+    const troubles = this.book.troubles().join('; ') || 'still dialling';
+    if (active === null) return `no endpoint answers (${troubles})`;
     if (!this.links.isPrimary(active))
-      return `${active.endpoint} answers, but primary ${known?.primary} of view ${known?.view} is not reached`;
+      return `${active.endpoint} answers, but primary ${known?.primary} of view ${known?.view} is not reached (${troubles})`;
     return `${active.endpoint} has not replied`;
   }
 
@@ -189,7 +190,7 @@ class Session implements ClientSession {
       this.refusals.startOver();
     }
     this.sender.loseLate(nowMs);
-    if (!this.refusals.isPaused(nowMs)) this.sender.pump(nowMs);
+    if (!this.refusals.isPaused(nowMs) && !this.links.isDraining()) this.sender.pump(nowMs);
   }
 
   /** The active link does not do what is asked of it: it refuses, or it is silent with something in flight. */

@@ -34,6 +34,10 @@ export interface WatchSessionOptions {
   /** The cluster whose positions these are. */
   readonly cluster: ClusterId | null;
   readonly timing?: Partial<ClientTiming>;
+  /** As in `SessionOptions`. */
+  readonly forwarding?: boolean;
+  /** An endpoint that the client's calls have reached: the fallback when an advertised address does not answer. */
+  readonly reached?: string | null;
 }
 
 export type WatchInput =
@@ -129,7 +133,13 @@ export class WatchSession {
     // Watchers spread over the replicas: each begins at another one.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
-    this.book = new EndpointBook([...endpoints.slice(first), ...endpoints.slice(0, first)], this.timing, random);
+    this.book = new EndpointBook(
+      [...endpoints.slice(first), ...endpoints.slice(0, first)],
+      this.timing,
+      random,
+      options.forwarding,
+    );
+    if (typeof options.reached === 'string') this.book.reached(options.reached);
   }
 
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
@@ -293,7 +303,7 @@ export class WatchSession {
         this.unwelcomed = 0;
         link.isReady = true;
         link.version = message.protocolVersion;
-        this.book.greeted(link.endpoint, message);
+        this.book.greeted(link.endpoint, message, nowMs);
         for (const [number, watch] of this.watches) this.ask(number, watch);
         return;
       case 'changes':
@@ -339,7 +349,7 @@ export class WatchSession {
     // The tenant was there when the watch began, with the columns that it names. A replica that lags behind has not come
     // to them yet; one of the others has.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
-    if (ended.reason === 'elsewhere' || (isEarly && ++watch.strange < this.book.list().length)) {
+    if (ended.reason === 'elsewhere' || (isEarly && ++watch.strange < this.book.routeCount(nowMs))) {
       return this.drop(link, ended.message, nowMs);
     }
     if (ended.reason === 'gone') return this.fail(ended.watch, resync(ended.message, ended.oldest));

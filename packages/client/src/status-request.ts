@@ -1,0 +1,76 @@
+import { protocolVersion, protocolVersionOldest } from '@kimberlite/base';
+import { createCodec, type StatusRow } from '@kimberlite/wire';
+import { timerMsMax } from './driver.ts';
+import { randomClientId } from './random-client-id.ts';
+import { awaitsDnsText, lookupWaitMaxMs, type Platform } from './socket.ts';
+
+export type StatusAnswer =
+  | { readonly ok: true; readonly row: StatusRow }
+  | { readonly ok: false; readonly trouble: string; readonly timedOut?: true };
+
+/** Interval between checks whether a dial is still waiting for DNS. */
+const dnsCheckMs = 100;
+
+/** Asks the node at a URL for its row, on a connection of its own. The timeout restarts while DNS stalls the dial. */
+export function requestStatus(
+  platform: Platform,
+  url: string,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<StatusAnswer> {
+  const codec = createCodec({ hasher: platform.hasher, crc32: platform.crc32 });
+  return new Promise((resolve) => {
+    let done = false;
+    const end = (answer: StatusAnswer): void => {
+      if (done) return;
+      done = true;
+      cancelTimeout();
+      signal.removeEventListener('abort', aborted);
+      void socket.close().then(() => resolve(answer));
+    };
+    const aborted = (): void => end({ ok: false, trouble: 'cancelled' });
+    signal.addEventListener('abort', aborted);
+    const cancelTimeout = startTimeout(platform, url, timeoutMs, (trouble) =>
+      end({ ok: false, trouble, timedOut: true }),
+    );
+    const socket = platform.dial(url, {
+      onOpen: () => {
+        const client = randomClientId();
+        const hello = { type: 'hello', protocolVersion, protocolVersionOldest, client, cluster: null } as const;
+        // A greeting as well: it is understood before a version is agreed on.
+        socket.send(codec.encodeClientFrame([hello, { type: 'status' }]));
+      },
+      onFrame: (frame) => {
+        const messages = codec.decodeServerFrame(frame);
+        if (!messages.ok) return end({ ok: false, trouble: messages.error.message });
+        for (const message of messages.value) {
+          if (message.type === 'status') return end({ ok: true, row: message.row });
+          if (message.type === 'error') return end({ ok: false, trouble: message.message });
+        }
+      },
+      onClose: (reason) => end({ ok: false, trouble: reason }),
+    });
+  });
+}
+
+/** Returns a function that cancels the timeout. */
+function startTimeout(
+  { awaitsDns }: Platform,
+  url: string,
+  timeoutMs: number,
+  expired: (why: string) => void,
+): () => void {
+  const expire = (): void => expired(awaitsDns(url) ? awaitsDnsText : `no answer within ${timeoutMs} ms`);
+  const delayMs = Math.min(timeoutMs, timerMsMax);
+  const lookupUntilMs = performance.now() + lookupWaitMaxMs;
+  let timer = setTimeout(expire, delayMs);
+  const check = setInterval(() => {
+    if (!awaitsDns(url) || performance.now() > lookupUntilMs) return;
+    clearTimeout(timer);
+    timer = setTimeout(expire, delayMs);
+  }, dnsCheckMs);
+  return () => {
+    clearTimeout(timer);
+    clearInterval(check);
+  };
+}

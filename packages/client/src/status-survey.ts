@@ -1,0 +1,142 @@
+import { replicasMax } from '@kimberlite/base';
+import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire';
+import type { Platform } from './socket.ts';
+import { requestStatus, type StatusAnswer } from './status-request.ts';
+
+/** A replica's own row, and the endpoint through which it came. */
+type Row = StatusRow & { readonly via: string };
+
+export interface Survey {
+  /** All of one cluster: that of the first endpoint that answered. */
+  readonly rows: readonly Row[];
+  /** Why a member has no row, by replica. */
+  readonly troubles: ReadonlyMap<number, string>;
+  /** The given endpoints at which no node answered. */
+  readonly unanswered: readonly { readonly endpoint: string; readonly trouble: string }[];
+}
+
+/** Yields a row, or the reason why there is none. */
+type Attempt = (signal: AbortSignal) => Promise<Row | string>;
+type Wanted = Pick<StatusRow, 'cluster' | 'replica'>;
+
+/** How long an attempt runs alone. An address in another network, or a node that hangs, never answers. */
+const headStartMs = 250;
+/** Dials per attempt at an address that may be a balancer, which can pick nodes that are down or cut off. */
+const balancerDialsMax = replicasMax;
+
+/** Fetches every member's row from the member itself: directly where possible, otherwise through another node. */
+export async function survey(platform: Platform, endpoints: readonly string[], timeoutMs: number): Promise<Survey> {
+  const finder = new RowFinder(platform, timeoutMs);
+  const given = await finder.askGiven([...new Set(endpoints)]);
+  const answered = [...given.values()].filter((found) => typeof found !== 'string');
+  const unanswered = [...given].flatMap(([endpoint, trouble]) =>
+    typeof trouble === 'string' ? [{ endpoint, trouble }] : [],
+  );
+  const cluster = answered[0]?.cluster;
+  const gateways = answered.filter((row) => row.cluster === cluster);
+  const rows = [...gateways];
+  const troubles = new Map<number, string>();
+  // A row may name members that the earlier rows did not. Each round settles at least one replica.
+  for (;;) {
+    const members = new Set(rows.flatMap((row) => row.members.map(({ replica }) => replica)));
+    const missing = [...members].filter(
+      (replica) => !troubles.has(replica) && !rows.some((row) => row.replica === replica),
+    );
+    if (cluster === undefined || missing.length === 0) return { rows, troubles, unanswered };
+    await Promise.all(
+      missing.map(async (replica) => {
+        const wanted = { cluster, replica };
+        const found = await firstRow([...finder.direct(rows, wanted), ...finder.forwarded(gateways, wanted)]);
+        if (typeof found === 'string') troubles.set(replica, found);
+        else rows.push(found);
+      }),
+    );
+  }
+}
+
+/** The ways to get a row. */
+class RowFinder {
+  private readonly ask: (url: string, signal: AbortSignal) => Promise<StatusAnswer>;
+  private given: ReadonlyMap<string, Row | string> = new Map();
+
+  constructor(platform: Platform, timeoutMs: number) {
+    this.ask = (url, signal) => requestStatus(platform, url, timeoutMs, signal);
+  }
+
+  /** Asks whichever node is at each endpoint. A lone endpoint may be a balancer, and gets a second attempt. */
+  async askGiven(endpoints: readonly string[]): Promise<ReadonlyMap<string, Row | string>> {
+    const asked = endpoints.map(async (url) => {
+      const attempt = this.attempt(url, url, null, Math.ceil(balancerDialsMax / endpoints.length));
+      return [url, await firstRow(endpoints.length === 1 ? [attempt, attempt] : [attempt])] as const;
+    });
+    this.given = new Map(await Promise.all(asked));
+    return this.given;
+  }
+
+  /** One attempt per address that the replica is said to advertise. */
+  direct(rows: readonly Row[], wanted: Wanted): readonly Attempt[] {
+    const advertised = rows.flatMap(
+      ({ members }) => members.find(({ replica }) => replica === wanted.replica)?.endpoint ?? [],
+    );
+    return [...new Set(advertised)].map((url) => {
+      const known = this.given.get(url);
+      return known === undefined ? this.attempt(url, url, wanted, 1) : async () => checked(known, wanted);
+    });
+  }
+
+  /** Attempts through each endpoint that answered and may be able to forward. */
+  forwarded(gateways: readonly Row[], wanted: Wanted): readonly Attempt[] {
+    return gateways.flatMap((row) => {
+      const attempt = (dialsMax: number): Attempt =>
+        this.attempt(replicaUrl(row.via, wanted.replica), row.via, wanted, dialsMax);
+      if (mayBeBalancer(row)) return row.members.map(() => attempt(balancerDialsMax));
+      return row.versionNewest >= forwardingVersion ? [attempt(1)] : [];
+    });
+  }
+
+  /** Dials again after any failure but a timeout. */
+  private attempt(url: string, via: string, wanted: Wanted | null, dialsMax: number): Attempt {
+    return async (signal) => {
+      for (let dials = 1; ; dials++) {
+        const answer = await this.ask(url, signal);
+        const found = answer.ok ? checked({ ...answer.row, via }, wanted) : answer.trouble;
+        if (typeof found !== 'string' || dials === dialsMax || 'timedOut' in answer || signal.aborted) return found;
+      }
+    };
+  }
+}
+
+function checked(found: Row | string, wanted: Wanted | null): Row | string {
+  if (typeof found === 'string' || wanted === null) return found;
+  if (found.cluster !== wanted.cluster) return `there is a node of cluster ${found.cluster}`;
+  return found.replica === wanted.replica ? found : `replica ${found.replica} answered at ${found.via}`;
+}
+
+/** False if the row came from the node's own address and the other members advertise different ones. */
+function mayBeBalancer({ via, endpoint, members }: Row): boolean {
+  return via !== endpoint || members.every((member) => member.endpoint === null || member.endpoint === via);
+}
+
+/** Starts each attempt when the one before has failed or had its head start. The first row cancels the rest. */
+async function firstRow(attempts: readonly Attempt[]): Promise<Row | string> {
+  const cancel = new AbortController();
+  const started: Promise<Row | string>[] = [];
+  for (const attempt of attempts) {
+    if (cancel.signal.aborted) break;
+    const result = attempt(cancel.signal);
+    started.push(result);
+    await new Promise<void>((next) => {
+      const timer = setTimeout(next, headStartMs);
+      void result.then((found) => {
+        if (typeof found !== 'string') cancel.abort();
+        clearTimeout(timer);
+        next();
+      });
+    });
+  }
+  const results = await Promise.all(started);
+  return (
+    results.find((found) => typeof found !== 'string') ??
+    ([...new Set(results)].join('; ') || 'no endpoint of it is known')
+  );
+}
