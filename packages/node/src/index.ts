@@ -1,3 +1,4 @@
+export { actionTimeoutMs, requestAction } from './action-socket.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
 export {
   checkConfig,

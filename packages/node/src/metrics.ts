@@ -167,6 +167,7 @@ const otherHelp: Readonly<Record<string, string>> = {
   peer_dials_total: 'attempts to connect to that replica',
   peer_refusals_total: 'connections between replicas that one side refused, by reason',
   client_connections: 'client connections now open',
+  client_connections_forwarded: 'client connections that this node now forwards to another replica',
   client_frames_received_total: 'frames received from clients',
   client_frames_sent_total: 'frames sent to clients',
   client_bytes_sent_total: 'bytes sent to clients',

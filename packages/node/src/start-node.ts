@@ -21,19 +21,20 @@ import {
 import { Access } from './access.ts';
 import { Acquaintances } from './acquaintances.ts';
 import { type Address, formatAddress, isWildcard, parseAddress, reachable } from './address.ts';
-import type { ChangeAnswer, ReplaceAnswer } from './admin-actions.ts';
+import { type AdminActions, type ChangeAnswer, type ReplaceAnswer, runAction } from './admin-actions.ts';
 import { AdminHttp, type Pages } from './admin-http.ts';
 import { ClientNetwork } from './client-network.ts';
 import { createClock } from './clock.ts';
 import type { NodeConfig } from './config.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
-import { clientsWithin } from './descriptors.ts';
+import { type DescriptorPlan, planDescriptors } from './descriptors.ts';
 import { createJournal } from './journal.ts';
 import { NodeMetrics } from './metrics.ts';
 import { PeerNetwork } from './peer-network.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from './platform-checksums.ts';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './readiness.ts';
 import { createAppliedEffects } from './replica-effects.ts';
+import { SocketBudget } from './socket-budget.ts';
 import { NodeTimers } from './timers.ts';
 import { version } from './version.ts';
 
@@ -91,6 +92,12 @@ class Node {
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   private readonly acquaintances: Acquaintances;
   private readonly timers: NodeTimers;
+  private readonly descriptors: DescriptorPlan;
+  private readonly actions: AdminActions = {
+    replace: (replica) => this.replace(replica),
+    change: (change, dryRun) => this.change(change, dryRun),
+    transfer: () => this.host.transfer(),
+  };
   private readonly peers: PeerNetwork;
   private readonly clients: ClientNetwork;
   private readonly admin: AdminHttp;
@@ -119,6 +126,7 @@ class Node {
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.acquaintances = new Acquaintances(config.dataDir, this.journal, config.replicas.length);
+    this.descriptors = planDescriptors(config.clientsMax);
     this.peers = this.makePeers(random);
     const access = this.makeAccess();
     this.clients = this.makeClients(access);
@@ -140,11 +148,8 @@ class Node {
       live: () => liveChecks(this.condition()),
       ready: () => readyChecks(this.condition()),
       started: () => startedChecks(this.condition()),
-      actions: {
-        replace: (replica) => this.replace(replica),
-        change: (change, dryRun) => this.change(change, dryRun),
-        transfer: () => this.host.transfer(),
-      },
+      actions: this.actions,
+      budget: new SocketBudget('admin', this.descriptors.sockets.admin, this.journal),
     });
   }
 
@@ -396,6 +401,8 @@ class Node {
       secret: peerSecret,
       codec: this.codec,
       queueBytesMax: peerQueueBytes,
+      budget: new SocketBudget('peer', this.descriptors.sockets.peer, this.journal),
+      forwarded: (upgrade) => this.clients.acceptForwarded(upgrade),
       random,
       receive: (from, frame) => this.host.receivePeer(from, frame),
       disagreed: (message) => this.refuseToFound(message),
@@ -418,11 +425,17 @@ class Node {
   }
 
   private makeClients(access: Access): ClientNetwork {
-    const { clientsMax, clientQueueBytes, clientQueueBytesTotal } = this.config;
+    const { clusterId, replica, clientsMax, clientQueueBytes, clientQueueBytesTotal } = this.config;
     return new ClientNetwork({
       access,
       codec: this.codec,
-      connectionsMax: clientsWithin(clientsMax),
+      replica,
+      connectionsMax: clientsMax,
+      descriptorsMax: this.descriptors.clients,
+      budget: new SocketBudget('client', this.descriptors.sockets.client, this.journal),
+      forwarding: this.peers.forwarding,
+      isPrimary: () => this.host.status()?.role === 'primary',
+      act: (route, meant) => runAction(this.actions, route, { meant, own: clusterId }),
       queueBytesMax: clientQueueBytes,
       queueBytesTotalMax: clientQueueBytesTotal,
       opened: (connection) => this.host.clientOpened(connection),
