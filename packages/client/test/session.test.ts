@@ -533,6 +533,24 @@ describe('evictions (pitfall 36)', () => {
     expect([bench.fate(refused), bench.fate(waiting)]).toEqual(['ok', 'ok']);
   });
 
+  it('also repeats, in order, what was sent after a refused request', () => {
+    const bench = new Bench();
+    const connection = bench.open();
+    const calls = ['first', 'second'].map((name) => {
+      const call = bench.command(name);
+      bench.flush();
+      return call;
+    });
+    const [first] = bench.requests.splice(0);
+    bench.refuse(first as never, 'window-full');
+    bench.reply(connection, { type: 'evicted', session: 10 });
+    bench.reply(connection, { type: 'registered', session: 99 });
+    const request = bench.take();
+    expect(bench.names(request)).toEqual(['first', 'second']);
+    bench.accept(request);
+    expect(calls.map((call) => bench.fate(call))).toEqual(['ok', 'ok']);
+  });
+
   it('an eviction of an older session means nothing', () => {
     const bench = new Bench();
     const connection = bench.open();
@@ -544,6 +562,19 @@ describe('evictions (pitfall 36)', () => {
 });
 
 describe('finding the primary', () => {
+  it('does not count a stall of its own process as silence of the primary', () => {
+    const bench = new Bench();
+    bench.open();
+    bench.command('a');
+    bench.flush();
+    const isLooking = () => bench.isLinked('ws://1') || bench.isLinked('ws://2');
+    bench.now += 1500;
+    bench.tick(10);
+    expect(isLooking()).toBe(false);
+    bench.tick(300);
+    expect(isLooking()).toBe(true);
+  });
+
   it('follows the welcome of a backup', () => {
     const bench = new Bench();
     bench.flush();

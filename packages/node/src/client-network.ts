@@ -18,6 +18,8 @@ import {
   clientsPerTurn,
   handshakeTimeoutMs,
   livenessTickMs,
+  pingSliceMs,
+  pingsPerSlice,
   serverSocketOptions,
   upgradeServerOptions,
 } from './socket-limits.ts';
@@ -68,6 +70,7 @@ export class ClientNetwork implements Clients {
   /** Added to connections with much waiting since the total was looked at. */
   private uncountedBytes = 0;
   private liveness: NodeJS.Timeout | undefined;
+  private nextPings: NodeJS.Timeout | undefined;
   private stopped = false;
 
   constructor(options: ClientNetworkOptions) {
@@ -130,6 +133,7 @@ export class ClientNetwork implements Clients {
   async stop(): Promise<void> {
     this.stopped = true;
     clearInterval(this.liveness);
+    clearTimeout(this.nextPings);
     for (const link of this.links.values()) this.hangUp(link, 'stopping', 'this node stops; use another one');
     for (const socket of this.tunnels) socket.destroy();
     for (const socket of this.actions) socket.terminate();
@@ -299,7 +303,15 @@ export class ClientNetwork implements Clients {
   }
 
   private tick(): void {
-    for (const link of this.links.values()) {
+    if (this.nextPings === undefined) this.ping([...this.links.values()]);
+  }
+
+  /** Checks the links a slice at a time. With thousands of clients, one round spans several ticks. */
+  private ping(due: ClientLink[]): void {
+    const slice = due.splice(0, pingsPerSlice);
+    this.nextPings = due.length === 0 ? undefined : setTimeout(() => this.ping(due), pingSliceMs);
+    for (const link of slice) {
+      if (!this.links.has(link.id)) continue;
       if (link.tick()) continue;
       if (link.waitingBytes > worthCountingBytes) this.dropSlow(link);
       else {

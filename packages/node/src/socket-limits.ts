@@ -14,6 +14,10 @@ export const strangersMax = 64;
 /** Between two looks at whether the other end is alive. */
 export const livenessTickMs = 1000;
 
+/** Clients pinged at once, and the pause before the next ones. Pinging thousands at once would delay heartbeats. */
+export const pingsPerSlice = 100;
+export const pingSliceMs = 50;
+
 /**
  * Ticks without a sign of life after which a connection counts as dead. Ticks, not time: a process that was stopped
  * itself has not waited.

@@ -88,3 +88,5 @@ export const tickMs = 10;
 export const idleTickMs = 100;
 /** And for one that only does not know all members. */
 export const restTickMs = 1_000;
+/** A longer gap between the ticks of a waiting session means that its process was stalled. */
+export const stallMs = 5 * tickMs;

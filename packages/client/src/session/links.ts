@@ -2,7 +2,7 @@ import type { ClientId, ClusterId, ReplicaId, View } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire';
 import type { EndpointBook } from './endpoint-book.ts';
 import { HeldUp } from './held-up.ts';
-import { type ClientTiming, tickMs } from './limits.ts';
+import { type ClientTiming, stallMs } from './limits.ts';
 import type { RequestsInFlight } from './requests-in-flight.ts';
 import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';
 
@@ -61,7 +61,7 @@ export class Links {
   private readonly emit: (output: SessionOutput) => void;
   private nextNumber = 1;
   /** A session with a scout is told the time every few milliseconds. */
-  private readonly heldUp = new HeldUp(5 * tickMs);
+  private readonly heldUp = new HeldUp(stallMs);
   /** Connections that were given up for their silence since a request was answered at once. */
   private silences = 0;
   /** The members were asked for, so many times in vain. */

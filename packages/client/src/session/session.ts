@@ -3,7 +3,7 @@ import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberli
 import type { Call } from './call-queue.ts';
 import { EndpointBook } from './endpoint-book.ts';
 import { type ClientErrorCode, failure } from './failure.ts';
-import { type ClientTiming, defaultTiming, idleTickMs, restTickMs, tickMs } from './limits.ts';
+import { type ClientTiming, defaultTiming, idleTickMs, restTickMs, stallMs, tickMs } from './limits.ts';
 import { type Link, Links } from './links.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { type Refusal, Refusals } from './refusals.ts';
@@ -52,6 +52,9 @@ class Session implements ClientSession {
   private readonly sender: Sender;
   private readonly refusals: Refusals;
   private welcomed = false;
+  /** Time since the active connection last replied, not counting stalls of this process. */
+  private listenedMs = 0;
+  private turnMs = 0;
   /** Of the last notice. */
   private noticedPosition = 0;
   /** What was told of that position: one command may be worth several. */
@@ -180,6 +183,8 @@ class Session implements ClientSession {
   // ---- one turn
 
   private turn(nowMs: number): void {
+    this.listenedMs += Math.min(nowMs - this.turnMs, stallMs);
+    this.turnMs = nowMs;
     this.expire(nowMs, false);
     this.flight.advance();
     if (this.calls.size === 0) this.links.releaseQuiet();
@@ -200,6 +205,8 @@ class Session implements ClientSession {
     if (this.refusals.castDoubt) return true;
     const before = nowMs - this.timing.silenceMs;
     if (active.saidMs >= before) return false;
+    // A saturated process must not blame the node: the extra connections would only slow both down further.
+    if (this.listenedMs < this.timing.silenceMs) return false;
     return Math.min(active.unheardMs, this.sender.registrationSentMs ?? nowMs, this.flight.oldestSentMs()) < before;
   }
 
@@ -217,7 +224,10 @@ class Session implements ClientSession {
     if (messages.value.some(({ type }) => type !== 'status')) {
       link.saidMs = nowMs;
       link.unheardMs = Number.POSITIVE_INFINITY;
-      if (link === this.links.active) this.flight.noteAnswer();
+      if (link === this.links.active) {
+        this.flight.noteAnswer();
+        this.listenedMs = 0;
+      }
     }
     for (const message of lastEvicted(messages.value)) this.onMessage(link, message, nowMs);
   }
@@ -388,8 +398,11 @@ class Session implements ClientSession {
   private onEvicted(session: SessionNumber): void {
     if (session !== this.sender.session || session === noSession) return;
     const again: Call[] = [];
+    // Requests run in order, so none can have run after one that was never admitted.
+    let isAfterGap = false;
     for (const request of this.flight.requests.values()) {
-      if (certainlyNotAdmitted(request)) {
+      isAfterGap ||= certainlyNotAdmitted(request);
+      if (isAfterGap) {
         again.push(...request.calls);
         continue;
       }
