@@ -8,11 +8,41 @@ groups:
         labels: { severity: page }
         annotations: { summary: "No primary: writes and linearizable reads wait. runbook.md: no primary" }
       - alert: KimberliteNoMajority
-        # A primary that lost the others goes on calling itself one, so the alert above does not see this.
-        expr: 2 * (sum(kimberlite_replica_status{status="normal"}) or vector(0)) <= count(up{job="kimberlite"})
+        # An isolated primary keeps its role, so KimberliteNoPrimary stays silent. A node of protocol version 1 does not
+        # report quorum contact; its clock offset stands in, which disappears when it reaches no majority.
+        expr: absent((kimberlite_replica_has_quorum or on (instance) (0 * kimberlite_clock_offset_seconds + 1)) == 1)
         for: 10s
         labels: { severity: page }
-        annotations: { summary: "No majority of the nodes is up and normal: writes wait. runbook.md: no primary" }
+        annotations: { summary: "No replica is in contact with a quorum: writes wait. runbook.md: no primary" }
+      - alert: KimberliteCannotCommit
+        # The second part leaves out a deposed primary while a node of protocol version 1 leads a later view.
+        expr: >-
+          max(kimberlite_cluster_can_commit and on (instance) kimberlite_replica_is_primary == 1) == 0
+          unless on () (topk(1, kimberlite_replica_view and on (instance) kimberlite_replica_is_primary == 1)
+            unless on (instance) kimberlite_cluster_can_commit)
+        for: 15s
+        labels: { severity: page }
+        annotations: { summary: "The primary cannot commit writes; `kimberlite status` says why" }
+      - alert: KimberliteNoRedundancy
+        expr: kimberlite_cluster_can_lose == 0 and kimberlite_cluster_can_commit == 1 and kimberlite_cluster_voters > 2
+        for: 5m
+        labels: { severity: ticket }
+        annotations: { summary: "One more failure can stop writes; `kimberlite status` shows which replica or link is missing" }
+      - alert: KimberliteOutOfSync
+        expr: kimberlite_replica_has_quorum * kimberlite_replica_caught_up == 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} is isolated or does not catch up; see its /readyz" }
+      - alert: KimberliteWarning
+        expr: kimberlite_warning == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} reports {{ $labels.code }}; `kimberlite status` names the fix" }
+      - alert: KimberliteHeapHigh
+        expr: kimberlite_heap_live_bytes / kimberlite_heap_limit_bytes > 0.55
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "Data takes over 55% of the heap of {{ $labels.instance }}; growth stops at 65%" }
       - alert: KimberliteNodeDown
         expr: up{job="kimberlite"} == 0 or kimberlite_replica_up == 0
         for: 1m

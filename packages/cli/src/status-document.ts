@@ -1,4 +1,5 @@
 import type { ClusterStatus, ReplicaStatus } from '@kimberlite/client';
+import { clusterHealth, primaryRow } from '@kimberlite/wire';
 
 /** One replica in `status --json`: its own row and how far it is behind, or all we know of one that did not answer. */
 export type ReplicaRow = ReplicaStatus & { readonly lag: number | null };
@@ -10,8 +11,11 @@ export interface StatusDocument {
   readonly primary: number | null;
   /** How many more nodes may be lost before writes stop; 0 too when they have stopped already. */
   readonly canLose: number;
-  /** False: writes stand still until more nodes are up. A primary that lost the others goes on calling itself one. */
+  /** Whether the primary is in contact with enough voters to commit. An isolated primary keeps its role. */
   readonly hasQuorum: boolean;
+  /** Whether writes can commit now. If they cannot, `problem` says why. */
+  readonly canCommit: boolean;
+  readonly problem: string | null;
   readonly replicas: readonly ReplicaRow[];
 }
 
@@ -21,19 +25,11 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
   if (cluster === null || view === null) return null;
   const answered = status.replicas.flatMap((row) => (row.reachable ? [row] : []));
   const commitMax = Math.max(0, ...answered.map((row) => row.commit));
-  const serving = answered.find((row) => row.role === 'primary' && row.status === 'normal' && row.view === view);
-  const replicas = status.replicas.map((row) => ({ ...row, lag: row.reachable ? commitMax - row.commit : null }));
-  return {
-    cluster,
-    view,
-    primary: serving?.replica ?? null,
-    canLose: serving === undefined ? 0 : status.canLose,
-    hasQuorum: serving !== undefined && normalVoters(answered, serving).length * 2 > serving.voters.length,
-    replicas,
-  };
+  const lagOf = (row: AnsweredRow): number => Math.max(commitMax - row.commit, row.health?.lag ?? 0);
+  const replicas = status.replicas.map((row) => ({ ...row, lag: row.reachable ? lagOf(row) : null }));
+  const { canLose, hasQuorum, problem } = clusterHealth(answered);
+  const primary = primaryRow(answered)?.replica ?? null;
+  return { cluster, view, primary, canLose, hasQuorum, canCommit: problem === null, problem, replicas };
 }
 
 export type AnsweredRow = Extract<ReplicaStatus, { reachable: true }>;
-
-const normalVoters = (rows: readonly AnsweredRow[], { voters, view }: AnsweredRow): readonly AnsweredRow[] =>
-  rows.filter((row) => row.status === 'normal' && row.view === view && voters.includes(row.replica));

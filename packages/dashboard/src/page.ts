@@ -26,7 +26,7 @@ export const dashboardPage: string = `<!doctype html>
 <caption>Replicas of cluster <code id="cluster">…</code></caption>
 <thead>
 <tr>
-<th scope="col">Replica</th><th scope="col">Role</th><th scope="col">Status</th><th scope="col">View</th>
+<th scope="col">Replica</th><th scope="col">Role</th><th scope="col">Status</th><th scope="col">Reaches</th><th scope="col">View</th>
 <th scope="col">Op</th><th scope="col">Commit</th><th scope="col">Behind</th><th scope="col">State hash</th>
 <th scope="col">Clock</th><th scope="col">Disk</th><th scope="col">Version</th>
 </tr>

@@ -47,14 +47,24 @@ function withoutPrimary(rows, normal, quorum) {
   return ['wait', silent + ': it is down, or its admin port cannot be reached from here.'];
 }
 
+/** Style and text of a replica's status. An isolated or lagging replica stays in the protocol's normal status. */
+function condition({ status, health }) {
+  if (status !== 'normal') return [status === 'quarantined' ? 'bad' : 'wait', status];
+  if (health?.hasQuorum === false) return ['bad', 'no quorum'];
+  return health?.isCaughtUp === false ? ['wait', 'catching up'] : ['good', status];
+}
+
 function summarize(rows, count) {
-  const normal = rows.filter((row) => row && row.status === 'normal');
-  const primary = normal.filter((row) => row.role === 'primary').sort((a, b) => b.view - a.view)[0];
+  const normal = rows.filter((row) => row && condition(row)[0] === 'good' && row.diskRoom !== 'none');
+  const primary = rows.filter((row) => row?.status === 'normal' && row.role === 'primary').sort((a, b) => b.view - a.view)[0];
   const quorum = Math.floor(count / 2) + 1;
   const bad = divergent(rows);
   if (bad !== null) return ['bad', 'State hashes differ at op ' + bad + ': whoever is wrong steps aside within seconds. If this stays, stop writing and look at the logs.'];
-  if (!primary) return withoutPrimary(rows, normal, quorum);
-  const canLose = normal.length - quorum;
+  if (!primary || normal.some((row) => row.view > primary.view)) return withoutPrimary(rows, normal, quorum);
+  // A version 1 primary gives no verdict.
+  const writes = primary.health?.writes;
+  if (writes?.problem) return ['bad', 'Writes cannot commit: ' + writes.problem + '.'];
+  const canLose = writes ? Math.min(writes.canLose, Math.max(0, normal.length - quorum)) : normal.length - quorum;
   const more = canLose < 0 ? fewer : canLose === 0 ? 'no more node may be lost' : canLose === 1 ? 'one more node may be lost' : canLose + ' more nodes may be lost';
   return [canLose <= 0 && count > 1 ? 'wait' : 'good', 'Replica ' + primary.replica + ' is primary in view ' + primary.view + '; ' + normal.length + ' of ' + count + ' are normal, ' + more + '.'];
 }
@@ -99,14 +109,16 @@ function draw(seats, head) {
     if (!row) {
       cell(line, 'Role', '–');
       cell(line, 'Status', member && member.adminUrl ? 'not reachable from this browser' : 'never met', 'bad');
-      for (const label of ['View', 'Op', 'Commit', 'Behind', 'State hash', 'Clock', 'Disk', 'Version']) cell(line, label, '–');
+      for (const label of ['Reaches', 'View', 'Op', 'Commit', 'Behind', 'State hash', 'Clock', 'Disk', 'Version']) cell(line, label, '–');
     } else {
-      cell(line, 'Role', row.role || '–', row.role === 'primary' ? 'good' : '');
-      cell(line, 'Status', row.status, row.status === 'normal' ? 'good' : row.status === 'quarantined' ? 'bad' : 'wait');
+      cell(line, 'Role', row.role || '–', row.role === 'primary' ? condition(row)[0] : '');
+      const [kind, text] = condition(row);
+      cell(line, 'Status', text, kind);
+      cell(line, 'Reaches', row.health ? row.health.contacts.join(', ') || 'none' : '–');
       cell(line, 'View', row.view);
       cell(line, 'Op', row.op);
       cell(line, 'Commit', row.commit);
-      cell(line, 'Behind', Math.max(0, head - row.commit));
+      cell(line, 'Behind', Math.max(row.health?.lag ?? 0, head - row.commit));
       cell(line, 'State hash', short(row.stateHash) + ' @ ' + row.stateHashOp);
       cell(line, 'Clock', clock(row.clockOffsetUs));
       cell(line, 'Disk', row.diskRoom === 'none' ? 'full' : size(row.diskUsedBytes));

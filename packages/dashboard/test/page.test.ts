@@ -9,6 +9,7 @@ interface Row {
   readonly status: string;
   readonly view: number;
   readonly primary?: number;
+  readonly health?: object;
   readonly stateHash: string;
   readonly stateHashOp: number;
 }
@@ -53,6 +54,19 @@ describe('its summary', () => {
     ],
     ['one gone', [row(0), row(1), null], 'wait', /2 of 3 are normal, no more node may be lost/],
     ['two gone', [row(0), null, null], 'wait', /1 of 3 are normal, less than a majority: writes wait, unless/],
+    [
+      'an isolated primary',
+      [row(0, { health: { hasQuorum: false, writes: { problem: 'it is alone', canLose: 0 } } }), row(1), row(2)],
+      'bad',
+      /^Writes cannot commit: it is alone/,
+    ],
+    [
+      'a broken link between backups',
+      [row(0, { health: { writes: { problem: null, canLose: 0 } } }), row(1), row(2)],
+      'wait',
+      /no more node may be lost/,
+    ],
+    ['a lagging backup', [row(0), row(1), row(2, { health: { isCaughtUp: false } })], 'wait', /2 of 3 are normal/],
     ['five', [row(0), row(1), row(2), row(3), row(4)], 'good', /2 more nodes may be lost/],
     ['no primary', [row(0, { status: 'view-change' }), row(1), row(2)], 'bad', /No primary/],
     [

@@ -22,6 +22,8 @@ export interface EffectRunnerOptions<State> {
   readonly post: (event: Event) => void;
   readonly reply: (client: ClientId, reply: ClientReply) => void;
   readonly applied: (applied: Extract<Effect, { readonly type: 'apply-effects' }>) => void;
+  /** Adds the host's own fields to a message for one peer. */
+  readonly annotate: (message: Message) => Message;
   readonly onGroup: (group: Group) => void;
   readonly onRemoved: () => void;
   readonly onStopped: () => void;
@@ -61,7 +63,7 @@ export class EffectRunner<State> {
     assert(log !== undefined, 'a replica that steps has a log');
     switch (effect.type) {
       case 'send-message':
-        return this.sendToPeers([effect.to], effect.message);
+        return this.sendToPeers([effect.to], this.options.annotate(effect.message));
       case 'broadcast':
         return this.sendToPeers(effect.to, effect.message);
       case 'set-timer':

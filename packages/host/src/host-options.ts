@@ -1,6 +1,6 @@
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kimberlite/base';
 import type { Effect, StateMachine, Timing } from '@kimberlite/vsr';
-import type { ChangeFeed, Codec, MemberAddress } from '@kimberlite/wire';
+import type { ChangeFeed, Codec, HeapModel, MemberAddress } from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
 import type { DamageStatus } from './scrub-watch.ts';
 
@@ -12,7 +12,9 @@ export interface HostOptions<State> {
   readonly hasher: Hasher;
   readonly crc32: Crc32;
   readonly codec: Codec;
-  readonly stateMachine: StateMachine<State> & Admission & ChangeFeed<State>;
+  readonly stateMachine: StateMachine<State> &
+    Admission &
+    ChangeFeed<State> & { readonly heapModel?: HeapModel<State> };
   /** Seeds the replica's jitter. Must differ between replicas (pitfall 30). */
   readonly seed: number;
   /** 128 bits drawn anew at every boot, as hex. */
@@ -25,6 +27,8 @@ export interface HostOptions<State> {
   readonly ports: Ports;
   /** Where the members can be reached, as far as the shell has learnt. */
   readonly members: () => readonly MemberAddress[];
+  /** Whether the connection to each other member is open. Without it, only timeouts reveal a lost member. */
+  readonly connections?: () => ReadonlyMap<number, boolean>;
   /** The parts of the status row that only the shell knows. */
   readonly describe: () => ShellStatus;
 }

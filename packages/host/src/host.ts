@@ -13,19 +13,25 @@ import {
   step,
   wantedIds,
 } from '@kimberlite/vsr';
-import type { StatusRow, StatusWarning } from '@kimberlite/wire';
+import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
 import { ClientIntake } from './client-intake.ts';
 import { DivergenceTeller } from './divergence-teller.ts';
 import { EffectRunner } from './effect-runner.ts';
+import { HealthWatch } from './health-watch.ts';
+import { HeapGuard } from './heap-guard.ts';
+import { HeapMeter } from './heap-meter.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
 import { type Loading, loadingOf, ProgressTeller, waitsForPeople } from './progress-teller.ts';
 import { RoomWatch } from './room-watch.ts';
 import { scrubSecondsDefault, ScrubWatch } from './scrub-watch.ts';
 import { statusRow } from './status-row.ts';
+import { WarningLog } from './warning-log.ts';
 
 /** Bad frames from peers for which one line is written. */
 const badFramesPerLine = 1000;
+/** How often connections, the heap and warnings are checked while no client or operator asks. */
+const monitorIntervalUs = 250_000;
 
 /**
  * One replica put together: its state, its log, its clients. Inputs come from the shell (or the simulator) one at
@@ -46,6 +52,11 @@ export class Host<State> {
   private draining = false;
   private readonly divergence: DivergenceTeller;
   private readonly progress: ProgressTeller;
+  private readonly healthWatch: HealthWatch<State>;
+  private readonly heapMeter: HeapMeter<State> | undefined;
+  private readonly heapGuard: HeapGuard<State> | undefined;
+  private readonly warningLog: WarningLog;
+  private monitorDueUs = 0;
   private whenStopped: (() => void)[] = [];
   private badPeerFrames = 0;
   /** The last op that was in the log before the boot. */
@@ -57,6 +68,14 @@ export class Host<State> {
     this.options = options;
     this.ports = options.ports;
     this.divergence = new DivergenceTeller(options.ports);
+    this.healthWatch = new HealthWatch(options);
+    this.warningLog = new WarningLog(options.ports.journal);
+    const { heap, clock } = options.ports;
+    const model = options.stateMachine.heapModel;
+    if (heap !== undefined && model !== undefined) {
+      this.heapMeter = new HeapMeter({ heap, model, clock, peerLimits: (r) => this.healthWatch.peerLimits(r) });
+      this.heapGuard = new HeapGuard(this.heapMeter, model);
+    }
     const log = (): Log | undefined => this.log;
     this.room = new RoomWatch(options.ports, log);
     const post = (event: Event): void => this.post(event);
@@ -83,6 +102,10 @@ export class Host<State> {
       reply: (client, reply) => this.clients.reply(client, reply),
       applied: (applied) =>
         this.clients.applied({ ...applied, isOld: applied.replay || applied.op <= this.headAtBoot }),
+      annotate: (message) =>
+        (message.type === 'heartbeat-ok' || message.type === 'pong') && this.replica !== undefined
+          ? { vitals: this.healthWatch.vitals(this.replica), ...message }
+          : message,
       onGroup: (group) => this.progress.announceGroup(group),
       onRemoved: () => this.onRemoved(),
       onStopped: () => this.finishStop(),
@@ -219,12 +242,21 @@ export class Host<State> {
   /** What `status` prints for this replica; complete also before it has booted. */
   statusRow(): StatusRow {
     const status = this.replica === undefined ? undefined : replicaStatus(this.replica);
-    return { ...statusRow(status, this.diskStatus(), this.group(), this.options), warnings: this.warnings() };
+    const row = statusRow(status, this.diskStatus(), this.group(), this.options);
+    const health = this.health();
+    return { ...row, ...(health && { health }), warnings: this.warnings() };
+  }
+
+  /** Undefined until the replica has booted. */
+  health(): ReplicaHealth | undefined {
+    const isHeapFull = this.heapMeter?.isFull ?? false;
+    return this.replica && this.healthWatch.report(this.replica, this.ports.clock.read().monotonicUs, isHeapFull);
   }
 
   /** The conditions that an operator should act on now, at most one for each code. */
   private warnings(): readonly StatusWarning[] {
-    return [];
+    if (this.replica === undefined) return [];
+    return this.heapMeter?.warnings(this.replica) ?? [];
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */
@@ -297,7 +329,8 @@ export class Host<State> {
     // By place: to take 100,000 off the front one by one takes longer than all else, and as many waiting writes may end at once.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
-      const effects = step(replica, event, this.ports.clock.read());
+      const effects = step(replica, this.guardHeap(replica, event), this.ports.clock.read());
+      if (event.type === 'message') this.healthWatch.observe(replica, event.message);
       // Before what it says on sound ground again, and behind what it said when it did not know yet.
       if (this.divergence.isTold) this.divergence.look(replica);
       for (const effect of effects) this.effects.execute(effect);
@@ -308,6 +341,23 @@ export class Host<State> {
     this.queue.length = 0;
     this.progress.look(replica);
     this.scrub.sawCheckpoints(replica.checkpointing.damaged);
+    if (replica.now >= this.monitorDueUs) this.monitor(replica);
+  }
+
+  private guardHeap(replica: Replica<State>, event: Event): Event {
+    if (event.type !== 'client-requests' || this.heapGuard === undefined) return event;
+    const requests = this.heapGuard.filter(replica, event.requests, ({ client, session, number }, refusal) => {
+      if (refusal.reason === 'heap-full') this.ports.metrics.count('heap_refusals_total', 1);
+      this.clients.reply(client, { type: 'refused', session, number, refusal });
+    });
+    return { type: 'client-requests', requests };
+  }
+
+  private monitor(replica: Replica<State>): void {
+    this.monitorDueUs = replica.now + monitorIntervalUs;
+    this.healthWatch.contacts(replica, replica.now);
+    if (replica.serving) this.heapMeter?.read(replica);
+    this.warningLog.update(this.warnings());
   }
 
   private onRemoved(): void {

@@ -69,6 +69,16 @@ export interface AppliedEffects {
   readonly execute: (applied: AppliedOp) => void;
 }
 
+/** The garbage-collected heap that holds the state. */
+export interface Heap {
+  /** The process aborts when live data nears this size. */
+  readonly limitBytes: number;
+  /** Includes garbage. */
+  readonly usedBytes: () => number;
+  /** Collects garbage and later reports what survived. The host asks for one collection at a time. */
+  readonly collect: (done: (liveBytes: number) => void) => void;
+}
+
 export interface Ports {
   readonly network: Network;
   readonly clients: Clients;
@@ -78,6 +88,8 @@ export interface Ports {
   readonly metrics: Metrics;
   readonly journal: Journal;
   readonly applied: AppliedEffects;
+  /** Without it the host does not guard the heap. */
+  readonly heap?: Heap;
   /** Hears which of the branches worth a test are taken. Left out where nobody counts them. */
   readonly mark?: (name: ReplicaMark | LogMark) => void;
   /** This replica was removed from the cluster, and has stopped. */

@@ -1,20 +1,30 @@
 import { getHeapStatistics } from 'node:v8';
+import { heapPerBudgetByte } from '@kimberlite/host';
 import { budgetBytesDefault } from '@kimberlite/kernel';
 import type { ConfigProblem } from './config-problem.ts';
 
 // State lives on the heap, and Node takes a limit for that from the memory of the machine: 2 GiB on one with 8. A node that
 // reaches its limit dies, and so do the others at the same op; the budget of the state is what should stop its growth.
 
-/**
- * Bytes of heap for a byte of the state's budget. Small rows take half as much again as they count for; the rest is for
- * what a checkpoint keeps alive meanwhile, and for the collector.
- */
-const heapPerBudgetByte = 3;
 const mebibyte = 1_048_576;
 const neededMiB = Math.ceil((budgetBytesDefault * heapPerBudgetByte) / mebibyte);
 const heapFlag = `--max-old-space-size=${neededMiB}`;
 
-const limitMiB = (): number => Math.floor(getHeapStatistics().heap_size_limit / mebibyte);
+/** Upper bounds on the young generation that V8 chooses by itself, in bytes and as a share of the heap. */
+const youngBytesMax = 192 * mebibyte;
+const youngShareMax = 0.1;
+
+/** The heap that long-lived data can use. V8 reports only its sum with the young generation. */
+export function oldSpaceLimitBytes(
+  flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' '),
+  totalBytes = getHeapStatistics().heap_size_limit,
+): number {
+  const givenBytes = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]) * mebibyte;
+  if (givenBytes > 0 && givenBytes <= totalBytes) return givenBytes;
+  return totalBytes - Math.min(youngBytesMax, Math.ceil(totalBytes * youngShareMax));
+}
+
+const limitMiB = (): number => Math.floor(oldSpaceLimitBytes() / mebibyte);
 
 /** What Node has to be started with for a node to have the heap its state may need: nothing where it has as much anyway. */
 export const heapFlags = (heapMiB = limitMiB()): readonly string[] => (heapMiB < neededMiB ? [heapFlag] : []);

@@ -1,4 +1,5 @@
 import type { Metrics } from '@kimberlite/host';
+import type { StatusRow } from '@kimberlite/wire';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 
 /** What a scrape shows of the replica itself. */
@@ -112,6 +113,33 @@ export class NodeMetrics implements Metrics {
     for (const name of Object.keys(replicaHelp)) gauge(name, 0);
   }
 
+  /** Reads quorum contact, lag, warnings and the heap at each scrape. */
+  watchHealth(read: () => StatusRow, heap: { readonly limitBytes: number; readonly liveBytes: number }): void {
+    const { gauge } = this;
+    // Registered before the gauges that it sets, as in `watchReplica`.
+    new Gauge({
+      name: 'kimberlite_warning',
+      help: '1 for each warning that `kimberlite status` shows for this replica',
+      labelNames: ['code'],
+      registers: [this.registry],
+      collect() {
+        const { health, warnings = [], voters } = read();
+        this.reset();
+        for (const { code } of warnings) this.labels(code).set(1);
+        gauge('replica_has_quorum', health?.hasQuorum ? 1 : 0);
+        gauge('replica_caught_up', health?.isCaughtUp ? 1 : 0);
+        gauge('replica_lag_ops', health?.lag ?? 0);
+        gauge('cluster_voters', voters.length);
+        gauge('cluster_can_commit', health?.writes?.problem === null ? 1 : 0);
+        gauge('cluster_can_lose', health?.writes?.canLose ?? 0);
+        gauge('heap_limit_bytes', heap.limitBytes);
+        gauge('heap_live_bytes', heap.liveBytes);
+      },
+    });
+    for (const name of Object.keys(healthHelp)) gauge(name, 0);
+    this.count('heap_refusals_total', 0);
+  }
+
   private tally(name: string, value: string, label: 'peer' | 'reason' | null): Tally {
     const known = this.tallies.get(name)?.get(value);
     if (known !== undefined) return known;
@@ -157,7 +185,20 @@ const replicaHelp: Readonly<Record<string, string>> = {
   disk_full: '1 while writes wait for space, and are refused to clients if this replica is the primary',
 };
 
+const healthHelp: Readonly<Record<string, string>> = {
+  replica_has_quorum: '1 while this replica exchanges messages with a replication quorum that includes the primary',
+  replica_caught_up: '1 while this replica has applied what the primary had committed a moment ago',
+  replica_lag_ops: 'ops that this replica knows to be committed and has not applied',
+  cluster_voters: 'voting replicas in the group',
+  cluster_can_commit: '1 on the primary while writes can commit; 0 on other replicas',
+  cluster_can_lose: 'on the primary, how many more voters may fail while writes go on; 0 on other replicas',
+  heap_limit_bytes: 'heap that long-lived data can use before the process aborts',
+  heap_live_bytes: 'heap in use after the last major garbage collection',
+};
+
 const otherHelp: Readonly<Record<string, string>> = {
+  ...healthHelp,
+  heap_refusals_total: 'requests refused because a replica would run out of heap',
   clock_offset_seconds:
     "how far this machine's clock is from what a majority agrees on; missing where it agrees with none",
   peer_frames_sent_total: 'frames handed to the connection to that replica',
@@ -192,6 +233,7 @@ export const metricNames: readonly string[] = [
   ...Object.keys(otherHelp),
   'replica_status',
   'peer_connected',
+  'warning',
 ];
 
 const explain = (name: string): string => replicaHelp[name] ?? otherHelp[name] ?? name.replaceAll('_', ' ');

@@ -1,5 +1,6 @@
 import { unreachable } from '@kimberlite/base';
 import type { HostPhase } from '@kimberlite/host';
+import type { ReplicaHealth } from '@kimberlite/wire';
 import type { HealthCheck } from './health.ts';
 
 /** What the checks look at; gathered at each request. */
@@ -7,6 +8,8 @@ export interface NodeCondition {
   readonly phase: HostPhase;
   /** Of the replica; undefined before it has booted. */
   readonly status: string | undefined;
+  /** Undefined before the replica has booted. */
+  readonly health: ReplicaHealth | undefined;
   /** The checkpoint that is being read; null: none is. */
   readonly loading: { readonly op: number; readonly done: number; readonly parts: number } | null;
   /** Why it is quarantined, for people; null while it is not. */
@@ -35,7 +38,7 @@ export const startedChecks = (condition: NodeCondition): readonly HealthCheck[] 
 export const readyChecks = (condition: NodeCondition): readonly HealthCheck[] => [
   ...startedChecks(condition),
   { name: 'replica', problem: replicaProblem(condition) },
-  { name: 'peers', problem: peersProblem(condition) },
+  { name: 'peers', problem: peersProblem(condition) ?? contactProblem(condition) },
   { name: 'serving', problem: condition.stopping ? 'this node is being stopped' : null },
 ];
 
@@ -62,11 +65,21 @@ function stateProblem({ loading }: NodeCondition): string | null {
   return `is being read from the checkpoint at op ${op}: ${done} of ${parts} parts`;
 }
 
-function replicaProblem({ status, divergence, waitsFor }: NodeCondition): string | null {
+function replicaProblem({ status, divergence, waitsFor, health }: NodeCondition): string | null {
   if (status === undefined) return 'has not booted yet';
   if (divergence !== null) return `is in ${status}: ${oneLine(divergence)}`;
   if (waitsFor !== null) return `is in ${status}: ${oneLine(waitsFor)}`;
-  return status === 'normal' ? null : `is in ${status}`;
+  if (status !== 'normal') return `is in ${status}`;
+  if (health === undefined || health.isCaughtUp) return null;
+  return health.lag > 0
+    ? `is catching up: ${health.lag} committed ops are not applied`
+    : 'cannot confirm that it is up to date';
+}
+
+/** An open connection proves nothing: a firewall may drop its packets in one direction or both. */
+function contactProblem({ health }: NodeCondition): string | null {
+  if (health === undefined || health.hasQuorum) return null;
+  return `has no contact with a quorum and its primary (replicas that answer: ${health.contacts.join(', ') || 'none'})`;
 }
 
 /** Without a majority nothing commits, whoever is primary. */

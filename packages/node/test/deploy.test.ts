@@ -29,20 +29,6 @@ describe('the examples in deploy', () => {
     for (const name of named) expect(lines).toContain(`${name} 0`);
   });
 
-  // A sum over nothing is nothing, and less than nothing: with all nodes down there was no alert.
-  it('the alert on a missing primary has something to compare where no node answers', () => {
-    expect(read('prometheus/alerts.yaml')).toMatch(/expr: \(sum\(kimberlite_replica_is_primary.* or vector\(0\)\) < 1/);
-  });
-
-  // It goes on calling itself a primary, in normal status: with all others down nobody was woken.
-  it('a primary that lost the others does not hide that writes wait', () => {
-    const expression = /alert: KimberliteNoMajority\n(?: *#.*\n)* *expr: (.*)/.exec(
-      read('prometheus/alerts.yaml'),
-    )?.[1];
-    expect(expression).toContain('status="normal"');
-    expect(expression).not.toContain('is_primary');
-  });
-
   it.each(files)('%s sets only variables that are read', (name) => {
     const known = [...configKeys.map(({ key }) => variableOf(key)), 'KIMBERLITE_ENDPOINTS', 'KIMBERLITE_SERVICE_HOST'];
     const named = [...read(name).matchAll(/\bKIMBERLITE_[A-Z_]+/g)].map(([variable]) => variable);

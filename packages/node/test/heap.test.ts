@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { heapFlags, heapProblems } from '../src/heap.ts';
+import { heapFlags, heapProblems, oldSpaceLimitBytes } from '../src/heap.ts';
 
 const limitWith = (flags: readonly string[]): number => {
   const script = 'require("v8").getHeapStatistics().heap_size_limit';
@@ -19,4 +19,13 @@ test('one with less says what to set', () => {
   const [problem] = heapProblems(2_048);
   expect(problem?.message).toContain('2048 MiB');
   expect(problem?.fix).toContain(heapFlags(2_048)[0]);
+});
+
+test.each([
+  ['--max-old-space-size=192', 240, 192],
+  ['--max-old-space-size=100 --max_old_space_size=192', 240, 192],
+  ['--max-old-space-size=9000', 4_144, 3_952],
+  ['', 4_144, 3_952],
+])('the limit for data leaves out the young generation: "%s" of %i MiB', (flags, totalMiB, limitMiB) => {
+  expect(oldSpaceLimitBytes(flags, totalMiB * 1_048_576)).toBe(limitMiB * 1_048_576);
 });

@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from '../src/readiness.ts';
 import { reportHealth } from '../src/health.ts';
 
+const health = { contacts: [1, 2], hasQuorum: true, lag: 0, isCaughtUp: true, writes: null };
 const well: NodeCondition = {
+  health,
   phase: 'running',
   status: 'normal',
   loading: null,
@@ -45,6 +47,13 @@ describe('readiness', () => {
       'a checkpoint that nobody has',
       { status: 'recovering', waitsFor: 'no other node\noffers one' },
       /\[-\]replica is in recovering: no other node offers one\n/,
+    ],
+    ['lag', { health: { ...health, lag: 3696, isCaughtUp: false } }, /\[-\]replica is catching up: 3696 committed ops/],
+    ['a boot before any heartbeat', { health: { ...health, isCaughtUp: false } }, /\[-\]replica cannot confirm/],
+    [
+      'silent connections',
+      { health: { ...health, contacts: [], hasQuorum: false } },
+      /\[-\]peers has no contact.*none/,
     ],
     ['a stop', { stopping: true }, /\[-\]serving this node is being stopped\n/],
     [

@@ -56,6 +56,8 @@ export type RefusalReason =
   | 'unavailable'
   /** The primary's disk has no room. Of requests alone: queries are answered. */
   | 'disk-full'
+  /** Some commands of the request would exhaust a replica's heap. Since protocol version 2. */
+  | 'heap-full'
   | 'invalid';
 
 export interface Refusal {
@@ -64,8 +66,15 @@ export interface Refusal {
   /** Durable log view of the refusing replica, and its primary: where to try next. */
   readonly view: View;
   readonly primary: ReplicaId;
-  /** What was wrong, for reason `invalid`. */
+  /** What was wrong, for reasons `invalid` and `heap-full`. */
   readonly message?: string;
+  /** For reason `heap-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
+  readonly heap?: {
+    readonly commands: readonly number[];
+    readonly usedBytes: number;
+    readonly neededBytes: number;
+    readonly limitBytes: number;
+  };
 }
 
 export type ClientReply =

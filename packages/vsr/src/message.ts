@@ -74,6 +74,17 @@ export interface HeartbeatOkMessage extends Envelope {
   readonly report: StateReport | null;
   /** The newest version that the sender's release speaks. */
   readonly newest: number;
+  /** Added and read by hosts, on connections of protocol version 2. Replicas ignore it. */
+  readonly vitals?: Vitals;
+}
+
+/** What a replica reports about itself for health checks and admission control. */
+export interface Vitals {
+  /** The members with which the sender completed a round trip recently. */
+  readonly contacts: readonly number[];
+  readonly isCaughtUp: boolean;
+  /** 0: unknown. */
+  readonly heapLimitBytes: number;
 }
 
 /** Clock sampling between any two replicas; and what each has to say of its state, whatever its view and status. */
@@ -95,6 +106,8 @@ export interface PongMessage {
   readonly sentAtUs: number;
   /** The answering replica's wall clock, microseconds since 1970. */
   readonly realtimeUs: number;
+  /** As in `heartbeat-ok`. Every member receives these, so a new primary knows all heap limits from its first request on. */
+  readonly vitals?: Vitals;
 }
 
 /** "I am durably in `view` and want to leave it." */

@@ -4,6 +4,8 @@ import type { Body } from './commands.ts';
 
 /** Bytes of the heap. Only a primary's queue that is full of small rows takes more, and has some of them decoded again. */
 const heapBytesMax = 4 * requestQueueBytesMax;
+/** The share of a small heap that the cache may take. */
+const heapShareMax = 1 / 24;
 
 /**
  * Commands of the requests admitted here, so that a primary need not decode and validate them again when they commit.
@@ -12,16 +14,30 @@ const heapBytesMax = 4 * requestQueueBytesMax;
  */
 export class AdmittedCommands {
   private readonly byChecksum = new Map<Checksum, Body<Command>>();
+  private readonly heapBytesMax: number;
   private heapBytes = 0;
+
+  constructor(heapLimitBytes = Number.POSITIVE_INFINITY) {
+    this.heapBytesMax = Math.min(heapBytesMax, heapLimitBytes * heapShareMax);
+  }
 
   keep(checksum: Checksum, admitted: Body<Command>): void {
     if (this.byChecksum.has(checksum)) return;
     this.byChecksum.set(checksum, admitted);
     this.heapBytes += admitted.heapBytes;
     for (const oldest of this.byChecksum.keys()) {
-      if (this.heapBytes <= heapBytesMax) return;
+      if (this.heapBytes <= this.heapBytesMax) return;
       this.take(oldest);
     }
+  }
+
+  peek(checksum: Checksum): readonly Command[] | undefined {
+    return this.byChecksum.get(checksum)?.commands;
+  }
+
+  clear(): void {
+    this.byChecksum.clear();
+    this.heapBytes = 0;
   }
 
   take(checksum: Checksum): readonly Command[] | undefined {

@@ -54,6 +54,20 @@ export interface StatusWarning {
   readonly message: string;
 }
 
+/** A replica's contact with its group and its lag, over the last few seconds. */
+export interface ReplicaHealth {
+  /** The other members with which it completed a round trip. */
+  readonly contacts: readonly number[];
+  /** Whether it is in contact with a replication quorum that includes the primary. */
+  readonly hasQuorum: boolean;
+  /** Ops that it knows to be committed and has not applied. */
+  readonly lag: number;
+  /** Whether it has applied what the primary had committed a moment ago. */
+  readonly isCaughtUp: boolean;
+  /** The primary's verdict on the cluster; null on other replicas. `problem` is null while writes can commit. */
+  readonly writes: { readonly problem: string | null; readonly canLose: number } | null;
+}
+
 /** The row of `status --json` for one replica; hashes are hex. */
 export interface StatusRow {
   readonly cluster: ClusterId;
@@ -92,6 +106,8 @@ export interface StatusRow {
   readonly damageFound: number;
   readonly damageRepaired: number;
   readonly members: readonly MemberAddress[];
+  /** Absent in protocol version 1, and until the replica has opened its log. */
+  readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */
   readonly warnings?: readonly StatusWarning[];
 }

@@ -1,4 +1,4 @@
-import { frameBytesMax, isNatural, replicasMax, requestBodyBytesMax } from '@kimberlite/base';
+import { commandsPerRequestMax, frameBytesMax, isNatural, replicasMax, requestBodyBytesMax } from '@kimberlite/base';
 import type { ClientReply, Refusal, RefusalReason } from '@kimberlite/vsr';
 import { z } from 'zod';
 import type { ClientMessage, ConnectionErrorCode, MemberAddress, ServerMessage, StatusRow } from './client-message.ts';
@@ -162,6 +162,15 @@ const statusRow = z.strictObject({
   damageFound: natural<number>(),
   damageRepaired: natural<number>(),
   members,
+  health: z
+    .strictObject({
+      contacts: replicas,
+      hasQuorum: z.boolean(),
+      lag: natural<number>(),
+      isCaughtUp: z.boolean(),
+      writes: z.strictObject({ problem: text.nullable(), canLose: natural<number>() }).nullable(),
+    })
+    .exactOptional(),
   warnings: z
     .array(z.strictObject({ code: text, message: text }))
     .max(warningsMax)
@@ -180,6 +189,7 @@ const refusalReasons = [
   'stopping',
   'unavailable',
   'disk-full',
+  'heap-full',
   'invalid',
 ] as const satisfies readonly RefusalReason[];
 
@@ -189,6 +199,14 @@ const refusal = z.strictObject({
   view: natural<Refusal['view']>(),
   primary: replica<Refusal['primary']>(),
   message: text.exactOptional(),
+  heap: z
+    .strictObject({
+      commands: z.array(natural<number>()).min(1).max(commandsPerRequestMax).readonly(),
+      usedBytes: natural<number>(),
+      neededBytes: natural<number>(),
+      limitBytes: natural<number>(),
+    })
+    .exactOptional(),
 });
 
 type Registered = Extract<ClientReply, { type: 'registered' }>;

@@ -87,6 +87,8 @@ function spread<Packed extends Parameters<typeof countMessages>[0], Message>(
 /** More than the fields of a message take beside its body, or beside its texts where it has any. */
 const fieldsBytesMax = 512;
 const textsBytesMax = 65_536;
+/** The weight of a list item, which keeps a frame within its bound on values too. */
+const valueWeight = frameBytesMax / valuesPerFrameMax;
 
 function clientWeight(message: ClientMessage): number {
   switch (message.type) {
@@ -113,7 +115,9 @@ function serverWeight(message: ServerMessage): number {
   const { reply } = message;
   if (reply.type === 'outcome' || reply.type === 'answer') return fieldsBytesMax + reply.body.length;
   return reply.type === 'refused' || reply.type === 'query-refused'
-    ? fieldsBytesMax + 3 * (reply.refusal.message?.length ?? 0)
+    ? fieldsBytesMax +
+        3 * (reply.refusal.message?.length ?? 0) +
+        valueWeight * (reply.refusal.heap?.commands.length ?? 0)
     : fieldsBytesMax;
 }
 
@@ -169,7 +173,7 @@ export function createCodec(options: CodecOptions = {}): Codec {
   return {
     versions,
     encodePeerMessage: (message, incarnation = 0, version = newest) =>
-      sealFrame('peer', version, encodePeerBody(message, incarnation), checksum),
+      sealFrame('peer', version, encodePeerBody(message, incarnation, version), checksum),
     peerIncarnation: (frame) => incarnationOfBody(frame.subarray(frameHeaderBytes)),
     decodePeerMessage: (frame) => {
       const opened = open('peer', frame);

@@ -24,6 +24,9 @@ export const addressLengthMax = 512;
 /** Characters of a message meant for people. */
 export const messageTextLengthMax = 4096;
 
+/** Committed ops that a replica may have left to apply and still count as caught up: far more than are ever in flight. */
+export const lagOpsMax = 1000;
+
 assert(
   headersPerMessageMax * (prepareHeaderBytes + 32) <= frameBytesMax,
   'the longest list of headers fits into a frame',

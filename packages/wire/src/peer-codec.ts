@@ -35,6 +35,7 @@ import {
   reportsMax,
   type StateReport,
   type SuffixMark,
+  type Vitals,
 } from '@kimberlite/vsr';
 import { frameHeaderBytes } from './frame.ts';
 import { headersPerMessageMax, peerTextBytesMax } from './limits.ts';
@@ -124,8 +125,14 @@ function encodeMark(mark: SuffixMark): Uint8Array {
   return writer.bytes.subarray(0, writer.offset);
 }
 
+/** Contacts as a bit set u8 · caught up u8 · heap limit u64. */
+function encodeVitals(writer: FixedWriter, { contacts, isCaughtUp, heapLimitBytes }: Vitals): void {
+  writer.u8(contacts.reduce((set, replica) => set | (1 << replica), 0));
+  writer.u8(isCaughtUp ? 1 : 0).u64(heapLimitBytes);
+}
+
 /** The fixed part, and the bytes that follow it. */
-function encodeParts(message: Message, writer: FixedWriter): readonly Uint8Array[] {
+function encodeParts(message: Message, writer: FixedWriter, version: number): readonly Uint8Array[] {
   switch (message.type) {
     case 'prepare':
       writer.u64(message.view).u64(message.commit).u64(message.round);
@@ -144,6 +151,7 @@ function encodeParts(message: Message, writer: FixedWriter): readonly Uint8Array
       writer.u16(message.newest);
       encodeReport(writer, message.report);
       encodeCheckpointMark(writer, message.checkpoint);
+      if (version >= 2 && message.vitals !== undefined) encodeVitals(writer, message.vitals);
       return [];
     case 'ping':
       writer.u64(message.sentAtUs);
@@ -151,6 +159,7 @@ function encodeParts(message: Message, writer: FixedWriter): readonly Uint8Array
       return [encodeReports(message.reports)];
     case 'pong':
       writer.u64(message.sentAtUs).u64(message.realtimeUs);
+      if (version >= 2 && message.vitals !== undefined) encodeVitals(writer, message.vitals);
       return [];
     case 'start-view-change':
       writer.u64(message.view);
@@ -201,10 +210,10 @@ function encodeParts(message: Message, writer: FixedWriter): readonly Uint8Array
 }
 
 /** The message behind room for a frame header. */
-export function encodePeerBody(message: Message, incarnation: number): Uint8Array {
+export function encodePeerBody(message: Message, incarnation: number, version: number): Uint8Array {
   const writer = new FixedWriter(frameHeaderBytes + fixedBytesMax + peerTextBytesMax);
   writer.raw(headerRoom).u8(codes[message.type]).u8(message.from).u32(incarnation);
-  const parts = encodeParts(message, writer);
+  const parts = encodeParts(message, writer, version);
   assert(parts.length <= headersPerMessageMax, 'a message lists no more headers than its bound');
   const fields = writer.bytes.subarray(0, writer.offset);
   return parts.length === 0 ? fields : concatBytes([fields, ...parts]);
@@ -264,6 +273,13 @@ class MessageReader {
     const flag = this.fields.u8();
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
     return flag === 1 ? { op: this.op(), checksum: this.id() } : null;
+  }
+  vitals(): Vitals {
+    const [set, flag, heapLimitBytes] = [this.fields.u8(), this.fields.u8(), this.fields.u64()];
+    if (set >> replicasMax !== 0) this.fail('a contact is no replica');
+    if (flag > 1) this.fail('a flag is neither 0 nor 1');
+    const contacts = [...Array(replicasMax).keys()].filter((replica) => (set & (1 << replica)) !== 0);
+    return { contacts, isCaughtUp: flag === 1, heapLimitBytes };
   }
   offers(): CheckpointOffer[] {
     const count = this.fields.u8();
@@ -363,13 +379,15 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
       const [commit, applied, newest] = [reader.op(), reader.op(), fields.u16()];
       const report = reader.report();
       const checkpoint = reader.checkpointMark();
-      return { type, from, view, number, round, commit, applied, newest, report, checkpoint };
+      const answer = { type, from, view, number, round, commit, applied, newest, report, checkpoint };
+      return fields.remaining === 0 ? answer : { vitals: reader.vitals(), ...answer };
     }
     case 'ping':
       return { type, from, sentAtUs: fields.u64(), checkpoint: reader.checkpointMark(), reports: reader.reports() };
     case 'pong': {
       const [sentAtUs, realtimeUs] = [fields.u64(), fields.u64()];
-      return { type, from, sentAtUs, realtimeUs };
+      const answer = { type, from, sentAtUs, realtimeUs };
+      return fields.remaining === 0 ? answer : { vitals: reader.vitals(), ...answer };
     }
     case 'start-view-change':
       return { type, from, view: reader.view() };

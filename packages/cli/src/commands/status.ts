@@ -13,7 +13,8 @@ export function addStatus(program: Command, context: Context): void {
   const command = withCluster(program.command('status'))
     .summary('a row a node, and how many more may be lost')
     .description('Asks every node for its own row. Works without a quorum: it needs one node that answers.')
-    .action(async (options: ClusterOptions) => {
+    .option('--check', 'exit with code 1 when writes cannot commit')
+    .action(async (options: ClusterOptions & { readonly check?: boolean }) => {
       const endpoints = endpointsOf(context, options);
       const status = await clusterStatus(endpoints, { timeoutMs: answerTimeoutMs });
       const document = statusDocument(status);
@@ -24,9 +25,11 @@ export function addStatus(program: Command, context: Context): void {
       }
       if (options.json === true) printJson(context, document);
       else printStatus(context.terminal, document);
+      if (options.check === true && !document.canCommit) process.exitCode = 1;
     });
   examples(command, [
     ['the local dev cluster', 'kimberlite status'],
+    ['for a monitor: fail when writes cannot commit', 'kimberlite status --check'],
     ['another one; the rest of its nodes are found from the first', 'kimberlite status --endpoints ws://10.0.0.1:7001'],
     [
       'for a script: equal hashes at equal ops',
@@ -63,17 +66,35 @@ function versionShown({ version, versionInForce, versionNewest }: ReachableRow):
     : `${version}, protocol ${versionInForce} (speaks ${versionNewest})`;
 }
 
+function statusShown({ colors }: Terminal, { status, health }: ReachableRow): string {
+  if (status !== 'normal') return status === 'quarantined' ? colors.red(status) : colors.yellow(status);
+  if (health?.hasQuorum === false) return colors.red('no quorum');
+  return health?.isCaughtUp === false ? colors.yellow('catching up') : colors.green(status);
+}
+
+/** Names broken links between replicas that both answered. */
+function printBrokenLinks(terminal: Terminal, { replicas }: StatusDocument): void {
+  const answered = replicas.filter((row) => row.reachable);
+  for (const { replica, health } of answered) {
+    const lost = answered.filter(
+      (other) => other.replica !== replica && health?.contacts.includes(other.replica) === false,
+    );
+    if (lost.length === 0) continue;
+    const names = lost.map((other) => other.replica).join(' or ');
+    line(terminal.out, terminal.colors.yellow(`Replica ${replica} has no contact with replica ${names}.`));
+  }
+}
+
 function cells(terminal: Terminal, row: ReplicaRow): string[] {
   const { colors } = terminal;
   if (!row.reachable) {
     return [String(row.replica), row.endpoint ?? '?', '–', colors.red('unreachable'), ...head.slice(4).map(() => '')];
   }
-  const good = row.status === 'normal' ? colors.green : row.status === 'quarantined' ? colors.red : colors.yellow;
   return [
     String(row.replica),
     row.endpoint ?? '?',
     row.role === 'primary' ? colors.bold('primary') : (row.role ?? '–'),
-    good(row.status),
+    statusShown(terminal, row),
     String(row.view),
     String(row.op),
     String(row.commit),
@@ -145,12 +166,13 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
       line(terminal.out, colors.yellow(`Warning from replica ${row.replica} (${code}): ${message}`));
     }
   }
+  printBrokenLinks(terminal, document);
   const pending = upgradeShown(document);
   if (pending !== null) line(terminal.out, colors.yellow(pending));
   if (document.primary === null) {
     line(terminal.out, colors.red('No primary now: writes wait until a majority of the nodes has agreed on one.'));
-  } else if (!document.hasQuorum) {
-    line(terminal.out, colors.red('Less than a majority of the nodes is up: writes wait until more are.'));
+  } else if (!document.canCommit) {
+    line(terminal.out, colors.red(`Writes cannot commit: ${document.problem}.`));
   } else if (document.canLose === 0) {
     line(terminal.out, colors.yellow('No further node may be lost: writes would stop.'));
   } else {

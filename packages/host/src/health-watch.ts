@@ -1,0 +1,136 @@
+import {
+  type HeartbeatOkMessage,
+  intakeProblem,
+  membersOf,
+  type Message,
+  primaryIn,
+  type Replica,
+  type Vitals,
+} from '@kimberlite/vsr';
+import { lagOpsMax, type ReplicaHealth } from '@kimberlite/wire';
+import type { HostOptions } from './host-options.ts';
+import { toleratedLosses } from './tolerated-losses.ts';
+
+/** How long a round trip or an applied heartbeat counts: six pings, so that one pause does not fail a health check. */
+const recentUs = 3_000_000;
+/** An op that stays uncommitted for this long means that writes have stopped, whatever the cause. */
+const stalledUs = 5_000_000;
+
+const isRecent = (atUs: number | undefined, nowUs: number): boolean => atUs !== undefined && nowUs - atUs <= recentUs;
+const isPrimary = <S>(r: Replica<S>): boolean => r.status === 'normal' && primaryIn(r.group, r.view) === r.self;
+
+/** Derives a replica's health from the messages it exchanges. It only observes: no protocol decision depends on it. */
+export class HealthWatch<State> {
+  private readonly options: Pick<HostOptions<State>, 'ports' | 'connections'>;
+  /** When each open connection was first seen. Its handshake counts as a round trip. */
+  private readonly connectedUs = new Map<number, number>();
+  /** The latest heartbeat answer of each backup and standby. */
+  private readonly answers = new Map<number, HeartbeatOkMessage>();
+  private readonly heapLimits = new Map<number, number>();
+  /** The highest commit number in any heartbeat. A backup's own commit number stops at the end of its log. */
+  private announcedCommit = 0;
+  /** The heartbeat whose commit number this replica is working towards. */
+  private target: { readonly commit: number; readonly atUs: number } | undefined;
+  /** When the latest heartbeat arrived whose commit number has been applied. */
+  private currentAsOfUs: number | undefined;
+
+  constructor(options: Pick<HostOptions<State>, 'ports' | 'connections'>) {
+    this.options = options;
+  }
+
+  /** Call after the replica has handled the message. */
+  observe(r: Replica<State>, message: Message): void {
+    if (message.type === 'pong') this.heapLimits.set(message.from, message.vitals?.heapLimitBytes ?? 0);
+    if (message.type === 'heartbeat-ok' && message.view === r.view) this.answers.set(message.from, message);
+    if (message.type !== 'heartbeat') return;
+    this.announcedCommit = Math.max(this.announcedCommit, message.commit);
+    if (message.view !== r.view || !r.stateLoaded) return;
+    const latest = { commit: message.commit, atUs: r.now };
+    const reached = [latest, this.target].find((each) => each !== undefined && r.applied >= each.commit);
+    if (reached !== undefined) this.currentAsOfUs = reached.atUs;
+    if (reached !== undefined || this.target === undefined) this.target = latest;
+  }
+
+  /** What this replica adds to its answers to heartbeats and pings. */
+  vitals(r: Replica<State>): Vitals {
+    const heapLimitBytes = this.options.ports.heap?.limitBytes ?? 0;
+    return { contacts: this.contacts(r, r.now), isCaughtUp: this.isCaughtUp(r, r.now), heapLimitBytes };
+  }
+
+  /** The heap limit that each current member last reported. */
+  peerLimits({ group }: Replica<State>): readonly (readonly [number, number])[] {
+    return [...this.heapLimits].filter(([peer, limitBytes]) => limitBytes > 0 && membersOf(group).includes(peer));
+  }
+
+  report(r: Replica<State>, nowUs: number, isHeapFull: boolean): ReplicaHealth {
+    const contacts = this.contacts(r, nowUs);
+    const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) };
+    const voters = contacts.filter((peer) => r.group.voters.includes(peer));
+    if (!isPrimary(r)) {
+      const hearsPrimary = r.status === 'normal' && isRecent(r.primaryHeardUs ?? undefined, nowUs);
+      const reached = voters.length + (r.group.voters.includes(r.self) ? 1 : 0);
+      const hasQuorum = hearsPrimary && voters.includes(primaryIn(r.group, r.view)) && reached >= r.quorums.replication;
+      return { ...own, hasQuorum, writes: null };
+    }
+    const answers = voters.flatMap((peer) => {
+      const answer = this.answers.get(peer);
+      return answer?.view === r.view && isRecent(r.members.heard.get(peer)?.atUs, nowUs) ? [answer] : [];
+    });
+    const problem = writeProblem(r, answers, nowUs) ?? (isHeapFull ? 'a heap is full, so data cannot grow' : null);
+    const writes = { problem, canLose: problem === null ? canLose(r, answers) : 0 };
+    return { ...own, hasQuorum: answers.length + 1 >= r.quorums.replication, writes };
+  }
+
+  /** Members with a recent round trip. A connection can stay open while it carries nothing, or carries only one way. */
+  contacts(r: Replica<State>, nowUs: number): readonly number[] {
+    const connections = this.options.connections?.();
+    return membersOf(r.group).filter((peer) => {
+      const isConnected = connections?.get(peer);
+      if (peer === r.self || isConnected === false) {
+        this.connectedUs.delete(peer);
+        return false;
+      }
+      if (isConnected && !this.connectedUs.has(peer)) this.connectedUs.set(peer, nowUs);
+      return isRecent(r.answered.sentUs[peer] || undefined, nowUs) || isRecent(this.connectedUs.get(peer), nowUs);
+    });
+  }
+
+  private lag(r: Replica<State>): number {
+    return Math.max(this.announcedCommit, r.commit) - (r.stateLoaded ? r.applied : 0);
+  }
+
+  private isCaughtUp(r: Replica<State>, nowUs: number): boolean {
+    // A new primary commits the ops it inherited, which clients may have seen acknowledged.
+    if (isPrimary(r)) return r.serving && r.applied >= r.inherited;
+    return r.stateLoaded && isRecent(this.currentAsOfUs, nowUs) && this.lag(r) <= lagOpsMax;
+  }
+}
+
+/** A backup reports applied op 0 while it fetches a checkpoint, is quarantined or has a full disk. */
+const acknowledges = ({ applied, commit }: HeartbeatOkMessage): boolean => applied > 0 || commit === 0;
+
+function writeProblem<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], nowUs: number): string | null {
+  const needed = r.quorums.replication;
+  const share = (count: number): string => `${count} of ${r.group.voters.length} voters`;
+  if (answers.length + 1 < needed) return `the primary reaches ${share(answers.length + 1)} and needs ${needed}`;
+  const problem = intakeProblem(r);
+  if (problem !== null) return problem;
+  const able = answers.filter(acknowledges).length + 1;
+  if (able < needed) {
+    return `${share(able)} can store writes and ${needed} must; look for full disks and recovering replicas`;
+  }
+  const sinceUs = r.head > r.commit ? r.sent.get(r.commit + 1)?.firstUs || r.waitingSinceUs : null;
+  if (sinceUs === null || nowUs - sinceUs < stalledUs) return null;
+  return `op ${r.commit + 1} has waited ${Math.floor((nowUs - sinceUs) / 1_000_000)} s for a quorum to store it`;
+}
+
+/** A version 1 backup sends no vitals: its applied op stands for its lag, and its connections are presumed to work. */
+function canLose<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[]): number {
+  const current = answers.filter(
+    (answer) => acknowledges(answer) && answer.vitals?.isCaughtUp !== false && r.commit - answer.applied <= lagOpsMax,
+  );
+  const reaches = (a: number, b: number): boolean =>
+    current.find(({ from }) => from === a)?.vitals?.contacts.includes(b) ?? true;
+  const working = [r.self, ...current.map(({ from }) => from)];
+  return toleratedLosses(working, r.quorums.viewChange, (a, b) => reaches(a, b) && reaches(b, a));
+}

@@ -1,0 +1,129 @@
+import { type ClientId, requestQueueMax } from '@kimberlite/base';
+import {
+  type ClientRequest,
+  isNewRequest,
+  type Refusal,
+  type Replica,
+  type RequestId,
+  requestStage,
+  settledView,
+} from '@kimberlite/vsr';
+import type { HeapModel, RequestGrowth } from '@kimberlite/wire';
+import { type HeapMeter, heapShares } from './heap-meter.ts';
+
+/** Entries after which the guard cleans up its lists: more than a primary can have queued. */
+const entriesMax = 4 * requestQueueMax;
+/** A collection or a full pipeline takes at least this long to finish. */
+const retryAfterMs = 10;
+
+type Verdict = Pick<Refusal, 'reason' | 'message' | 'heap'>;
+const later: Verdict = { reason: 'overloaded' };
+
+/**
+ * Refuses growth at the primary, before consensus, when a member could run out of heap. A committed op has to be applied by
+ * every replica and again after every restart, so admission is the last place to stop it.
+ */
+export class HeapGuard<State> {
+  private readonly meter: HeapMeter<State>;
+  private readonly model: HeapModel<State>;
+  /** Admitted requests, which the heap does not show until they are applied. May still list applied ones. */
+  private reservations: (RequestId & { readonly bytes: number })[] = [];
+  private reservedBytes = 0;
+  /** Each client's earliest request that the guard refused and has not admitted since. */
+  private readonly gaps = new Map<ClientId, RequestId>();
+
+  constructor(meter: HeapMeter<State>, model: HeapModel<State>) {
+    this.meter = meter;
+    this.model = model;
+  }
+
+  /** Returns the requests that may go on to the replica, and calls `refuse` for the rest. */
+  filter(
+    replica: Replica<State>,
+    requests: readonly ClientRequest[],
+    refuse: (request: ClientRequest, refusal: Refusal) => void,
+  ): readonly ClientRequest[] {
+    if (!replica.serving) return requests;
+    const usedBytes = this.meter.read(replica);
+    this.releaseApplied(replica, usedBytes);
+    const admitted = requests.filter((request) => {
+      // A request that the replica already has is left to it: a refusal would hide the outcome.
+      if (request.number === 0 || !isNewRequest(replica, request)) return true;
+      const verdict = this.decide(replica, request, usedBytes);
+      if (verdict === null) return true;
+      this.noteGap(request);
+      refuse(request, { retryAfterMs, ...settledView(replica), ...verdict });
+      return false;
+    });
+    if (admitted.length < requests.length) this.model.dropCaches();
+    return admitted;
+  }
+
+  /** Reserves heap for the request and returns null, or returns why it is refused. */
+  private decide(replica: Replica<State>, request: ClientRequest, usedBytes: number): Verdict | null {
+    const { meter } = this;
+    const growth = this.model.growth(replica.state, request);
+    const bytes = growth.bytes.reduce((total, each) => total + each, 0);
+    const ceilingBytes = meter.limitBytes * (meter.isFull ? heapShares.updateCeiling : heapShares.ceiling);
+    const fits = usedBytes + bytes <= ceilingBytes;
+    if (bytes > 0 && (meter.isFull || !fits)) {
+      // Only a measurement without garbage justifies an error. Until there is one, the client retries.
+      const liveBytes = meter.measured(replica);
+      if (liveBytes === null) return later;
+      const verdict = this.refuseExcess(growth, liveBytes, ceilingBytes);
+      if (verdict !== null) return verdict;
+      if (!fits) meter.collect(replica);
+    }
+    if (this.followsGap(request) || (bytes > 0 && usedBytes + this.reservedBytes + bytes > ceilingBytes)) return later;
+    const { client, session, number } = request;
+    if (bytes > 0) this.reservations.push({ client, session, number, bytes });
+    this.reservedBytes += bytes;
+    this.gaps.delete(client);
+    return null;
+  }
+
+  /** Names the commands that do not fit, so that the client can send the others again. */
+  private refuseExcess(growth: RequestGrowth, usedBytes: number, ceilingBytes: number): Verdict | null {
+    const { meter } = this;
+    const commands: number[] = [];
+    let freeBytes = ceilingBytes - usedBytes;
+    let neededBytes = 0;
+    for (const [index, bytes] of growth.bytes.entries()) {
+      if (bytes === 0 || (bytes <= freeBytes && (!meter.isFull || growth.keepsSize(index)))) freeBytes -= bytes;
+      else {
+        commands.push(index);
+        neededBytes += bytes;
+      }
+    }
+    if (commands.length === 0) return null;
+    const limitBytes = Math.floor(meter.isFull ? meter.limitBytes * heapShares.full : ceilingBytes);
+    const message = meter.describeShortage(neededBytes);
+    return { reason: 'heap-full', message, heap: { commands, usedBytes, neededBytes, limitBytes } };
+  }
+
+  /** Scans only once the reservations take half of the free heap, so that a node with plenty rarely does. */
+  private releaseApplied(replica: Replica<State>, usedBytes: number): void {
+    const freeBytes = this.meter.limitBytes * heapShares.ceiling - usedBytes;
+    if (2 * this.reservedBytes < freeBytes && this.reservations.length < entriesMax && this.gaps.size === 0) return;
+    this.reservedBytes = 0;
+    this.reservations = this.reservations.filter((reservation) => {
+      const stage = requestStage(replica, reservation);
+      // A waiting request does not count: it could keep out the predecessor that it waits for.
+      if (stage === 'in-flight') this.reservedBytes += reservation.bytes;
+      return stage !== null;
+    });
+  }
+
+  private noteGap(request: ClientRequest): void {
+    if (this.followsGap(request)) return;
+    if (this.gaps.size >= entriesMax) this.gaps.clear();
+    const { client, session, number } = request;
+    this.gaps.set(client, { client, session, number });
+  }
+
+  /** The replica would hold such a request for a predecessor that the client may never send again. */
+  private followsGap({ client, session, number, floor }: ClientRequest): boolean {
+    const gap = this.gaps.get(client);
+    return gap !== undefined && gap.session === session && floor <= gap.number && gap.number < number;
+  }
+}

@@ -1,0 +1,155 @@
+import { createKernelStateMachine } from '@kimberlite/wire';
+import { expect, test } from 'vitest';
+import { type Commands, Hosts } from './hosts.ts';
+
+const limitBytes = 10_000_000;
+const table = { tenantId: 1, table: 't' };
+const insert = (id: number) => ({ type: 'Insert', ...table, row: { id, v: 'abc' } }) as const;
+const update = (v: string) => ({ type: 'Update', ...table, key: { id: 0 }, set: { v }, ttlMs: 60_000 }) as const;
+const remove = (id: number) => ({ type: 'Delete', ...table, key: { id } }) as const;
+const inserts = (from: number, length: number) => Array.from({ length }, (_, i) => insert(from + i));
+
+/** Three hosts whose heap use the test sets, as shares of replica 2's limit. The other heaps are far larger. */
+function start() {
+  const heap = { live: 0, garbage: 0, collections: 0 };
+  const hosts = new Hosts({
+    heap: (replica, later) => ({
+      limitBytes: replica === 2 ? limitBytes : 1000 * limitBytes,
+      usedBytes: () => Math.round((heap.live + heap.garbage) * limitBytes),
+      collect: (done) =>
+        later(() => {
+          Object.assign(heap, { garbage: 0, collections: heap.collections + 1 });
+          done(Math.round(heap.live * limitBytes));
+        }),
+    }),
+  });
+  const results = () =>
+    hosts
+      .replies()
+      .map((reply) => (reply.type === 'refused' ? (reply.refusal.heap?.commands ?? reply.refusal.reason) : reply.type));
+  /** Gives `outcome` or the refused indexes. Retries once, as a client does while the heap is measured. */
+  const exec = (commands: Commands) => {
+    const number = hosts.send(commands);
+    const [first] = results();
+    if (first !== 'overloaded') return first;
+    hosts.send(commands, number);
+    return results()[0];
+  };
+  const fill = (): void => {
+    heap.live = 0.7;
+    hosts.run(500);
+  };
+  exec([
+    { type: 'CreateTenant', tenantId: 1, name: 'one' },
+    { type: 'CreateTable', ...table, columns: { id: 'int', v: 'text', j: 'json?' }, primaryKey: ['id'] },
+    { ...insert(0), idempotencyId: 'first' },
+    ...inserts(1, 9),
+  ]);
+  expect(hosts.primary).not.toBe(2);
+  return { hosts, heap, exec, results, fill };
+}
+
+test('a full backup heap stops only the commands that grow, until deletes free it', () => {
+  const { hosts, heap, exec, fill } = start();
+  fill();
+  const transaction = (...commands: ReturnType<typeof insert | typeof remove>[]) =>
+    ({ type: 'Transaction', tenantId: 1, commands }) as const;
+  const harmless = [remove(1), update('xyz'), { ...insert(0), idempotencyId: 'first' }, transaction(remove(2))];
+  expect(exec([insert(10), update('longer'), ...harmless, transaction(remove(3), insert(11))])).toEqual([0, 1, 6]);
+  expect(hosts.host().statusRow()).toMatchObject({
+    warnings: [{ code: 'heap-full', message: expect.stringContaining('replica 2') }],
+    health: { hasQuorum: true, writes: { problem: expect.stringContaining('heap') } },
+  });
+  Object.assign(heap, { live: 0.5, garbage: 0.2 });
+  expect(exec(harmless)).toBe('outcome');
+  expect(exec([insert(10)])).toBe('outcome');
+  expect(hosts.host().statusRow().warnings).toEqual([]);
+});
+
+test('a new primary protects a smaller member that is unreachable', () => {
+  const { hosts, fill } = start();
+  hosts.drops = (from, to) => from === 2 || to === 2;
+  hosts.host().transfer();
+  hosts.run(3_000);
+  fill();
+  expect(hosts.host(1 - hosts.primary).statusRow().warnings).toMatchObject([{ code: 'heap-full' }]);
+});
+
+test('garbage delays a write and never fails it', () => {
+  const { heap, exec } = start();
+  Object.assign(heap, { live: 0.6, garbage: 0.3 });
+  expect(exec([insert(10)])).toBe('outcome');
+  expect(heap.collections).toBe(1);
+});
+
+test('a request that is in the log or applied is never refused', () => {
+  const { hosts, results, fill } = start();
+  hosts.drops = (_from, _to, type) => type === 'prepare-ok';
+  const number = hosts.send([insert(10)]);
+  hosts.run(10);
+  fill();
+  hosts.send([insert(10)], number);
+  expect(results()).toEqual([]);
+  hosts.drops = () => false;
+  hosts.run(2_000);
+  hosts.send([insert(10)], number);
+  expect(results()).toEqual(['outcome', 'outcome']);
+});
+
+test('a burst is admitted as far as it fits, and in order', () => {
+  const { hosts, heap, results } = start();
+  heap.live = 0.63;
+  const first = hosts.send(inserts(1000, 500));
+  const rest = [inserts(2000, 500), inserts(3000, 500), [remove(3000)]];
+  for (const [i, commands] of rest.entries()) hosts.send(commands, first + 1 + i, first);
+  expect(results()).toEqual(['overloaded', 'overloaded', 'outcome', 'outcome']);
+  for (const [i, commands] of rest.slice(1).entries()) hosts.send(commands, first + 2 + i, first + 2);
+  expect(results()).toEqual(['outcome', 'outcome']);
+});
+
+test('an index or projection is refused if its build would not fit', () => {
+  const { hosts, heap, exec } = start();
+  exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
+  for (let from = 10; from < 8_000; from += 500) exec(inserts(from, 500));
+  const index = (column: string) => ({ type: 'CreateIndex', ...table, index: column, columns: [column] }) as const;
+  const count = (by: string) =>
+    ({ type: 'CreateProjection', ...table, projection: by, groupBy: [by], aggregates: { n: 'count' } }) as const;
+  heap.live = 0.63;
+  expect(exec([index('v'), count('id'), count('v'), index('j'), index('missing'), count('j')])).toEqual([0, 1]);
+  heap.live = 0.3;
+  hosts.run(2_000);
+  expect(exec([index('v')])).toBe('outcome');
+});
+
+test('rows loaded from a checkpoint count before they are unpacked', () => {
+  const { hosts, exec } = start();
+  exec(inserts(10, 500));
+  const machine = createKernelStateMachine();
+  const decoder = machine.decoder();
+  for (const chunk of machine.encode(hosts.host().inspect()?.state ?? expect.unreachable())) decoder.push(chunk);
+  const loaded = decoder.finish();
+  const state = loaded.ok ? loaded.value : expect.unreachable();
+  const packedBytes = machine.heapModel.pendingBytes(state);
+  expect(packedBytes).toBeGreaterThan(500 * 64);
+  expect(machine.heapModel.pendingBytes(state)).toBe(packedBytes);
+  for (const at = state.tables.ascend().value.rows.ascend(); at.key !== undefined; at.next()) void at.value.cells;
+  expect(machine.heapModel.pendingBytes(state)).toBe(0);
+});
+
+test('a version 1 client gets a refusal that it can parse', () => {
+  const { hosts, fill } = start();
+  fill();
+  hosts.connect(1);
+  hosts.send([insert(10)]);
+  const [reply] = hosts.replies();
+  expect(reply).toMatchObject({ refusal: { reason: 'invalid', message: expect.stringMatching(/^QuotaExceeded: /) } });
+  expect(reply).not.toHaveProperty('refusal.heap');
+});
+
+test('a budget that a heap cannot hold is a warning until it is lowered', () => {
+  const { hosts, exec } = start();
+  expect(hosts.rows().map((row) => row.warnings?.map(({ code }) => code))).toEqual([[], [], ['budget-exceeds-heap']]);
+  exec([{ type: 'SetBudget', budgetBytes: limitBytes / 4 }]);
+  hosts.run(500);
+  expect(hosts.logged).toEqual(['2 warn budget-exceeds-heap', '2 info budget-exceeds-heap']);
+});

@@ -1,0 +1,169 @@
+import { assert, clusterId, crc32, ownVersions, replicaId, seedRandom } from '@kimberlite/base';
+import { type Heap, Host, type Ports } from '@kimberlite/host';
+import { formatLog } from '@kimberlite/log';
+import { encodeDurableState, initialDurableState, type MessageType } from '@kimberlite/vsr';
+import {
+  type ClientMessage,
+  createCodec,
+  createKernelStateMachine,
+  encodeCommands,
+  type ServerMessage,
+} from '@kimberlite/wire';
+import { createSimDisk } from '../../../sim/src/disk.ts';
+import { hasher } from '../../log/test/harness.ts';
+
+const codec = createCodec({ hasher });
+const ignored = (): void => {};
+
+type KernelState = ReturnType<ReturnType<typeof createKernelStateMachine>['initial']>;
+type Reply = Extract<ServerMessage, { type: 'reply' }>['reply'];
+export type Commands = Parameters<typeof encodeCommands>[0];
+
+interface HostsOptions {
+  readonly count?: number;
+  /** The replicas that speak only protocol version 1. */
+  readonly old?: readonly number[];
+  readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
+}
+
+/** Hosts on simulated disks in virtual time, with one client session on the first primary. */
+export class Hosts {
+  readonly all: readonly Host<KernelState>[];
+  readonly primary: number;
+  readonly backups: readonly number[];
+  readonly logged: string[] = [];
+  drops: (from: number, to: number, type: MessageType) => boolean = () => false;
+  private nowMs = 1;
+  private readonly due = new Map<number, (() => void)[]>();
+  private readonly received: ServerMessage[] = [];
+  private session = 0;
+  private number = 0;
+
+  constructor(options: HostsOptions = {}) {
+    this.all = Array.from({ length: options.count ?? 3 }, (_, replica) => this.create(replica, options));
+    for (const host of this.all) host.start(ignored);
+    this.run(2_000);
+    this.primary = this.all.findIndex((host) => host.status()?.role === 'primary');
+    this.backups = [...this.all.keys()].filter((replica) => replica !== this.primary);
+    this.connect(ownVersions.newest);
+    const body = new Uint8Array(0);
+    this.post({ type: 'request', request: { session: 0, number: 0, floor: 0, checksum: hasher(body), body } });
+    const [reply] = this.replies();
+    assert(reply?.type === 'registered', 'the client has a session');
+    this.session = reply.session;
+  }
+
+  host(replica: number | undefined = this.primary): Host<KernelState> {
+    const host = this.all[replica];
+    assert(host !== undefined, 'the replica exists');
+    return host;
+  }
+
+  run(ms: number): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs; this.nowMs++) {
+      for (const work of this.due.get(this.nowMs) ?? []) work();
+      this.due.delete(this.nowMs);
+    }
+  }
+
+  connect(protocolVersion: number, replica = this.primary): void {
+    this.host(replica).clientClosed(1);
+    this.host(replica).clientOpened(1);
+    this.post(
+      { type: 'hello', protocolVersion, protocolVersionOldest: 1, client: 'a'.repeat(32), cluster: null },
+      replica,
+    );
+  }
+
+  /** Sends a request and returns its number. */
+  send(commands: Commands, number = ++this.number, floor = number): number {
+    const body = encodeCommands(commands);
+    this.post({ type: 'request', request: { session: this.session, number, floor, checksum: hasher(body), body } });
+    return number;
+  }
+
+  /** Lets time pass and returns the replies since the last call. */
+  replies(ms = 100): readonly Reply[] {
+    this.run(ms);
+    return this.received.splice(0).flatMap((message) => (message.type === 'reply' ? [message.reply] : []));
+  }
+
+  /** Every replica's status row, as a client of that version receives it. */
+  rows(version = ownVersions.newest) {
+    for (const replica of this.all.keys()) {
+      this.connect(version, replica);
+      this.post({ type: 'status' }, replica);
+    }
+    this.run(1);
+    return this.received.splice(0).flatMap((message) => (message.type === 'status' ? [message.row] : []));
+  }
+
+  private post(message: object, replica = this.primary): void {
+    this.host(replica).receiveClient(1, codec.encodeClientFrame([message as ClientMessage], 1));
+  }
+
+  private after(ms: number, work: () => void): void {
+    const atMs = this.nowMs + Math.ceil(ms);
+    if (!this.due.get(atMs)?.push(work)) this.due.set(atMs, [work]);
+  }
+
+  private create(replica: number, options: HostsOptions): Host<KernelState> {
+    const identity = { cluster: clusterId('c'.repeat(32)), replica: replicaId(replica), hasher, crc32 };
+    const ports = this.ports(replica, options);
+    formatLog({ ...identity, disk: ports.disk, superblock: encodeDurableState(initialDurableState()) }, ignored);
+    this.run(1);
+    return new Host({
+      ...identity,
+      ports,
+      replicaCount: options.count ?? 3,
+      codec: options.old?.includes(replica) ? createCodec({ hasher, versions: { oldest: 1, newest: 1 } }) : codec,
+      stateMachine: createKernelStateMachine(),
+      seed: replica + 1,
+      nonce: String(replica).repeat(32),
+      members: () => [],
+      describe: () => ({ endpoint: null, adminUrl: null, dataDir: '', pid: 1, version: '' }),
+    });
+  }
+
+  private ports(replica: number, { old = [], heap }: HostsOptions): Ports {
+    const timers = new Map<string, () => void>();
+    return {
+      ...(heap && { heap: heap(replica, (work) => this.after(20, work)) }),
+      disk: createSimDisk({ schedule: (_, work) => this.after(0, work), random: seedRandom(replica + 1) }),
+      network: {
+        versionTo: (to) => (old.includes(to) || old.includes(replica) ? 1 : ownVersions.newest),
+        send: (to, frame) => {
+          const message = codec.decodePeerMessage(frame);
+          assert(message.ok, 'a peer frame can be decoded');
+          if (this.drops(replica, to, message.value.type)) return;
+          this.after(1, () => this.all[to]?.receivePeer(replicaId(replica), frame));
+        },
+      },
+      clients: {
+        send: (_, frame) => {
+          const messages = codec.decodeServerFrame(frame);
+          assert(messages.ok, 'a server frame can be decoded');
+          this.received.push(...messages.value);
+        },
+        waitingBytes: () => 0,
+        close: ignored,
+      },
+      clock: { read: () => ({ monotonicUs: this.nowMs * 1000, realtimeUs: 1.7e15 + this.nowMs * 1000 }) },
+      timers: {
+        set: (timer, delayMs) => {
+          const fire = (): void => void (timers.get(timer) === fire && this.host(replica).timerFired(timer));
+          timers.set(timer, fire);
+          this.after(Math.max(1, delayMs), fire);
+        },
+        cancel: (timer) => void timers.delete(timer),
+        defer: (work) => this.after(0, work),
+      },
+      metrics: { count: ignored, gauge: ignored },
+      journal: { write: (level, _, { code }) => void (code && this.logged.push(`${replica} ${level} ${code}`)) },
+      applied: { execute: ignored },
+      fatal: (error) => {
+        throw error;
+      },
+    };
+  }
+}

@@ -1,0 +1,33 @@
+import { checkpointsLag } from './checkpoint.ts';
+import type { ClientRequest } from './client.ts';
+import { clockVerdict } from './clock.ts';
+import { admissionKey, whyNotServing } from './pipeline.ts';
+import type { Replica } from './replica.ts';
+import { sessionFacts, sessionRow } from './sessions.ts';
+
+// Read-only views of the primary's intake, for the host's health reports and admission control.
+
+export type RequestId = Pick<ClientRequest, 'client' | 'session' | 'number'>;
+
+/** `in-flight`: queued, or in the log and not applied. `waiting`: held until its predecessor arrives. Null: neither. */
+export function requestStage<S>(r: Replica<S>, request: RequestId): 'in-flight' | 'waiting' | null {
+  const admission = r.admissions.get(admissionKey(request));
+  if (admission?.inFlight.has(request.number)) return 'in-flight';
+  return admission?.waiting.has(request.number) ? 'waiting' : null;
+}
+
+/** Whether this replica is a serving primary that finds the request in neither its queue, its log nor its session table. */
+export function isNewRequest<S>(r: Replica<S>, request: ClientRequest): boolean {
+  if (whyNotServing(r) !== null) return false;
+  const inFlight = requestStage(r, request) !== null;
+  return sessionRow(sessionFacts(r, request, { inFlight, queueFull: false })).primary === 'admit';
+}
+
+/** Why the primary prepares no client request now, for operators; null if it does. */
+export function intakeProblem<S>(r: Replica<S>): string | null {
+  const reason = whyNotServing(r);
+  if (reason !== null) return `the primary is ${reason}`;
+  if (r.diskFull) return "the primary's disk is full";
+  if (clockVerdict(r).type !== 'agreed') return "the primary's clock agrees with no majority";
+  return checkpointsLag(r) ? 'the primary is waiting for a quorum to write checkpoints' : null;
+}

@@ -1,0 +1,55 @@
+import { quorumsOf } from '@kimberlite/vsr';
+import type { StatusRow } from './client-message.ts';
+import { lagOpsMax } from './limits.ts';
+
+type Row = Omit<StatusRow, 'members'>;
+
+export interface ClusterHealth {
+  /** Whether a primary is in contact with enough voters to commit. */
+  readonly hasQuorum: boolean;
+  /** Why writes cannot commit; null if they can. */
+  readonly problem: string | null;
+  /** How many more voters may fail while writes go on; 0 if writes have stopped. */
+  readonly canLose: number;
+}
+
+/** The serving primary, unless a replica is already working in a later view. A view that was only joined deposes no primary. */
+export function primaryRow<R extends Row>(rows: readonly R[]): R | undefined {
+  const view = Math.max(...rows.filter((row) => row.role !== null).map((row) => row.view));
+  return rows.find((row) => row.role === 'primary' && row.status === 'normal' && row.view === view);
+}
+
+/** Combines the rows of the replicas that answered. A replica that did not answer is not counted as a spare. */
+export function clusterHealth(rows: readonly Row[]): ClusterHealth {
+  const primary = primaryRow(rows);
+  if (primary === undefined)
+    return { hasQuorum: false, problem: 'no node that answered is a serving primary', canLose: 0 };
+  const { voters, view, health } = primary;
+  const quorums = quorumsOf(voters.length);
+  const inContact = (row: Row): boolean =>
+    row === primary ||
+    ((row.health?.contacts.includes(primary.replica) ?? true) && (health?.contacts.includes(row.replica) ?? true));
+  const following = rows.filter(
+    (row) => voters.includes(row.replica) && row.status === 'normal' && row.view === view && inContact(row),
+  );
+  const storing = following.filter((row) => row.diskRoom !== 'none');
+  const current = storing.filter((row) => row.health?.isCaughtUp ?? primary.commit - row.commit <= lagOpsMax);
+  const spare = Math.max(0, current.length - quorums.viewChange);
+  if (health?.writes) {
+    const { problem, canLose } = health.writes;
+    return { hasQuorum: health.hasQuorum, problem, canLose: Math.min(spare, canLose) };
+  }
+  const problem = inferProblem(primary, following.length, storing.length);
+  return { hasQuorum: following.length >= quorums.replication, problem, canLose: problem === null ? spare : 0 };
+}
+
+/** For a version 1 primary, which does not report its health. */
+function inferProblem(primary: Row, following: number, storing: number): string | null {
+  const { length } = primary.voters;
+  const needed = quorumsOf(length).replication;
+  if (following < needed) return `the primary reaches ${following} of ${length} voters and needs ${needed}`;
+  if (primary.diskRoom === 'none') return "the primary's disk is full";
+  if (storing < needed) return `${storing} of ${length} voters have free disk space and ${needed} must`;
+  // Clock samples expire, so this also reveals a lost quorum when every node speaks version 1.
+  return primary.clockOffsetUs === null ? 'the primary reaches no majority whose clocks agree with its own' : null;
+}

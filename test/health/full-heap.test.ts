@@ -1,0 +1,74 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect, type KimberliteError } from '@kimberlite/client';
+import { ProcessCluster } from '@kimberlite/drill';
+import { expect, test } from 'vitest';
+import { bin, scratch } from '../bad-input/kimberlite.ts';
+
+const timeoutMs = 90_000;
+const within = { timeout: timeoutMs, interval: 100 };
+/** More rows than the heap can hold. */
+const rowsMax = 200_000;
+
+function startSmall(config: string): () => Promise<unknown> {
+  const child = spawn(process.execPath, ['--max-old-space-size=96', bin, 'start', '--config', config], {
+    stdio: 'ignore',
+  });
+  const exited = once(child, 'exit');
+  return () => {
+    child.kill('SIGKILL');
+    return exited;
+  };
+}
+
+test('a node refuses growth before its heap runs out, restarts, and recovers', {
+  timeout: 240_000,
+}, async (context) => {
+  const directory = scratch();
+  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: directory.path });
+  const { config, admin } = cluster.members[0] ?? expect.unreachable();
+  let kill = startSmall(config);
+  context.onTestFinished(() =>
+    kill()
+      .then(() => cluster.close())
+      .then(directory.remove),
+  );
+  const db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: timeoutMs });
+  context.onTestFinished(() => db.close());
+  await db.createTenant({ tenantId: 1, name: 'one' });
+  const nullable = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`c${i}`, 'text?' as const]));
+  await db.tenant(1).createTable('t', { columns: { id: 'int', ...nullable }, primaryKey: ['id'] });
+  const table = db.tenant(1).table('t');
+  const result = (call: Promise<unknown>) =>
+    call.then(
+      () => 'ok',
+      (error: KimberliteError) => error.code,
+    );
+  let next = 0;
+  const insert = () => result(table.insert({ id: next++ }, { timeoutMs }));
+  const fill = async (): Promise<string | undefined> => {
+    for (let rows = 0; rows < rowsMax; rows += 1000) {
+      const failure = (await Promise.all(Array.from({ length: 1000 }, insert))).find((code) => code !== 'ok');
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  };
+
+  expect(await fill()).toBe('QuotaExceeded');
+  const [, deleted] = await Promise.all([insert(), result(table.delete({ id: 0 }, { timeoutMs })), insert()]);
+  expect(deleted).toBe('ok');
+  const metrics = await (await fetch(`http://127.0.0.1:${admin}/metrics`)).text();
+  expect(metrics).toContain('kimberlite_warning{code="budget-exceeds-heap"} 1');
+  expect(metrics).toMatch(/^kimberlite_heap_refusals_total [1-9]/m);
+
+  await db.exec({ type: 'Checkpoint' }, { timeoutMs });
+  await expect.poll(async () => (await cluster.status(0))?.checkpoint, within).toBeGreaterThan(0);
+  await kill();
+  kill = startSmall(config);
+  expect(await table.get({ id: 1 }, { timeoutMs })).toMatchObject({ id: 1 });
+  expect(await fill()).toBe('QuotaExceeded');
+
+  await db.exec({ type: 'SetRetention', tenantId: 1, retainBytes: 0 }, { timeoutMs });
+  await Promise.all(Array.from({ length: 2000 }, (_, i) => table.delete({ id: i + 1 }, { timeoutMs })));
+  await expect.poll(insert, within).toBe('ok');
+});
