@@ -26,6 +26,8 @@ export class HealthWatch<State> {
   private readonly connectedUs = new Map<number, number>();
   /** The latest heartbeat answer of each backup and standby. */
   private readonly answers = new Map<number, HeartbeatOkMessage>();
+  /** The latest view that each voter joined. It shows a new primary its quorum until heartbeats are answered. */
+  private readonly joined = new Map<number, { readonly view: number; readonly atUs: number }>();
   private readonly heapLimits = new Map<number, number>();
   /** The highest commit number in any heartbeat. A backup's own commit number stops at the end of its log. */
   private announcedCommit = 0;
@@ -40,6 +42,7 @@ export class HealthWatch<State> {
 
   /** Call after the replica has handled the message. */
   observe(r: Replica<State>, message: Message): void {
+    if (message.type === 'do-view-change') this.joined.set(message.from, { view: message.view, atUs: r.now });
     if (message.type === 'pong') this.heapLimits.set(message.from, message.vitals?.heapLimitBytes ?? 0);
     if (message.type === 'heartbeat-ok' && message.view === r.view) this.answers.set(message.from, message);
     if (message.type !== 'heartbeat') return;
@@ -78,7 +81,11 @@ export class HealthWatch<State> {
     });
     const problem = writeProblem(r, answers, nowUs) ?? (isHeapFull ? 'a heap is full, so data cannot grow' : null);
     const writes = { problem, canLose: problem === null ? canLose(r, answers) : 0 };
-    return { ...own, hasQuorum: answers.length + 1 >= r.quorums.replication, writes };
+    const electors = voters.filter((peer) => {
+      const joined = this.joined.get(peer);
+      return joined?.view === r.view && isRecent(joined.atUs, nowUs);
+    });
+    return { ...own, hasQuorum: Math.max(answers.length, electors.length) + 1 >= r.quorums.replication, writes };
   }
 
   /** Members with a recent round trip. A connection can stay open while it carries nothing, or carries only one way. */
