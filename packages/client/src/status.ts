@@ -1,5 +1,5 @@
 import type { ClusterId } from '@kimberlite/base';
-import type { StatusRow } from '@kimberlite/wire';
+import { clusterHealth, type StatusRow } from '@kimberlite/wire';
 import { platform } from './socket.ts';
 import { type Survey, survey } from './status-survey.ts';
 
@@ -71,16 +71,12 @@ function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
       trouble: troubles.get(replica) ?? 'no endpoint of it is known',
     });
   }
-  const working = replicas.filter(
-    (row) => row.reachable && row.status === 'normal' && row.view === newest?.view && voters.includes(row.replica),
-  ).length;
-  const quorum = Math.floor(voters.length / 2) + 1;
   const listed = new Set(replicas.map((row) => row.endpoint));
   return {
     cluster: newest?.cluster ?? null,
     view: newest?.view ?? null,
     primary: newest?.primary ?? null,
-    canLose: Math.max(0, working - quorum),
+    canLose: clusterHealth(replicas.filter((row) => row.reachable)).canLose,
     replicas,
     unanswered: unanswered.filter(({ endpoint }) => !listed.has(endpoint)),
   };

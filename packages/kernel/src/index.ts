@@ -7,6 +7,8 @@ export type * from './command.ts';
 export type * from './effect.ts';
 export type * from './error.ts';
 export { nextExpiry } from './expiry.ts';
+export { pendingHeapBytes } from './heap-estimate.ts';
+export { heapGrowthBytes, keepsSize } from './heap-growth.ts';
 export { outcomesOf } from './idempotency-window.ts';
 export { readInternal } from './internal.ts';
 export {

@@ -37,6 +37,11 @@ export class PackedRow implements StoredRow {
     return this.held;
   }
 
+  /** Reads the cells without keeping them; null if the row is unpacked already. */
+  peekPacked(): readonly Cell[] | null {
+    return this.held instanceof PackedReader ? this.held.cells(this.cellsAt, this.end(this.held)) : null;
+  }
+
   /** Writes the cells as they are packed. */
   writeCells(writer: PackedWriter): void {
     if (this.held instanceof PackedReader) this.held.copyTo(writer, this.cellsAt, this.end(this.held));

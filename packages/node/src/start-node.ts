@@ -32,6 +32,7 @@ import { createJournal } from './journal.ts';
 import { NodeMetrics } from './metrics.ts';
 import { PeerNetwork } from './peer-network.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from './platform-checksums.ts';
+import { ProcessHeap } from './process-heap.ts';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './readiness.ts';
 import { createAppliedEffects } from './replica-effects.ts';
 import { SocketBudget } from './socket-budget.ts';
@@ -89,6 +90,7 @@ class Node {
   private readonly directory: DataDirectory;
   private readonly journal: Journal;
   private readonly metrics = new NodeMetrics();
+  private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   private readonly acquaintances: Acquaintances;
   private readonly timers: NodeTimers;
@@ -140,6 +142,7 @@ class Node {
     this.host = new Host(hostOptions);
     this.metrics.watchReplica(() => this.host.status());
     this.metrics.watchPeers(() => this.connections());
+    this.metrics.watchHealth(() => this.host.statusRow(), this.heap);
     this.admin = new AdminHttp({
       access,
       pages: pages ?? { '/': '<!doctype html><title>Kimberlite</title><p>This node was started without a dashboard.' },
@@ -167,6 +170,7 @@ class Node {
   }
 
   run(): RunningNode {
+    this.heap.start();
     const opened = new Promise<void>((resolve) =>
       this.host.start(() => {
         this.checkInterval();
@@ -200,6 +204,7 @@ class Node {
     const late = await Promise.race([handedOver, this.failed, expire(this.config.stopGraceMs)]);
     if (late === 'late') this.journal.write('warn', 'nobody took over in time; leaving all the same', {});
     this.timers.close();
+    this.heap.close();
     const closed = Promise.all([this.clients.stop(), this.peers.close(), this.admin.stop()]);
     await Promise.race([closed, expire(closeMaxMs)]);
     await this.acquaintances.close();
@@ -350,6 +355,7 @@ class Node {
       loading: this.host.loading(),
       status: status?.status,
       divergence: status === undefined || status.divergence === null ? null : describeDivergence(status.divergence),
+      health: this.host.health(),
       waitsFor: this.host.waitsForPeople(),
       fatal: this.fatal,
       stopping: this.stopping !== undefined,
@@ -456,7 +462,7 @@ class Node {
       hasher: nodeHasher,
       crc32: nodeCrc32,
       codec: this.codec,
-      stateMachine: createKernelStateMachine({ decodeText: nodeDecodeText }),
+      stateMachine: createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes: this.heap.limitBytes }),
       scrubSeconds,
       // Whoever asks for much at once is told to come back, long before it is closed for what it has not read.
       answerBytesMax: clientQueueBytes / 4,
@@ -469,6 +475,7 @@ class Node {
         disk: this.directory.disk,
         clock: createClock(),
         timers: this.timers,
+        heap: this.heap,
         metrics: this.metrics,
         journal: this.journal,
         applied: {
@@ -482,6 +489,7 @@ class Node {
         fatal,
       },
       members: () => this.members(),
+      connections: () => this.connections(),
       describe: () => ({ ...this.urls(), dataDir, pid: process.pid, version }),
     };
   }

@@ -50,7 +50,8 @@ export interface Admission extends Queued {
   readonly waiting: Map<number, ClientRequest>;
 }
 
-const admissionKey = (request: ClientRequest): string => `${request.client}/${request.session}`;
+export const admissionKey = (request: Pick<ClientRequest, 'client' | 'session'>): string =>
+  `${request.client}/${request.session}`;
 
 /** Why this replica takes no requests at all just now; null: it does. */
 export function whyNotServing<S>(r: Replica<S>): RefusalReason | null {

@@ -1,6 +1,8 @@
 export type * from './client-message.ts';
 export { forwardingVersion, replicaOfUrl, replicaUrl } from './client-url.ts';
 export { type Codec, type CodecOptions, createCodec } from './codec.ts';
+export { type ClusterHealth, clusterHealth, primaryRow } from './cluster-health.ts';
+export type { HeapModel, RequestGrowth } from './heap-model.ts';
 export { describeDivergence } from './divergence-text.ts';
 export { frameHeaderBytes } from './frame.ts';
 export * from './limits.ts';

@@ -54,6 +54,7 @@ import { AdmittedCommands } from './admitted-commands.ts';
 import { encodeQueryAnswer } from './answers.ts';
 import { type ChangeFeed, changeFeed } from './changes.ts';
 import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readCommands } from './commands.ts';
+import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { pack } from './msgpack.ts';
 import { cutOutcome, encodeOutcomes } from './outcomes.ts';
 import { packStable } from './stable-msgpack.ts';
@@ -267,17 +268,24 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
    * admitted is remembered until it is applied.
    */
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, AdmissionError>;
+  readonly heapModel: HeapModel<KernelState>;
 }
 
 export interface KernelStateMachineOptions {
   /** The platform's, for reading checkpoints; it has to give what `decodeUtf8` gives. Left out: that. */
   readonly decodeText?: DecodeText;
+  /** The size of the process's heap, which bounds the cache of admitted commands. */
+  readonly heapLimitBytes?: number;
 }
 
-export function createKernelStateMachine({ decodeText }: KernelStateMachineOptions = {}): KernelStateMachine {
-  const admitted = new AdmittedCommands();
+export function createKernelStateMachine({
+  decodeText,
+  heapLimitBytes,
+}: KernelStateMachineOptions = {}): KernelStateMachine {
+  const admitted = new AdmittedCommands(heapLimitBytes);
   return {
     initial: initialState,
+    heapModel: kernelHeapModel(admitted),
     admit: (body, checksum) => {
       const read = readCommands(body);
       if (!read.ok) return read;

@@ -3,6 +3,7 @@ import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberli
 import type { Call } from './call-queue.ts';
 import { EndpointBook } from './endpoint-book.ts';
 import { type ClientErrorCode, failure } from './failure.ts';
+import { failRefusedGrowth } from './heap-refusal.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, restTickMs, stallMs, tickMs } from './limits.ts';
 import { type Link, Links } from './links.ts';
 import { PendingCalls } from './pending-calls.ts';
@@ -349,6 +350,12 @@ class Session implements ClientSession {
     if (number === 0) this.sender.registrationSentMs = null;
     const request = this.flight.requests.get(number);
     if (request !== undefined && request.onWire > 0) request.onWire--;
+    if (refusal.reason === 'heap-full') {
+      if (request !== undefined) failRefusedGrowth(this.calls, request, refusal);
+      this.refusals.wentWell();
+      this.flight.resendWanted = true;
+      return;
+    }
     if (refusal.reason === 'invalid' && request !== undefined) {
       const certain = certainlyNotAdmitted(request) ? 'not-applied' : 'unknown';
       const message = refusal.message ?? 'the primary found the request invalid';
