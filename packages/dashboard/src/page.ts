@@ -21,6 +21,7 @@ export const dashboardPage: string = `<!doctype html>
 <p id="summary" role="status" aria-live="polite">Asking this node…</p>
 </header>
 <main>
+<ul id="warnings" aria-label="Warnings"></ul>
 <table class="cards">
 <caption>Replicas of cluster <code id="cluster">…</code></caption>
 <thead>

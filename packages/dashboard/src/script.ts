@@ -78,7 +78,18 @@ function renew(old, fresh) {
   [...fresh.children].forEach((child, i) => renew(old.children[i], child));
 }
 
+function drawWarnings(seats) {
+  const list = byId('warnings').cloneNode(false);
+  for (const { replica, row } of seats) {
+    for (const { code, message } of row?.warnings ?? []) {
+      list.appendChild(document.createElement('li')).textContent = 'Warning from replica ' + replica + ' (' + code + '): ' + message;
+    }
+  }
+  renew(byId('warnings'), list);
+}
+
 function draw(seats, head) {
+  drawWarnings(seats);
   const body = document.createElement('tbody');
   body.id = 'replicas';
   for (const { replica, member, row } of seats) {

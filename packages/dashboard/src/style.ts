@@ -8,6 +8,8 @@ export const style = `
 body { margin: 0 auto; padding: 1rem; max-width: 80rem; color: var(--ink); background: var(--paper); font: 1rem/1.5 system-ui, sans-serif; }
 h1 { margin: 0; font-size: 1.4rem; }
 #summary { margin: .25rem 0 1.5rem; font-size: 1.1rem; }
+#warnings { margin: 0 0 1.5rem; padding-left: 1.25rem; color: var(--wait); overflow-wrap: anywhere; }
+#warnings:empty { display: none; }
 caption { text-align: left; padding-bottom: .5rem; color: var(--quiet); overflow-wrap: anywhere; }
 table { width: 100%; border-collapse: collapse; }
 td, th { text-align: left; padding: .4rem .6rem; border-bottom: 1px solid var(--line); vertical-align: top; }

@@ -13,7 +13,7 @@ import {
   step,
   wantedIds,
 } from '@kimberlite/vsr';
-import type { StatusRow } from '@kimberlite/wire';
+import type { StatusRow, StatusWarning } from '@kimberlite/wire';
 import { ClientIntake } from './client-intake.ts';
 import { DivergenceTeller } from './divergence-teller.ts';
 import { EffectRunner } from './effect-runner.ts';
@@ -219,7 +219,12 @@ export class Host<State> {
   /** What `status` prints for this replica; complete also before it has booted. */
   statusRow(): StatusRow {
     const status = this.replica === undefined ? undefined : replicaStatus(this.replica);
-    return statusRow(status, this.diskStatus(), this.group(), this.options);
+    return { ...statusRow(status, this.diskStatus(), this.group(), this.options), warnings: this.warnings() };
+  }
+
+  /** The conditions that an operator should act on now, at most one for each code. */
+  private warnings(): readonly StatusWarning[] {
+    return [];
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */

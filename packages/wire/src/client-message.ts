@@ -48,6 +48,12 @@ export interface MemberAddress {
   readonly adminUrl: string | null;
 }
 
+/** A condition that an operator should act on. `code` is stable; `message` states the problem and the fix. */
+export interface StatusWarning {
+  readonly code: string;
+  readonly message: string;
+}
+
 /** The row of `status --json` for one replica; hashes are hex. */
 export interface StatusRow {
   readonly cluster: ClusterId;
@@ -86,6 +92,8 @@ export interface StatusRow {
   readonly damageFound: number;
   readonly damageRepaired: number;
   readonly members: readonly MemberAddress[];
+  /** Absent in protocol version 1. */
+  readonly warnings?: readonly StatusWarning[];
 }
 
 export type ConnectionErrorCode =

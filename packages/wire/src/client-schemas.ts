@@ -119,6 +119,9 @@ const replicas = z
   .max(replicasMax)
   .readonly();
 
+/** Warnings in one status row. A node reports each code at most once, and there are far fewer codes. */
+const warningsMax = 64;
+
 const statusRow = z.strictObject({
   cluster: hex128<StatusRow['cluster']>(),
   replica: replica<StatusRow['replica']>(),
@@ -159,6 +162,11 @@ const statusRow = z.strictObject({
   damageFound: natural<number>(),
   damageRepaired: natural<number>(),
   members,
+  warnings: z
+    .array(z.strictObject({ code: text, message: text }))
+    .max(warningsMax)
+    .readonly()
+    .exactOptional(),
 });
 
 const refusalReasons = [

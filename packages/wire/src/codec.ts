@@ -20,6 +20,7 @@ import { packFrameBody, unpack } from './msgpack.ts';
 import { countMessages, gatherAnswers, gatherQueries, spreadAnswers, spreadQueries } from './runs.ts';
 import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer-codec.ts';
 import { decodePeerHelloBody, type PeerHello } from './peer-hello.ts';
+import { toVersion1 } from './version-1-messages.ts';
 import { type WireError, wireError } from './wire-error.ts';
 
 /**
@@ -162,7 +163,8 @@ export function createCodec(options: CodecOptions = {}): Codec {
   };
   const serverFrame = (messages: readonly ServerMessage[], version = newest): Uint8Array => {
     const spoken = messages.every(isServerGreeting) ? greetingVersion : version;
-    return sealFrame('server', spoken, packFrameBody(gatherAnswers(messages)), checksum);
+    const compatible = spoken === 1 ? messages.map(toVersion1) : messages;
+    return sealFrame('server', spoken, packFrameBody(gatherAnswers(compatible)), checksum);
   };
   return {
     versions,

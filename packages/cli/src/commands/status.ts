@@ -140,6 +140,11 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
       colors.yellow(`Replica ${row.replica} is recovering: ${where} says how far it is, or what it waits for.`),
     );
   }
+  for (const row of document.replicas) {
+    for (const { code, message } of row.reachable ? (row.warnings ?? []) : []) {
+      line(terminal.out, colors.yellow(`Warning from replica ${row.replica} (${code}): ${message}`));
+    }
+  }
   const pending = upgradeShown(document);
   if (pending !== null) line(terminal.out, colors.yellow(pending));
   if (document.primary === null) {
