@@ -188,6 +188,7 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
   draft.op = entry.op;
   draft.timestamp = entry.timestamp;
   draft.session = entry.session;
+  draft.version = entry.version ?? 1;
   const wasNearlyFull = isBudgetNearlyUsed(draft);
   const { command } = entry;
   const id =

@@ -30,6 +30,7 @@ export interface Building {
   op: number;
   timestamp: number;
   budgetBytes: number;
+  restored: KernelState['restored'];
   usedBytes: number;
   tenants: OrderedMap<TenantState>;
   tables: OrderedMap<TableState>;
@@ -84,13 +85,14 @@ export function settle({ unsettled, edit }: Building, entriesMax: number): boole
 export function builtState(built: Building): KernelState {
   assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a state has a header, and whole indexes');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
-  const { timers, changes, changeBytes, projections, work, digest } = built;
+  const { timers, changes, changeBytes, projections, work, digest, restored } = built;
   const { metrics, spent, branch } = initialState();
   return {
     position,
     op,
     timestamp,
     budgetBytes,
+    restored,
     usedBytes,
     tenants,
     tables,

@@ -258,3 +258,30 @@ export function* changesBack(log: ChangeLog): Generator<WriteToLog, undefined> {
   }
   return undefined;
 }
+
+/** Changes above a position, oldest first. */
+export function* changesAfter(log: ChangeLog, position: number): Generator<WriteToLog, undefined> {
+  const open = log.open.length === log.openLength ? log.open : log.open.slice(0, log.openLength);
+  const lists = [...log.full.slice(firstAfter(log.full, position, lastPosition)).map(({ changes }) => changes), open];
+  for (const [i, list] of lists.entries()) {
+    const start = i === 0 ? firstAfter(list, position, (change) => change.position) : 0;
+    for (let at = start; at < list.length; at++) yield list[at] as WriteToLog;
+  }
+  return undefined;
+}
+
+const lastPosition = ({ changes }: ChangeLog['full'][number]): number =>
+  (changes[changes.length - 1] as WriteToLog).position;
+
+/** Place of the first item that is above the position, of items that ascend. */
+function firstAfter<T>(items: readonly T[], position: number, of: (item: T) => number): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (of(items[middle] as T) > position) high = middle;
+    else low = middle + 1;
+  }
+  assert(low <= items.length, 'a place is in the list or behind it');
+  return low;
+}

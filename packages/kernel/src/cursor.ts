@@ -2,6 +2,7 @@ import { assert } from '@kimberlite/base';
 import { Digest } from './digest.ts';
 import { type Plain, pack, scratch, unpack, zeroDigest } from './packed.ts';
 import type { Query } from './query-types.ts';
+import type { Restored } from './restore.ts';
 import { parseBase64, toBase64 } from './text-forms.ts';
 
 // A cursor names the last row of an answer by its place in the asked order, not by its place in some index:
@@ -16,13 +17,20 @@ export interface Place {
   readonly key: readonly string[];
 }
 
+/** A cursor is valid for one query, and not across a restore: its earlier pages may have shown rows that were lost. */
+interface Scope {
+  readonly query: Query;
+  readonly restored: Restored | null;
+}
+
 /** Identifies what a cursor belongs to: everything but page size, columns shown and explanation. */
-function shapeOf(query: Query): string {
+function shapeOf({ query, restored }: Scope): string {
   const { tenantId, table, where, groupBy, aggregates, orderBy, at } = query;
   const out = new Digest();
   scratch.reset();
   // A query is plain data by its definition; only its interfaces do not say so to the compiler.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, orderBy, at } as unknown as Plain);
+  if (restored !== null) scratch.plain(restored.cluster);
   scratch.hash(out, zeroDigest);
   return out.hex();
 }
@@ -34,9 +42,9 @@ function byteString(text: string): Uint8Array {
   return bytes;
 }
 
-export function encodeCursor(query: Query, place: Place): string {
+export function encodeCursor(scope: Scope, place: Place): string {
   assert(place.key.length > 0, 'a place is unique by its primary key');
-  return toBase64(pack([shapeOf(query), place.order.map(byteString), place.key.map(byteString)]));
+  return toBase64(pack([shapeOf(scope), place.order.map(byteString), place.key.map(byteString)]));
 }
 
 function byteStrings(value: Plain | undefined, count: number): readonly string[] | undefined {
@@ -52,12 +60,12 @@ function byteStrings(value: Plain | undefined, count: number): readonly string[]
 }
 
 /** The place a cursor names; undefined when it is none, or belongs to another query. */
-export function decodeCursor(query: Query, text: string, orderCount: number, keyCount: number): Place | undefined {
+export function decodeCursor(scope: Scope, text: string, orderCount: number, keyCount: number): Place | undefined {
   const bytes = parseBase64(text);
   const plain = bytes === undefined ? undefined : unpack(bytes);
   if (plain?.ok !== true || !Array.isArray(plain.value)) return undefined;
   const [shape, givenOrder, givenKey] = plain.value as readonly Plain[];
   const order = byteStrings(givenOrder, orderCount);
   const key = byteStrings(givenKey, keyCount);
-  return shape === shapeOf(query) && order !== undefined && key !== undefined ? { order, key } : undefined;
+  return shape === shapeOf(scope) && order !== undefined && key !== undefined ? { order, key } : undefined;
 }

@@ -23,6 +23,7 @@ import { namedKey, tenantKey } from './key.ts';
 import { OrderedMap } from './ordered-map.ts';
 import type { Outcome } from './outcome.ts';
 import { PackedReader, type Plain } from './packed.ts';
+import { readRestored } from './restore.ts';
 import { type IndexState, makeTenant, type Rate } from './state.ts';
 import { checkPrimaryKey } from './validate-schema.ts';
 import { checkTitle, isName } from './validate-value.ts';
@@ -64,12 +65,15 @@ function admit(into: Building, which: Part, key: string, value: Plain, tenantId:
 }
 
 function readHeader(into: Building, key: string, value: Plain): boolean {
-  const header = members(value, ['position', 'op', 'timestamp', 'budgetBytes']);
+  const names = ['position', 'op', 'timestamp', 'budgetBytes'];
+  const header = members(value, names) ?? members(value, [...names, 'restored']);
   if (header === undefined || key !== '') return false;
   const { position, op, timestamp, budgetBytes } = header;
   if (!isWhole(position) || !isWhole(op) || !isWhole(timestamp)) return false;
   if (!isWhole(budgetBytes)) return false;
-  Object.assign(into, { position, op, timestamp, budgetBytes });
+  const restored = Object.hasOwn(header, 'restored') ? readRestored(header['restored'], position) : null;
+  if (restored === undefined) return false;
+  Object.assign(into, { position, op, timestamp, budgetBytes, restored });
   return true;
 }
 

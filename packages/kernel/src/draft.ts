@@ -25,6 +25,9 @@ export class Draft {
   op: number;
   timestamp: number;
   budgetBytes: number;
+  readonly restored: KernelState['restored'];
+  /** The protocol version in force for the command being applied. */
+  version: number;
   usedBytes: number;
   tenants: OrderedMap<TenantState>;
   tables: OrderedMap<TableState>;
@@ -61,6 +64,8 @@ export class Draft {
     this.op = state.op;
     this.timestamp = state.timestamp;
     this.budgetBytes = state.budgetBytes;
+    this.restored = state.restored;
+    this.version = 1;
     this.usedBytes = state.usedBytes;
     this.tenants = state.tenants;
     this.tables = state.tables;
@@ -122,6 +127,7 @@ export class Draft {
       op: this.op,
       timestamp: this.timestamp,
       budgetBytes: this.budgetBytes,
+      restored: this.restored,
       usedBytes: this.usedBytes,
       tenants: this.tenants,
       tables: this.tables,
@@ -162,6 +168,7 @@ export class Draft {
   fork(): Draft {
     assert(!this.emitted, 'what has effects already can no longer be undone');
     const fork = new Draft(this.soFar());
+    fork.version = this.version;
     fork.session = this.session;
     return fork;
   }

@@ -7,6 +7,7 @@ import { entityOverheadBytes, indexEntryOverheadBytes, rowOverheadBytes } from '
 import { type PackedReader, PackedWriter, type Plain, scratch } from './packed.ts';
 import { PackedRow, writeRowValue, writeStoredRow } from './stored-row.ts';
 import type { ProjectionState } from './projection.ts';
+import { restoredPlain } from './restore.ts';
 import type { IndexState, KernelState, Rate, TableState, TenantState, ToldOutcome } from './state.ts';
 import type { Cell, Column, Lanes, StoredRow } from './value.ts';
 
@@ -30,6 +31,7 @@ export const headerPlain = (state: KernelState): Plain => ({
   op: state.op,
   timestamp: state.timestamp,
   budgetBytes: state.budgetBytes,
+  ...(state.restored !== null && { restored: restoredPlain(state.restored) }),
 });
 
 const ratePlain = ({ commandsPerSecond, second, commands, toldSecond }: Rate): Plain => [

@@ -4,10 +4,12 @@ import type { WriteToLog } from './effect.ts';
 import type { KernelError } from './error.ts';
 import { tenantKey } from './key.ts';
 import { rowsExaminedMax } from './limits.ts';
+import { refusesLostPositions, resumeAfterLost } from './lost-positions.ts';
 import { newEdit } from './ordered-map.ts';
+import type { QueryState } from './prepare-query.ts';
 import type { Moment } from './query-types.ts';
 import * as reject from './reject.ts';
-import type { KernelState, TableState } from './state.ts';
+import type { TableState } from './state.ts';
 
 // Time travel: a table as it was is the table as it is with its newest changes undone, as the tenant's change log has
 // them. So it reaches back as far as that is kept, costs the present nothing, and is the same on every replica.
@@ -22,7 +24,7 @@ export interface PastTable {
   readonly examined: number;
 }
 
-type Present = Pick<KernelState, 'position' | 'timestamp' | 'changes'>;
+type Present = Pick<QueryState, 'position' | 'timestamp' | 'changes' | 'restored' | 'version'>;
 
 const isLater = (change: WriteToLog, at: Moment): boolean =>
   'position' in at ? change.position > at.position : change.timestamp > at.timestamp;
@@ -43,9 +45,14 @@ export function pastTable(
   if ('position' in at && at.position > state.position) {
     return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
   }
+  const log = state.changes.get(tenantKey(table.tenantId));
+  if ('position' in at && at.position !== table.created && refusesLostPositions(state.version)) {
+    const resume = resumeAfterLost(state, log, at.position);
+    if (resume !== null)
+      return err(reject.positionLost(at.position, Math.max(resume, log?.floor ?? 0), state.position));
+  }
   const notFound = err(reject.tableNotFound(table.tenantId, table.name));
   if ('position' in at && at.position < table.created) return notFound;
-  const log = state.changes.get(tenantKey(table.tenantId));
   const edit = newEdit();
   let rows = table.rows.apart(edit);
   let examined = 0;

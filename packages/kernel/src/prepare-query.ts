@@ -18,7 +18,12 @@ import { isSystemTable } from './validate-query.ts';
 
 /** The part of a state that a query reads. */
 export interface QueryState
-  extends Pick<KernelState, 'position' | 'timestamp' | 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes'> {
+  extends Pick<
+    KernelState,
+    'position' | 'timestamp' | 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'restored'
+  > {
+  /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
+  readonly version?: number;
   /** Brought along by who has them: they are not the kernel's. */
   readonly sessions?: Iterable<SessionInfo>;
   /** Hears of the characters that were compared and sorted by, which take time as rows do. */
@@ -120,9 +125,11 @@ export function prepare(
   if (!predicate.ok) return predicate;
   const { columns, keyPlaces, tenantId } = table;
   const after =
-    query.cursor === undefined ? undefined : decodeCursor(query, query.cursor, order.value.length, keyPlaces.length);
+    query.cursor === undefined
+      ? undefined
+      : decodeCursor({ query, restored: state.restored }, query.cursor, order.value.length, keyPlaces.length);
   if (query.cursor !== undefined && after === undefined) {
-    return err(reject.cursorOfOtherQuery());
+    return err(state.restored === null ? reject.cursorOfOtherQuery() : reject.cursorOfOtherQueryOrCluster());
   }
   const path = choosePath(accessesOf(state, table), predicate.value, columns, order.value);
   const entries =

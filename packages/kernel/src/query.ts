@@ -111,11 +111,11 @@ function show(prepared: Prepared, found: readonly Found[]): { readonly rows: Row
   return { rows, cut: rows.length < found.length };
 }
 
-function cursorAt(prepared: Prepared, last: Found): string {
+function cursorAt({ restored }: QueryState, prepared: Prepared, last: Found): string {
   const { table, query } = prepared;
   const key = table.keyPlaces.map((place) => comparable(table.columns[place] as Column, last.row.cells[place] as Cell));
   assert(key.join('') === rowKey(table, last.row.cells), 'the parts of a key make the key');
-  return encodeCursor(query, { order: last.order, key });
+  return encodeCursor({ query, restored }, { order: last.order, key });
 }
 
 interface PastState {
@@ -136,10 +136,10 @@ function pastState(state: QueryState, asked: Query, at: Moment): Result<PastStat
   const past = pastTable(state, table.value, at, created);
   if (!past.ok) return past;
   const { position, timestamp, examined } = past.value;
-  const { tenants, indexes, projections, changes, compared } = state;
+  const { tenants, indexes, projections, changes, restored, compared } = state;
   const edit = newEdit();
   const tables = state.tables.apart(edit).set(table.value.key, past.value.table, edit);
-  const seen = { position, timestamp, tenants, tables, indexes, projections, changes };
+  const seen = { position, timestamp, tenants, tables, indexes, projections, changes, restored };
   return ok({ past: compared === undefined ? seen : { ...seen, compared }, examined });
 }
 
@@ -162,7 +162,7 @@ function answer(
   const { rows, cut } = show(prepared.value, found);
   assert(rows.length <= prepared.value.limit, 'an answer is within its limit');
   const last = found[rows.length - 1];
-  const cursor = (cut || result.more) && last !== undefined ? cursorAt(prepared.value, last) : undefined;
+  const cursor = (cut || result.more) && last !== undefined ? cursorAt(state, prepared.value, last) : undefined;
   return ok({
     rows,
     ...(cursor === undefined ? {} : { cursor }),

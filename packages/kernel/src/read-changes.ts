@@ -1,13 +1,13 @@
-import { assert, err, ok, type Result } from '@kimberlite/base';
+import { err, ok, type Result } from '@kimberlite/base';
 import { columnLayout } from './make-table.ts';
 import { isRecord } from './canonical-json.ts';
 import { showRow } from './cell.ts';
-import type { ChangeLog } from './change-log.ts';
+import { type ChangeLog, changesAfter } from './change-log.ts';
 import { wholeCells } from './columns.ts';
 import type { WriteToLog } from './effect.ts';
 import { columnsHash } from './entry-digest.ts';
 import type { KernelError } from './error.ts';
-import { foundingPosition } from './refounded.ts';
+import { resumeAfterLost } from './lost-positions.ts';
 import { namedKey, tenantKey } from './key.ts';
 import { changesExaminedMax, changesReadBytesMax } from './limits.ts';
 import { compileWhere, Matcher } from './predicate.ts';
@@ -72,16 +72,6 @@ export type ChangesRead =
   /** The table was altered, and `where` names what it does not have now: nothing would be shown ever after. */
   | { readonly type: 'unfit'; readonly message: string };
 
-/**
- * Whether what was seen up to a position of the cluster before this one happened here too: a change at it, or behind it, came
- * along. Otherwise it may lie in what that one did after the backup, and nobody can tell.
- */
-function isShared(log: ChangeLog | undefined, through: number, founded: number): boolean {
-  if (log === undefined) return false;
-  const [next] = changesAfter(log, through - 1);
-  return next !== undefined && next.position < founded;
-}
-
 /** Reads a tenant's changes in order, a slice at a time, from whatever state there is by then. */
 export class ChangeReading {
   private readonly filter: ChangeFilter;
@@ -114,10 +104,8 @@ export class ChangeReading {
     // From the very beginning is all right as long as nothing has gone.
     const isFromBeginning = from.through === 0 && floor === tenant.created;
     if (from.through < floor && !isFromBeginning) return { type: 'gone', oldest: floor };
-    const founded = foundingPosition(state.position);
-    if (from.through > 0 && from.through < founded && !isShared(log, from.through, founded)) {
-      return { type: 'gone', oldest: founded };
-    }
+    const resume = resumeAfterLost(state, log, from.through);
+    if (resume !== null) return { type: 'gone', oldest: resume };
     const end = { through: state.position, taken: 0 };
     return log === undefined ? { type: 'changes', changes: [], next: end } : this.slice(log, from, end);
   }
@@ -195,31 +183,4 @@ function shown({ position, timestamp, session, table, change, columns, before, a
 function columnsBytes({ before, columns }: WriteToLog, last: Change | undefined): number {
   const isOlder = before !== null && before.cells.length < columns.length;
   return isOlder || last?.columns !== columns ? columnsHash(columns).bytes : 0;
-}
-
-/** Changes above a position, oldest first. */
-function* changesAfter(log: ChangeLog, position: number): Generator<WriteToLog, undefined> {
-  const open = log.open.length === log.openLength ? log.open : log.open.slice(0, log.openLength);
-  const lists = [...log.full.slice(firstAfter(log.full, position, lastPosition)).map(({ changes }) => changes), open];
-  for (const [i, list] of lists.entries()) {
-    const start = i === 0 ? firstAfter(list, position, (change) => change.position) : 0;
-    for (let at = start; at < list.length; at++) yield list[at] as WriteToLog;
-  }
-  return undefined;
-}
-
-const lastPosition = ({ changes }: ChangeLog['full'][number]): number =>
-  (changes[changes.length - 1] as WriteToLog).position;
-
-/** Place of the first item that is above the position, of items that ascend. */
-function firstAfter<T>(items: readonly T[], position: number, of: (item: T) => number): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (of(items[middle] as T) > position) high = middle;
-    else low = middle + 1;
-  }
-  assert(low <= items.length, 'a place is in the list or behind it');
-  return low;
 }

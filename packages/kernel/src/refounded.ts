@@ -1,11 +1,10 @@
 import type { KernelState } from './state.ts';
 
-// A restored cluster goes on from what another one had at some moment. What that one did afterwards is lost, and its
-// positions would come again and mean something else: to whoever kept one outside to watch on from, to the versions of rows,
-// and to the fencing tokens of locks. So each cluster has positions of its own, all above those of the one before it.
+// Restoring as protocol version 1 did it: each cluster owns a fixed range of positions, the one after its backup's. Clusters
+// restored that way still run. Two restores of one backup shared a range, so new restores use restore.ts.
 
 /** More than any cluster comes to, and few enough for thousands of restores, one after the other, within safe integers. */
-const positionsOfOneCluster = 2 ** 40;
+export const positionsOfOneCluster = 2 ** 40;
 
 /** The position behind which the cluster began that came to this one. */
 export const foundingPosition = (position: number): number => position - (position % positionsOfOneCluster);

@@ -7,6 +7,7 @@ import { budgetBytesDefault } from './limits.ts';
 import { type Edit, OrderedMap } from './ordered-map.ts';
 import type { StoredOutcome } from './stored-rejection.ts';
 import type { ProjectionState } from './projection.ts';
+import type { Restored } from './restore.ts';
 import type { Cell, Column, Lanes, StoredRow } from './value.ts';
 
 // State is a record of persistent maps. A value handed out is never changed again. Records with an `edit`
@@ -129,6 +130,8 @@ export interface KernelState {
   /** Timestamp of the last command, in microseconds since 1970. */
   readonly timestamp: number;
   readonly budgetBytes: number;
+  /** Null unless the state descends from a restore of protocol version 2 or later. */
+  readonly restored: Restored | null;
   /** Derived: bytes counted against the budget. */
   readonly usedBytes: number;
   readonly tenants: OrderedMap<TenantState>;
@@ -144,7 +147,7 @@ export interface KernelState {
   readonly changeBytes: number;
   /** Derived: the indexes and projections that have not all rows yet, in the order in which they get them. */
   readonly work: OrderedMap<Unfinished>;
-  /** Sum of the hashes of everything but the header (position, op, timestamp, budget). */
+  /** Sum of the hashes of everything but the header (position, op, timestamp, budget, restores). */
   readonly digest: Digest;
   readonly metrics: Metrics;
   /** In neither encoding nor hash: a checkpoint lies between two ops. */
@@ -172,6 +175,7 @@ export function initialState(): KernelState {
     op: 0,
     timestamp: 0,
     budgetBytes: budgetBytesDefault,
+    restored: null,
     usedBytes: 0,
     tenants: OrderedMap.empty(),
     tables: OrderedMap.empty(),

@@ -106,8 +106,7 @@ describe('a query of the past', () => {
     expect(query(kernel.state, asked({ at: 5 }))).toMatchObject({ ok: true, value: { rows: [] } });
   });
 
-  // What is answered is part of replicated state, so another answer needs a new protocol version.
-  it.fails('knows no position of the cluster before that came after the backup it was restored from', () => {
+  it('knows no position of the cluster before that came after the backup it was restored from', () => {
     const kernel = new Kernel();
     const row = (id: number): CommandInput => ({ type: 'Insert', tenantId: 1, table, row: { id } });
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create(), row(1));

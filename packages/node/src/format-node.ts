@@ -72,10 +72,12 @@ function decodeMembership(hex: string): Membership {
  * A directory whose node begins with that checkpoint instead of nothing. The superblock names the checkpoint before it is
  * there: what an interrupted restore leaves does not start as an empty cluster.
  */
-export async function formatRestored(config: NodeConfig, { header, content }: Foundation): Promise<void> {
+export async function formatRestored(config: NodeConfig, { header, content, version }: Foundation): Promise<void> {
   const ref = nameContent(header, content(), nodeHasher);
   const interval = config.checkpointInterval ?? checkpointIntervalOpsDefault;
-  await prepare(config, restoredDurableState(ref, interval), (disk) => storeFoundation(config, disk, ref, content));
+  const durable = restoredDurableState(ref, interval);
+  const versionInForce = version ?? durable.versionInForce;
+  await prepare(config, { ...durable, versionInForce }, (disk) => storeFoundation(config, disk, ref, content));
 }
 
 function storeFoundation(

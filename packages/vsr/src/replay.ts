@@ -22,7 +22,7 @@ import { createReplica } from './create-replica.ts';
 import { adopt } from './state-load.ts';
 import type { StateMachine } from './state-machine.ts';
 import { systemOpIn } from './system-op.ts';
-import { foundingVersion, whyNotSpoken } from './version.ts';
+import { features, foundingVersion, whyNotSpoken } from './version.ts';
 
 export interface ReplayOptions<S> {
   readonly cluster: ClusterId;
@@ -51,6 +51,8 @@ export interface Foundation {
   /** Of the first state: the position behind which the cluster begins, and its hash. */
   readonly position: number;
   readonly stateHash: string;
+  /** The protocol version in force in `content`. Left out: the one that a new cluster starts with. */
+  readonly version?: number;
 }
 
 /** A log played back, op by op from the first or from a checkpoint, by the very code that executes committed ops on a running replica. */
@@ -69,8 +71,8 @@ export interface Replay {
   readonly content: () => Iterable<Uint8Array>;
   /**
    * What another cluster begins with that goes on from here: a checkpoint without sessions, for its clients are others.
-   * The same for every replica of it. `old` positions are for a copy that one looks into; a cluster that takes the place of
-   * the one before has `new` ones, so that none comes twice.
+   * The same for every replica of it. With `old` it continues the positions of this log; with `new` it issues none that
+   * another cluster may have issued.
    */
   readonly foundation: (cluster: ClusterId, positions: 'old' | 'new') => Foundation;
   /** The next op. The error says why it cannot be that; nothing was applied then. */
@@ -136,11 +138,12 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const { header } = makePrepare({ ...fields, body: new Uint8Array(0) }, hasher);
     const schedule = { op: r.applied, bytes: 0 };
     const living = r.members.living.map(() => 0);
-    const { inForce } = r.versions;
-    const state = positions === 'old' ? r.state : (stateMachine.refounded?.(r.state) ?? r.state);
+    const inForce =
+      positions === 'old' ? r.versions.inForce : Math.max(r.versions.inForce, features['fresh-positions']);
+    const state = positions === 'old' ? r.state : (stateMachine.refounded?.(r.state, other) ?? r.state);
     const first = { state, sessions: new Map(), living, membership: null, schedule, inForce };
     const [position, stateHash] = [stateMachine.position(state), stateMachine.stateHash(state)];
-    return { header, content: () => encodeContent(first, stateMachine), position, stateHash };
+    return { header, content: () => encodeContent(first, stateMachine), position, stateHash, version: inForce };
   };
   return {
     restore,

@@ -120,7 +120,7 @@ async function prepare(
     writeCluster(directory, cluster);
     writeConfigs(cluster, nodes);
     for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
-      await formatFrom(config, replay.foundation(config.clusterId, 'old'));
+      await formatFrom(config, replay.foundation(config.clusterId, 'new'));
     }
     writeCluster(directory, { ...cluster, formatted: true });
     const when = new Date(replay.timestamp() / 1000).toISOString();

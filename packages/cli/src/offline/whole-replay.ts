@@ -75,5 +75,9 @@ function requireThere({ begins, replay }: ReplayedLog, until: Until): void {
   }
   if (replay.op() === 0) throw fail('NothingThen', 'Nothing had been written by then.', 'Name a later time.');
   if (until.type !== 'position' || replay.position() === until.position) return;
+  if (replay.position() > until.position) {
+    const problem = `Position ${until.position} is not in the backup that this cluster was restored from.`;
+    throw fail('PositionGone', problem, `Name position ${replay.position()} or a later one.`);
+  }
   throw fail('PositionAhead', `The log ends at position ${replay.position()}.`, 'Name that or an earlier one.');
 }
