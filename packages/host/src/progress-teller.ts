@@ -39,9 +39,6 @@ export function waitsForPeople<State>(replica: Replica<State> | undefined): stri
   return 'it has no checkpoint to go on from, and no other node offers one that a majority has alike; start the nodes that are down, and those that are quarantined again, one after the other; if that does not help, restore the newest backup';
 }
 
-/** How far the log's time may be ahead of the clock before people are told. Clocks that agree may be a second apart. */
-const aheadUsMax = 60_000_000;
-
 /** Tells people, and clients where it is theirs to know, what the replica has come to. */
 export class ProgressTeller {
   private readonly ports: Pick<Ports, 'journal' | 'network'>;
@@ -52,8 +49,6 @@ export class ProgressTeller {
   private waits: string | null = null;
   /** Op of the checkpoint that is being read, and the tenths of it that were told of; null: none is. */
   private loading: { readonly op: number; readonly tenth: number } | null = null;
-  /** It was told that time stands still. */
-  private isAhead = false;
 
   /** `onView`: clients are to learn of the view, for its primary serves it. */
   constructor(ports: Pick<Ports, 'journal' | 'network'>, onView: () => void) {
@@ -67,7 +62,6 @@ export class ProgressTeller {
     this.announceSync(replica);
     this.announceWaiting(waitsForPeople(replica));
     this.announceLoading(replica);
-    this.announceTime(replica);
   }
 
   announceGroup({ epoch, voters, standbys, addresses }: Group): void {
@@ -83,21 +77,6 @@ export class ProgressTeller {
     const { view, primary, op, commit } = replicaStatus(replica);
     this.ports.journal.write('info', `replica is ${status}`, { view, primary, op, commit });
     if (status === 'normal') this.onView();
-  }
-
-  /**
-   * A timestamp never goes back. Where clocks were ahead once, each op is a microsecond after the one before until they have
-   * caught up, and nothing that is to happen at a time does.
-   */
-  private announceTime<State>({ appliedTimestamp, realtime, stateLoaded }: Replica<State>): void {
-    const aheadUs = appliedTimestamp - realtime;
-    if (!stateLoaded || aheadUs > aheadUsMax === this.isAhead) return;
-    this.isAhead = !this.isAhead;
-    const { journal } = this.ports;
-    if (!this.isAhead) return journal.write('info', 'the clock has caught up with the log: time goes on', {});
-    const message =
-      'the log is ahead of the clock, for clocks were wrong before: leases, timers and expiry stand still until it has caught up';
-    journal.write('warn', message, { aheadSeconds: Math.round(aheadUs / 1_000_000) });
   }
 
   private announceWaiting(waits: string | null): void {

@@ -76,20 +76,6 @@ test('a state that was fetched before there is a primary is not said to be unrea
   expect(lines.filter((line) => line.startsWith('warn'))).toEqual([]);
 });
 
-test('people are told that time stands still, where the clocks were ahead once', () => {
-  const lines: string[] = [];
-  const journal = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressTeller({ journal, network: {} as never }, () => {});
-  const { replica } = forgetful();
-  replica.stateLoaded = true;
-  for (const aheadSeconds of [-5, 1, 7200, 7100, 3]) {
-    replica.appliedTimestamp = replica.realtime + aheadSeconds * 1_000_000;
-    teller.look(replica);
-  }
-  const told = lines.filter((line) => /clock/.test(line));
-  expect(told).toEqual([expect.stringMatching(/^warn .*stand still/), expect.stringMatching(/^info .*time goes on/)]);
-});
-
 test('so does the only voter whose standby does not bring what is damaged in its log', () => {
   const root = rootHeader(cluster, sha256Hasher);
   const fields = { cluster, op: 1, view: 0, parent: root.id, timestamp: 1, body: encodeBatch([]) };

@@ -2,6 +2,7 @@ import { timestamp } from '@kimberlite/base';
 import { markToTell, noteReports, reportAtRest, reportsToTell } from './divergence.ts';
 import { type Group, quorumsOfGroup } from './group.ts';
 import { noteAnswered } from './lines.ts';
+import { extrapolatedUs } from './log-time.ts';
 import type { PingMessage, PongMessage } from './message.ts';
 import type { Replica } from './replica.ts';
 import { broadcast, hasPeers, send, setTimer } from './send.ts';
@@ -58,17 +59,24 @@ const around = (offsetUs: number, errorUs: number): Interval => ({
   highUs: offsetUs + errorUs,
 });
 
-/** `group`: whose clocks are asked. Left out: the group of now. */
-export function clockVerdict<S>(r: Replica<S>, group: Group = r.group): ClockVerdict {
-  const toleranceUs = (r.timing.clockToleranceMs * 1000) / 2;
-  const own = around(r.realtime - r.now, toleranceUs);
+const toleranceUs = <S>(r: Replica<S>): number => (r.timing.clockToleranceMs * 1000) / 2;
+
+/** The clocks of the other voters that answered recently. */
+function peerIntervals<S>(r: Replica<S>, group: Group): Interval[] {
   const peers: Interval[] = [];
   for (const [replica, sample] of r.samples) {
     // Standbys have no say in what time it is.
     if (!group.voters.includes(replica)) continue;
     if (r.now - sample.takenUs > r.timing.clockSampleLifeMs * 1000) continue;
-    peers.push(around(sample.offsetUs, sample.errorUs + toleranceUs));
+    peers.push(around(sample.offsetUs, sample.errorUs + toleranceUs(r)));
   }
+  return peers;
+}
+
+/** `group`: whose clocks are asked. Left out: the group of now. */
+export function clockVerdict<S>(r: Replica<S>, group: Group = r.group): ClockVerdict {
+  const own = around(r.realtime - r.now, toleranceUs(r));
+  const peers = peerIntervals(r, group);
   const { majority } = quorumsOfGroup(group);
   // With itself: only what overlaps the own interval counts.
   const overlapping = peers
@@ -81,19 +89,29 @@ export function clockVerdict<S>(r: Replica<S>, group: Group = r.group): ClockVer
   return { type: without !== null && without.sources >= majority ? 'outvoted' : 'unknown' };
 }
 
-/** The timestamp for the next prepare, strictly above every one ever seen (pitfall 17); null without agreement. */
-export function nextTimestamp<S>(r: Replica<S>): number | null {
+/** Enough voters answered to form a majority, but no majority agrees with this replica's clock. */
+export const clocksDisagree = <S>(r: Replica<S>): boolean =>
+  peerIntervals(r, r.group).length + 1 >= r.quorums.majority && clockVerdict(r).type !== 'agreed';
+
+/** The wall clock, within the bounds that a majority agrees on; null without agreement. */
+export function agreedClockUs<S>(r: Replica<S>): number | null {
   const verdict = clockVerdict(r);
   if (verdict.type !== 'agreed') return null;
   const { lowUs, highUs } = verdict.interval;
-  const bounded = Math.min(Math.max(r.realtime, Math.ceil(r.now + lowUs)), Math.floor(r.now + highUs));
-  return timestamp(Math.max(Math.floor(bounded), r.timestamp + 1));
+  return Math.floor(Math.min(Math.max(r.realtime, Math.ceil(r.now + lowUs)), r.now + highUs));
 }
 
-/** The latest that it can be now, microseconds since 1970: by what a majority agrees on, or else by the own clock. */
+/** The timestamp for the next prepare, strictly above every one ever seen (pitfall 17); null without agreement. */
+export function nextTimestamp<S>(r: Replica<S>): number | null {
+  const clockUs = agreedClockUs(r);
+  return clockUs === null ? null : timestamp(Math.max(clockUs, extrapolatedUs(r), r.timestamp + 1));
+}
+
+/** The latest that log time can be now, microseconds since 1970: by what a majority agrees on, or else by the own clock. */
 export function latestUs<S>(r: Replica<S>): number {
   const verdict = clockVerdict(r);
-  return verdict.type === 'agreed' ? Math.floor(r.now + verdict.interval.highUs) : r.realtime;
+  const clockUs = verdict.type === 'agreed' ? Math.floor(r.now + verdict.interval.highUs) : r.realtime;
+  return Math.max(clockUs, extrapolatedUs(r));
 }
 
 /** Own wall clock minus the middle of what a majority agrees on, microseconds. */
@@ -126,8 +144,8 @@ export function onPong<S>(r: Replica<S>, m: PongMessage): void {
   const errorUs = roundTripUs / 2;
   const sample: ClockSample = { offsetUs: m.realtimeUs - (m.sentAtUs + errorUs), errorUs, takenUs: r.now };
   const old = r.samples.get(m.from);
-  // A quick answer says more than a slow one, for as long as it is fresh.
+  // A quick answer says more than a slow one, for as long as it is fresh and the peer's clock was not set since.
   const fresh = old !== undefined && r.now - old.takenUs < (r.timing.clockSampleLifeMs * 1000) / 4;
-  if (fresh && old.errorUs < errorUs) return;
+  if (fresh && old.errorUs < errorUs && Math.abs(sample.offsetUs - old.offsetUs) <= errorUs + toleranceUs(r)) return;
   r.samples.set(m.from, sample);
 }

@@ -8,6 +8,7 @@ import { openAdmission, refuseQueued, startPrepares } from './pipeline.ts';
 import { withoutReplica } from './quorum.ts';
 import { refuseEveryQuery } from './reads.ts';
 import { startRepair } from './repair.ts';
+import { logTimeUs } from './log-time.ts';
 import type { Replica } from './replica.ts';
 import { isNormalPrimary, isSoleVoter } from './role.ts';
 import { sessionsHash } from './sessions-hash.ts';
@@ -121,7 +122,7 @@ export function reportState<S>(r: Replica<S>, op: Op): void {
 
 /** Before peers are told. All come to rest at the same op, so that they have something to compare there. */
 export function reportAtRest<S>(r: Replica<S>): void {
-  const isAtRest = r.stateLoaded && r.applied === r.commit && r.realtime - r.appliedTimestamp >= restMs * 1000;
+  const isAtRest = r.stateLoaded && r.applied === r.commit && logTimeUs(r) - r.appliedTimestamp >= restMs * 1000;
   if (!isAtRest || r.applied === 0 || testimonyOf(r, r.self).reports[0]?.op === r.applied) return;
   noteReports(r, r.self, [reportAt(r, toOp(r.applied))], []);
 }

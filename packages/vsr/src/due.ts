@@ -1,4 +1,5 @@
-import { nextTimestamp } from './clock.ts';
+import { agreedClockUs, nextTimestamp } from './clock.ts';
+import { shouldRecordTime } from './log-time.ts';
 import { startPrepares, whyNotServing } from './pipeline.ts';
 import { wantRound } from './reads.ts';
 import type { Replica } from './replica.ts';
@@ -28,11 +29,25 @@ export function onDueTimer<S>(r: Replica<S>): void {
 /** Before prepares are started: queues what is due, or what is left to do while nobody else wants anything. */
 export function considerDue<S>(r: Replica<S>): void {
   if (r.due.proposed || r.diskFull || whyNotServing(r) !== null) return;
-  const body = dueNow(r) ?? leftToDo(r);
-  if (body === null) return;
+  const first = r.machine.firstCommand?.(r.state) ?? null;
+  const body = first === null ? (dueNow(r) ?? leftToDo(r)) : withClock(r, first);
+  if (body === null) return recordTime(r);
   r.due.proposed = true;
   r.members.queue = [...r.members.queue, { type: 'command', body }];
 }
+
+/** Without clock agreement no client request is admitted either, so none can overtake the command. */
+function withClock<S>(r: Replica<S>, command: (clockUs: number) => Uint8Array): Uint8Array | null {
+  const clockUs = agreedClockUs(r);
+  return clockUs === null ? null : command(clockUs);
+}
+
+function recordTime<S>(r: Replica<S>): void {
+  if (isIdle(r) && shouldRecordTime(r)) r.members.queue = [{ type: 'nothing' }];
+}
+
+const isIdle = <S>(r: Replica<S>): boolean =>
+  r.queue.length === 0 && r.members.queue.length === 0 && r.head === r.applied;
 
 function dueNow<S>(r: Replica<S>): Uint8Array | null {
   if (!r.due.changed) return null;
@@ -54,6 +69,5 @@ function dueNow<S>(r: Replica<S>): Uint8Array | null {
 }
 
 function leftToDo<S>(r: Replica<S>): Uint8Array | null {
-  const isIdle = r.queue.length === 0 && r.members.queue.length === 0 && r.head === r.applied;
-  return isIdle ? (r.machine.unfinished?.(r.state) ?? null) : null;
+  return isIdle(r) ? (r.machine.unfinished?.(r.state) ?? null) : null;
 }

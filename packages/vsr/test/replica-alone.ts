@@ -20,8 +20,8 @@ import { TestCheckpoints } from './test-checkpoints.ts';
 
 const startUs = 1_700_000_000_000_000;
 
-/** A cluster of one whose disk answers at once. */
-export function alone(stateMachine = byteMachine) {
+/** A cluster of one whose disk answers at once. The caller may change `clock` to set its wall clock. */
+export function alone(stateMachine = byteMachine, clock = { shiftUs: 0 }) {
   const replica = createReplica({
     cluster: clusterId('ab'.repeat(16)),
     replica: replicaId(0),
@@ -42,7 +42,7 @@ export function alone(stateMachine = byteMachine) {
     const events = [first];
     for (let event = events.shift(); event !== undefined; event = events.shift()) {
       now += 1000;
-      for (const effect of step(replica, event, { monotonicUs: now, realtimeUs: startUs + now })) {
+      for (const effect of step(replica, event, { monotonicUs: now, realtimeUs: startUs + now + clock.shiftUs })) {
         if (effect.type === 'write-to-log') {
           const { op, id } = effect.prepare.header;
           events.push({ type: 'log-written', op, id });
@@ -64,7 +64,7 @@ export function alone(stateMachine = byteMachine) {
     send,
     dueInMs: () => dueInMs,
     /** Microseconds since 1970 on its wall clock. */
-    wallUs: () => startUs + now,
+    wallUs: () => startUs + now + clock.shiftUs,
     later: (ms: number) => void (now += ms * 1000),
   };
 }
