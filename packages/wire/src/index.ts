@@ -1,4 +1,5 @@
 export type * from './client-message.ts';
+export { forwardingVersion, replicaOfUrl, replicaUrl } from './client-url.ts';
 export { type Codec, type CodecOptions, createCodec } from './codec.ts';
 export { describeDivergence } from './divergence-text.ts';
 export { frameHeaderBytes } from './frame.ts';
