@@ -82,6 +82,17 @@ groups:
         for: 1m
         labels: { severity: ticket }
         annotations: { summary: "The clock of {{ $labels.instance }} agrees with no majority. runbook.md: clocks" }
+      - alert: KimberliteClockJumped
+        # A restart of a majority would adopt the jump, and log time cannot go back.
+        expr: kimberlite_clock_jump_seconds > 0
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} is ignoring a clock jump of {{ $value }} s. docs/operations/clocks.md" }
+      - alert: KimberliteLogTimeAhead
+        expr: kimberlite_log_time_ahead_seconds > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: "Log time is {{ $value }} s ahead of the clock of {{ $labels.instance }}. docs/operations/clocks.md" }
       - alert: KimberliteDiskFillsUp
         # Checkpoints bound the log; they and the log of one interval grow with the state.
         expr: kimberlite_disk_used_bytes + 3 * 86400 * deriv(kimberlite_disk_used_bytes[6h]) > 8e9

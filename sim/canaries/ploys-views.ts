@@ -98,7 +98,7 @@ export function* sentAgainInNextView(stage: Stage): Steps {
 }
 
 /**
- * The clock of `a` is ahead and that of `c` behind, by as much as is tolerated. `a` is cut off and prepares what nobody else
+ * The clock of `a` is ahead and that of `c` behind. `a` is cut off and prepares what nobody else
  * gets; `b` leads a view without that, and is cut off once `c` has its log; then `c` leads one with `a`, and undoes it.
  */
 export function* slowClockLeads(stage: Stage): Steps {
@@ -107,7 +107,10 @@ export function* slowClockLeads(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   const view = viewOf(stage, a);
-  skew(a, 900_000);
+  // The monotonic clock leaps too, so `a` sees no jump. The lead must outlast two view changes.
+  const clock = stage.cluster.machines[a]?.clock;
+  clock?.boot(clock.read().monotonicUs + 3_000_000);
+  skew(a, 3_000_000);
   skew(c, -900_000);
   stage.part(a);
   yield () => leads(stage, view, b, c) !== undefined;

@@ -182,7 +182,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '17b',
     name: 'a timestamp is what the clock says, not more than the one before',
-    patches: [vsr('clock', 'Math.max(Math.floor(bounded), r.timestamp + 1)', 'Math.floor(bounded)')],
+    patches: [vsr('clock', 'Math.max(clockUs, extrapolatedUs(r), r.timestamp + 1)', 'clockUs')],
     caughtBy: { kind: 'timestamps' },
     world: faults('skew', 'crash', 'isolate'),
     fast: true,

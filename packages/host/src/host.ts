@@ -15,6 +15,7 @@ import {
 } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
 import { ClientIntake } from './client-intake.ts';
+import { ClockMonitor, clockWarnings } from './clock-monitor.ts';
 import { DivergenceTeller } from './divergence-teller.ts';
 import { EffectRunner } from './effect-runner.ts';
 import { HealthWatch } from './health-watch.ts';
@@ -51,6 +52,7 @@ export class Host<State> {
   private readonly queue: Event[] = [];
   private draining = false;
   private readonly divergence: DivergenceTeller;
+  private readonly clock: ClockMonitor;
   private readonly progress: ProgressTeller;
   private readonly healthWatch: HealthWatch<State>;
   private readonly heapMeter: HeapMeter<State> | undefined;
@@ -85,6 +87,7 @@ export class Host<State> {
       statusRow: () => this.statusRow(),
       post,
     });
+    this.clock = new ClockMonitor(options.ports);
     this.progress = new ProgressTeller(options.ports, () => this.clients.tellView());
     this.scrub = new ScrubWatch({
       ports: options.ports,
@@ -256,7 +259,7 @@ export class Host<State> {
   /** The conditions that an operator should act on now, at most one for each code. */
   private warnings(): readonly StatusWarning[] {
     if (this.replica === undefined) return [];
-    return this.heapMeter?.warnings(this.replica) ?? [];
+    return [...(this.heapMeter?.warnings(this.replica) ?? []), ...clockWarnings(this.replica)];
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */
@@ -340,6 +343,7 @@ export class Host<State> {
     }
     this.queue.length = 0;
     this.progress.look(replica);
+    this.clock.look(replica);
     this.scrub.sawCheckpoints(replica.checkpointing.damaged);
     if (replica.now >= this.monitorDueUs) this.monitor(replica);
   }

@@ -393,6 +393,18 @@ export const cursorOfOtherQuery = defineRejection('cursorOfOtherQuery', () =>
   invalidCommand('cursor', 'belongs to another query; repeat that query, or start without a cursor'),
 );
 
+export const cursorOfOtherQueryOrCluster = defineRejection('cursorOfOtherQueryOrCluster', () =>
+  invalidCommand('cursor', 'belongs to another query, or was issued before a restore; start without a cursor'),
+);
+
+export const positionLost = defineRejection('positionLost', (position: number, oldest: number, newest: number) => ({
+  code: 'PositionUnavailable',
+  message: `position ${position} is not known to be in the backup that this cluster was restored from; ask for position ${oldest} or a later one`,
+  retryable: false,
+  oldest,
+  newest,
+}));
+
 export const projectionHasNoPast = defineRejection('projectionHasNoPast', () =>
   invalidCommand('at', 'a projection shows the present alone; ask its table'),
 );

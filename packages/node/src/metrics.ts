@@ -199,6 +199,8 @@ const healthHelp: Readonly<Record<string, string>> = {
 const otherHelp: Readonly<Record<string, string>> = {
   ...healthHelp,
   heap_refusals_total: 'requests refused because a replica would run out of heap',
+  clock_jump_seconds: 'how far an ignored jump has put the wall clock ahead of log time; otherwise 0',
+  log_time_ahead_seconds: 'how far log time is ahead of the wall clock, if by more than a minute; otherwise 0',
   clock_offset_seconds:
     "how far this machine's clock is from what a majority agrees on; missing where it agrees with none",
   peer_frames_sent_total: 'frames handed to the connection to that replica',

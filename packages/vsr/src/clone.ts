@@ -51,6 +51,7 @@ export function cloneReplica<S>(r: Replica<S>): Replica<S> {
     sessions: new Map(
       [...r.sessions].map(([client, entry]) => [client, { ...entry, outcomes: new Map(entry.outcomes) }]),
     ),
+    logTime: { ...r.logTime },
     samples: new Map(r.samples),
     random: { ...r.random },
     out: [...r.out],

@@ -19,6 +19,7 @@ import { lookAgain } from './due.ts';
 import type { DurableState } from './durable-state.ts';
 import { epochOf, foundingGroup, quorumsOfGroup } from './group.ts';
 import { nothingAnswered } from './lines.ts';
+import { createLogTime } from './log-time.ts';
 import { createMembers } from './members.ts';
 import { nothingMended } from './mend.ts';
 import type { Replica } from './replica.ts';
@@ -172,6 +173,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     auditCursor: 0,
     now: 0,
     realtime: 0,
+    logTime: createLogTime(),
     samples: new Map(),
     random: seedRandom(options.seed),
     recovered,

@@ -43,3 +43,5 @@ export { step } from './step.ts';
 export { features, type Feature, firstVersion, foundingVersion, isInForce, whyNotSpoken } from './version.ts';
 export { defaultTiming, type Timing } from './timeouts.ts';
 export { type SessionLimits, smallSessionTable } from './session-eviction.ts';
+export { type ClockProblem, clockProblem } from './log-time.ts';
+export { clockStepUsMax } from './read-clock.ts';

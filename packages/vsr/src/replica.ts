@@ -21,6 +21,7 @@ import type { Effect } from './effect.ts';
 import type { Group } from './group.ts';
 import type { Answered, Sent } from './lines.ts';
 import type { LogEntry, Slot } from './log-entries.ts';
+import type { LogTime } from './log-time.ts';
 import type { Members } from './members.ts';
 import type { Mending } from './mend.ts';
 import type { DoViewChangeMessage, PrepareMessage, StateReport } from './message.ts';
@@ -235,7 +236,9 @@ export interface Replica<S> {
 
   // Clock.
   now: number;
+  /** The wall clock, without a forward jump that is being ignored (read-clock.ts). */
   realtime: number;
+  logTime: LogTime;
   samples: Map<number, ClockSample>;
 
   random: RandomState;

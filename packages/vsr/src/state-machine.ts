@@ -1,4 +1,4 @@
-import type { Checksum, ClientId, Op, Result, SessionNumber, Timestamp } from '@kimberlite/base';
+import type { Checksum, ClientId, ClusterId, Op, Result, SessionNumber, Timestamp } from '@kimberlite/base';
 
 /** One request of a committed op, as the state machine sees it. */
 export interface AppliedRequest {
@@ -115,8 +115,13 @@ export interface StateMachine<State> {
   readonly due?: (state: State) => DueCommand | null;
   /** The same of what is left to do whenever no client wants anything. */
   readonly unfinished?: (state: State) => Uint8Array | null;
-  /** The same content as another cluster begins with, whose positions are all new. Left out: as it is. */
-  readonly refounded?: (state: State) => State;
+  /** The same content as the first state of `cluster`, which is to issue positions of its own. Left out: as it is. */
+  readonly refounded?: (state: State, cluster?: ClusterId) => State;
+  /**
+   * A command that must precede all others, as a function of the agreed wall clock in microseconds since 1970. The primary
+   * proposes it like those of `due`. Null: the state needs none.
+   */
+  readonly firstCommand?: (state: State) => ((clockUs: number) => Uint8Array) | null;
   /** The same state to go on from, where the given one is read for a long time to come. Left out: as it is. */
   readonly branch?: (state: State) => State;
   /** Left out: this kind of state has nothing to tell damage by. */

@@ -26,6 +26,7 @@ import {
   watchWaiting,
 } from './normal.ts';
 import { onClientRequests } from './pipeline.ts';
+import { readClock } from './read-clock.ts';
 import { onClientQueries, onReadRoundTimer } from './reads.ts';
 import { onChangeMembers } from './reconfiguration.ts';
 import { onStart } from './recovery.ts';
@@ -54,12 +55,6 @@ import { handOver, onStop, onTransfer } from './stop.ts';
 import { onSuperblockWritten } from './superblock.ts';
 import { onDoViewChange, onViewChangeTimer, sendDoViewChange } from './view-change.ts';
 import { onHeartbeatTimeout, onStartViewChange } from './votes.ts';
-
-const readClock = <S>(r: Replica<S>, clock: ClockReading): void => {
-  // The contract says it never goes back; a host that errs must not make time run backwards here.
-  r.now = Math.max(r.now, clock.monotonicUs);
-  r.realtime = clock.realtimeUs;
-};
 
 /**
  * One replica's reaction to one event: mutates `replica` and returns what the host has to do. Deterministic: the

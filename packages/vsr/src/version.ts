@@ -33,6 +33,8 @@ export const features = {
   'stable-replies': 2,
   /** The session table has a place for every client that a node can admit. */
   'large-session-table': 2,
+  /** A restored cluster takes its first position from the clock, and a Query in the log refuses lost positions. */
+  'fresh-positions': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

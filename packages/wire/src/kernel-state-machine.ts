@@ -11,6 +11,7 @@ import {
   answerColumns,
   applyBatch,
   Auditor,
+  beginRestore,
   branchOf,
   type ColumnType,
   type Command,
@@ -55,6 +56,7 @@ import { encodeQueryAnswer } from './answers.ts';
 import { type ChangeFeed, changeFeed } from './changes.ts';
 import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readCommands } from './commands.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
+import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from './msgpack.ts';
 import { cutOutcome, encodeOutcomes } from './outcomes.ts';
 import { packStable } from './stable-msgpack.ts';
@@ -292,7 +294,8 @@ export function createKernelStateMachine({
       admitted.keep(checksum, read.value);
       return ok(undefined);
     },
-    apply: (state, request) => apply(state, request, admitted.take(request.checksum)),
+    apply: (state, request) =>
+      applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
     restoreReply,
     query,
     due,
@@ -302,7 +305,8 @@ export function createKernelStateMachine({
     encode: encodeChunks,
     decoder: () => decoder(decodeText),
     auditor: () => new Auditor(),
-    refounded,
+    refounded: (state, cluster) => (cluster === undefined ? refounded(state) : beginRestore(state, cluster)),
+    firstCommand,
     branch: branchOf,
     ...changeFeed,
   };

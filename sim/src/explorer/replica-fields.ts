@@ -223,6 +223,9 @@ export const fieldRules: { readonly [Field in keyof Subject]-?: FieldRule } = {
   realtime: reset('time', (r) => {
     r.realtime = stillClock.realtimeUs;
   }),
+  logTime: reset('time: each event reads the clock as if for the first time', (r) => {
+    r.logTime = { anchor: null, offsetUs: 0, ignoredUs: 0 };
+  }),
   samples: reset('the clocks agree, and time stands still', (r) =>
     stand(r.samples, (sample) => ({ ...sample, takenUs: stillUs })),
   ),
