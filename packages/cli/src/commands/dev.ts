@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { type Context, examples, wholeNumber } from '../context.ts';
-import { nodeCount } from '../dev/node-count.ts';
+import { type DevNodeCount, devNodeCount } from '../dev/node-count.ts';
 import { runDev } from '../dev/run-dev.ts';
 
 interface Flags {
-  readonly nodes?: 3 | 5;
+  readonly nodes?: DevNodeCount;
   readonly dataDir: string;
   readonly basePort: number;
   readonly fresh?: boolean;
@@ -22,7 +22,7 @@ export function addDev(program: Command, context: Context): void {
         'started again. With base port P, node i serves clients at P+i, peers at P+10+i and its admin page at P+20+i.\n' +
         'Run again, it comes back with its data.',
     )
-    .option('--nodes <3|5>', 'how many nodes, for a new cluster (default: 3)', nodeCount)
+    .option('--nodes <1|3|5>', 'how many nodes, for a new cluster (default: 3)', devNodeCount)
     .option('--data-dir <dir>', 'where the cluster keeps its data', '.kimberlite')
     .option('--base-port <port>', 'port of the first node', wholeNumber('--base-port', 1, 65_500), 7001)
     .option('--fresh', 'delete the data of the cluster in that directory first (only what a dev cluster put there)')
@@ -41,6 +41,7 @@ export function addDev(program: Command, context: Context): void {
     });
   examples(command, [
     ['three nodes at ports 7001 to 7003', 'kimberlite dev'],
+    ['one node, without replication', 'kimberlite dev --nodes 1'],
     ['five nodes, elsewhere', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],
     [
       'a web application under development may connect',

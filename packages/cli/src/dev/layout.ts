@@ -4,6 +4,7 @@ import { isHex128 } from '@kimberlite/base';
 import { isDirectoryLocked } from '@kimberlite/node';
 import { type CliFailure, fail } from '../failure.ts';
 import { syncPath } from '../offline/sync-path.ts';
+import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
 
 // What lies in the directory of a dev cluster:
@@ -65,7 +66,7 @@ function parseCluster(text: string): DevCluster | null {
   try {
     const value = JSON.parse(text) as Partial<Record<keyof DevCluster, unknown>>;
     const { clusterId, nodes, basePort, formatted } = value;
-    if (!isHex128(clusterId) || (nodes !== 3 && nodes !== 5) || typeof basePort !== 'number') return null;
+    if (!isHex128(clusterId) || !isDevNodeCount(nodes) || typeof basePort !== 'number') return null;
     return { clusterId, nodes, basePort, formatted: formatted === true };
   } catch {
     return null;
@@ -159,7 +160,7 @@ export function planStart(directory: string, wantedNodes: number | undefined): P
   if (wantedNodes !== undefined && wantedNodes !== cluster.nodes) {
     throw fail(
       'WrongNodeCount',
-      `The cluster in ${directory} has ${cluster.nodes} nodes, not ${wantedNodes}.`,
+      `The cluster in ${directory} has ${nodesText(cluster.nodes)}, not ${wantedNodes}.`,
       `Start it without --nodes, or name another --data-dir for one of ${wantedNodes}.`,
     );
   }
@@ -172,6 +173,13 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
   for (let replica = 0; replica < cluster.nodes; replica++) {
     const superblock = join(directory, `node-${replica}`, 'superblock');
     if (existsSync(superblock)) continue;
+    if (cluster.nodes === 1) {
+      throw fail(
+        'NodeDirectoryMissing',
+        `The data of the only node is missing: there is no ${superblock}.`,
+        'Put the directory back or restore a backup. To start over without the data: kimberlite dev --nodes 1 --fresh.',
+      );
+    }
     const endpoint = `ws://127.0.0.1:${cluster.basePort + ((replica + 1) % cluster.nodes)}`;
     throw fail(
       'NodeDirectoryMissing',

@@ -15,6 +15,7 @@ import {
   writeConfigs,
 } from './layout.ts';
 import { takeLock } from './lock.ts';
+import { type DevNodeCount, nodesText } from './node-count.ts';
 import { showLine } from './node-lines.ts';
 import { requireFreePorts } from './ports.ts';
 import { onSignals } from './stop-signals.ts';
@@ -22,7 +23,7 @@ import { Supervisor } from './supervisor.ts';
 import { clusterAnswers } from './wait.ts';
 
 export interface DevOptions {
-  readonly nodes: 3 | 5 | undefined;
+  readonly nodes: DevNodeCount | undefined;
   /** Absolute. */
   readonly directory: string;
   readonly basePort: number;
@@ -70,7 +71,7 @@ async function formatAll(
   cluster: DevCluster,
   nodes: readonly DevNode[],
 ): Promise<void> {
-  line(context.terminal.err, `Preparing ${nodes.length} nodes in ${directory} …`);
+  line(context.terminal.err, `Preparing ${nodesText(nodes.length)} in ${directory} …`);
   wipe(directory);
   writeCluster(directory, cluster);
   writeConfigs(cluster, nodes);
@@ -146,7 +147,7 @@ function printWelcome(context: Context, options: DevOptions, nodes: readonly Dev
   const found = chooseEndpoints(undefined, {}, context.directory).join() === endpoints.join();
   const flag = found ? '' : ` --endpoints ${endpoints.join(',')}`;
   const quoted = endpoints.map((endpoint) => `'${endpoint}'`).join(', ');
-  line(out, colors.green(`Kimberlite is up: ${nodes.length} nodes, data in ${options.directory}`));
+  line(out, colors.green(`Kimberlite is up: ${nodesText(nodes.length)}, data in ${options.directory}`));
   line(out);
   for (const node of nodes) {
     line(
@@ -162,7 +163,7 @@ function printWelcome(context: Context, options: DevOptions, nodes: readonly Dev
   line(out, `  npx kimberlite status${flag}`);
   line(out);
   line(out, 'or from a program:');
-  line(out, `  import { connect } from '@kimberlite/client';`);
+  line(out, `  import { connect } from 'kimberlite/client';`);
   line(out, `  const db = await connect({ endpoints: [${quoted}] });`);
   line(out);
   line(out, colors.dim(`Ctrl-C stops it; ${options.afterwards}.`));
