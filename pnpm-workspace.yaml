@@ -2,6 +2,10 @@ packages:
   - packages/*
   - sim
   - test
+# npm reads the root manifest during a git install and rejects `workspace:*`, so these are linked by hoisting.
+publicHoistPattern:
+  - '@kimberlite/cli'
+  - '@kimberlite/client'
 engineStrict: true
 autoInstallPeers: false
 allowBuilds:

@@ -18,6 +18,8 @@ function install(is) {
   note(`installing what is missing (pnpm ${pnpmVersion}, first run only; needs the network) …`);
   // Without a terminal pnpm would otherwise refuse to replace a node_modules of another shape.
   const flags = ['--frozen-lockfile', '--reporter=append-only', '--config.confirmModulesPurge=false'];
+  // pnpm would otherwise run the root's `prepare` script, which calls this file again.
+  flags.push('--ignore-scripts');
   const code = run('npx', ['--yes', `pnpm@${pnpmVersion}`, 'install', ...flags], { env: npmEnvironment() });
   if (code === 0) {
     // Written down at once: a build that fails is no reason to install again.
@@ -49,8 +51,25 @@ function build() {
       'Correct them and run the command again.',
     );
   }
+  packaging('entry-points');
   // The stamp of before the build: a file that was saved meanwhile is built next time.
   writeStamp(root, is);
+}
+
+function packaging(step) {
+  if (run(process.execPath, ['packages/packaging/dist/main.js', step], {}) === 0) return;
+  throw new BootstrapError(
+    `The packaging step ${step} failed; the reason is above.`,
+    'Correct it and run the command again.',
+  );
+}
+
+/** npm runs this before it packs the root, both for `npm pack` and for an install from git. */
+function prepare() {
+  // `npx kimberlite` in a checkout runs it too, and must not rebuild under a running cluster.
+  if (process.env.npm_command === 'exec') return;
+  build();
+  packaging('vendor');
 }
 
 function note(line) {
@@ -62,12 +81,15 @@ async function main(verb, rest) {
     case 'build':
       build();
       return 0;
+    case 'prepare':
+      prepare();
+      return 0;
     case 'test':
       return runTests(rest);
     default:
       throw new BootstrapError(
         `Unknown step ${verb ?? '(none)'}.`,
-        'Use: node packages/cli/bin/bootstrap.js build|test',
+        'Use: node packages/cli/bin/bootstrap.js build|prepare|test',
       );
   }
 }

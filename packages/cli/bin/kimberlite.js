@@ -3,9 +3,12 @@
 // unlinked `npx kimberlite` would ask the registry for a stranger's package.
 import { existsSync } from 'node:fs';
 
-const entry = new URL('../dist/index.js', import.meta.url);
+// The first path is the build in a checkout; the second is its copy in the `kimberlite` tarball.
+const entry = ['../dist/index.js', '../../../dist/node_modules/@kimberlite/cli/dist/index.js']
+  .map((path) => new URL(path, import.meta.url))
+  .find((url) => existsSync(url));
 
-if (!existsSync(entry)) {
+if (entry === undefined) {
   process.stderr.write('kimberlite is not built yet. In the repository, run `npm run build` (or `npm start`) first.\n');
   process.exit(1);
 }

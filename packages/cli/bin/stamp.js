@@ -7,6 +7,8 @@ import { dirname, join } from 'node:path';
 export const stampFile = 'node_modules/.kimberlite-stamp';
 /** Without these the stamp is not believed, whatever it says: somebody removed the output. */
 const outputs = [
+  'dist/client.js',
+  'packages/packaging/dist/main.js',
   'packages/cli/dist/index.js',
   'packages/client/dist/index.js',
   'packages/dashboard/dist/replay-page.js',

@@ -28,6 +28,8 @@ beforeEach(() => {
   put('packages/dashboard/dist/replay-page.js', '');
   put('sim/dist/report-page/main.js', '');
   put('node_modules/.bin/tsc', '');
+  put('dist/client.js', '');
+  put('packages/packaging/dist/main.js', '');
   put('test/package.json', '{}');
   writeStamp(root, currentStamp(root));
 });

@@ -1,0 +1,31 @@
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { writeEntryPoints } from './entry-points.ts';
+import { readManifest, writeManifest } from './manifest.ts';
+import { vendor } from './vendor.ts';
+
+/** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
+export function writeClientPackage(repository: string, destination: string): void {
+  const source = join(repository, 'packages/client');
+  writeEntryPoints(join(destination, 'dist'));
+  vendor(source, join(destination, 'dist'));
+  copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
+  for (const page of ['README.md', 'COMMANDS.md', 'ERRORS.md'])
+    copyFileSync(join(source, page), join(destination, page));
+  const { name, version, description, license } = readManifest(source);
+  writeManifest(destination, {
+    name,
+    version,
+    description,
+    license,
+    type: 'module',
+    engines: readManifest(repository).engines,
+    files: ['dist', '*.md'],
+    main: './dist/client.cjs',
+    types: './dist/client.d.ts',
+    exports: {
+      '.': { require: './dist/client.cjs', default: './dist/client.js' },
+      './package.json': './package.json',
+    },
+  });
+}

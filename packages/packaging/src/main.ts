@@ -1,0 +1,38 @@
+// The packaging steps that the root package's scripts run after a build.
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { writeClientPackage } from './client-package.ts';
+import { writeEntryPoints } from './entry-points.ts';
+import { vendor } from './vendor.ts';
+
+const repository = fileURLToPath(new URL('../../../', import.meta.url));
+
+function packClient(npmFlags: readonly string[]): number {
+  const directory = mkdtempSync(join(tmpdir(), 'kimberlite-client-'));
+  try {
+    writeClientPackage(repository, directory);
+    const { status, error } = spawnSync('npm', ['pack', directory, ...npmFlags], { stdio: 'inherit' });
+    if (error !== undefined) throw error;
+    return status ?? 1;
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+const [step, ...flags] = process.argv.slice(2);
+switch (step) {
+  case 'entry-points':
+    writeEntryPoints(join(repository, 'dist'));
+    break;
+  case 'vendor':
+    vendor(join(repository, 'packages/cli'), join(repository, 'dist'));
+    break;
+  case 'pack-client':
+    process.exitCode = packClient(flags);
+    break;
+  default:
+    throw new Error(`unknown packaging step "${step}"; use entry-points, vendor or pack-client`);
+}
