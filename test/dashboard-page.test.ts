@@ -1,6 +1,6 @@
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Browser } from './support/browser.ts';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { Browser, requireBrowser } from './support/browser.ts';
 import { bin, temporaryDirectory } from './support/dev-cluster.ts';
 
 // The page that every node serves, of real nodes in a real browser: it reads what they say, not what a test says.
@@ -17,6 +17,7 @@ beforeAll(async () => {
   await cluster.converged();
   await browser.start();
 }, 90_000);
+beforeEach(requireBrowser);
 afterAll(async () => {
   await browser.stop();
   await cluster?.close();

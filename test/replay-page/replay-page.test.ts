@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Browser } from '../support/browser.ts';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { Browser, requireBrowser } from '../support/browser.ts';
 import { bin, temporaryDirectory } from '../support/dev-cluster.ts';
 
 // The kernel that a node runs, unchanged, in a browser's tab: from the node's files it comes to the node's state.
@@ -21,6 +21,7 @@ beforeAll(async () => {
   await cluster.converged();
   await browser.start();
 }, 90_000);
+beforeEach(requireBrowser);
 afterAll(async () => {
   await browser.stop();
   await cluster?.close();

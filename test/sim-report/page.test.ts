@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { nodeHasher } from '@kimberlite/node';
 import { buildReport, type Execute, recordRun, type ReportData, renderReport, runSeed } from '@kimberlite/sim';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { readsBeforeInherited } from '../../sim/test/plants.ts';
-import { Browser, type Opened, pixelsOf } from '../support/browser.ts';
+import { Browser, type Opened, pixelsOf, requireBrowser } from '../support/browser.ts';
 
 // The page of a run that fails, in a real browser, from a file. Needs a build: the page's script is bundled there.
 
@@ -45,6 +45,7 @@ const drawn = (of: Page): Promise<void> =>
   of.evaluate(() => new Promise<void>((done) => requestAnimationFrame(() => requestAnimationFrame(() => done()))));
 
 beforeAll(() => browser.start());
+beforeEach(requireBrowser);
 afterAll(async () => {
   await browser.stop();
   rmSync(directory, { recursive: true, force: true });
@@ -54,8 +55,8 @@ describe('the page of a failing run', () => {
   let opened: Opened;
   const seen = (selector: string): Promise<string> => opened.page.innerText(selector);
 
-  beforeAll(async () => {
-    opened = await openPage('stale', data);
+  beforeEach(async () => {
+    opened ??= await openPage('stale', data);
   });
 
   test('says what failed and how to run it again', async () => {

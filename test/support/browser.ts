@@ -2,10 +2,30 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BrowserContext, chromium, type Page } from 'playwright-core';
+import type { TestContext } from 'vitest';
+import { findProgram } from './programs.ts';
 
-// Debian's own browser, told to stay off the network: by itself it would look for updates and for its maker's hosts.
+const program = findProgram({
+  names: [
+    'chromium',
+    'chromium-browser',
+    'google-chrome',
+    'google-chrome-stable',
+    'chrome',
+    'microsoft-edge',
+    '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome',
+  ],
+  variable: 'CHROME_BIN',
+  install: 'apt-get install chromium',
+});
+
+/** Without a browser, skips the test or fails it under CI. Call it first in a test, or pass it to `beforeEach`. */
+export function requireBrowser({ skip }: Pick<TestContext, 'skip'>): void {
+  program.require({ skip });
+}
+
+// Keep the browser off the network: by default it checks for updates and contacts its vendor.
 const flags = [
-  '--no-sandbox',
   '--disable-gpu',
   '--disable-quic',
   '--no-first-run',
@@ -25,9 +45,11 @@ export class Browser {
   private readonly profile = mkdtempSync(join(tmpdir(), 'kimberlite-browser-'));
   private context: BrowserContext | null = null;
 
+  /** Does nothing if no browser is installed; `requireBrowser` reports that for each test. */
   async start(colorScheme: 'light' | 'dark' = 'light'): Promise<void> {
+    if (program.path === null) return;
     this.context = await chromium.launchPersistentContext(this.profile, {
-      executablePath: '/usr/bin/chromium',
+      executablePath: program.path,
       headless: true,
       colorScheme,
       viewport: { width: 1400, height: 900 },

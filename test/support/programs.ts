@@ -33,6 +33,8 @@ export function findProgram({ names, variable, install }: WantedProgram, env = p
     require: (test) => {
       if (path !== null) return path;
       if (!['', '0', 'false'].includes(env.CI ?? '')) throw new Error(`CI must run this test, but ${hint}`);
+      // The default reporter does not show the note of a skipped test.
+      console.warn(`skipped: ${hint}`);
       return test.skip(hint);
     },
   };

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Browser } from '../support/browser.ts';
+import { Browser, requireBrowser } from '../support/browser.ts';
 import { type DevCluster, freeBasePort, repository, startDev, temporaryDirectory } from '../support/dev-cluster.ts';
 
 // The SDK as a web application has it: bundled with a bundler's defaults, on a page of its own, at a cluster that knows the page.
@@ -57,7 +57,10 @@ afterAll(async () => {
 const roundTrip = (page: Page): Promise<unknown> =>
   page.evaluate(`roundTrip(${JSON.stringify(`ws://127.0.0.1:${dev.basePort}`)}).catch((error) => error.message)`);
 
-test('an application in a browser reads, writes and watches, and hears why a node may turn its page away', async () => {
+test('an application in a browser reads, writes and watches, and hears why a node may turn its page away', async ({
+  skip,
+}) => {
+  requireBrowser({ skip });
   const content = await bundle();
   const { page } = await browser.visit(`${addressOf(known)}/`, 'p');
   await page.addScriptTag({ content });
