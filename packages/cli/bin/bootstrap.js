@@ -69,7 +69,7 @@ function prepare() {
   // `npx kimberlite` in a checkout runs it too, and must not rebuild under a running cluster.
   if (process.env.npm_command === 'exec') return;
   build();
-  packaging('vendor');
+  packaging('prepare');
 }
 
 function note(line) {

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { writeClientPackage } from './client-package.ts';
 import { writeEntryPoints } from './entry-points.ts';
+import { undoGlobalLink } from './global-link.ts';
 import { vendor } from './vendor.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
@@ -27,12 +28,13 @@ switch (step) {
   case 'entry-points':
     writeEntryPoints(join(repository, 'dist'));
     break;
-  case 'vendor':
+  case 'prepare':
     vendor(join(repository, 'packages/cli'), join(repository, 'dist'));
+    undoGlobalLink(repository, process.env);
     break;
   case 'pack-client':
     process.exitCode = packClient(flags);
     break;
   default:
-    throw new Error(`unknown packaging step "${step}"; use entry-points, vendor or pack-client`);
+    throw new Error(`unknown packaging step "${step}"; use entry-points, prepare or pack-client`);
 }
