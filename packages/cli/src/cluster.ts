@@ -14,7 +14,8 @@ export async function connectTo(endpoints: Endpoints): Promise<Database> {
     return await connect({ endpoints: [...endpoints], connectTimeoutMs });
   } catch (error) {
     if (error instanceof KimberliteError && error.code === 'ConnectFailed') {
-      const fix = '`npm start` starts a local cluster; --endpoints or KIMBERLITE_ENDPOINTS names another one.';
+      const fix =
+        '`kimberlite dev` (`npm start` in a checkout) starts a local cluster; --endpoints or KIMBERLITE_ENDPOINTS names another one.';
       throw fail('ConnectFailed', error.message, fix);
     }
     throw error;

@@ -20,7 +20,8 @@ export function addStatus(program: Command, context: Context): void {
       const document = statusDocument(status);
       if (document === null) {
         const tried = status.unanswered.map(({ endpoint, trouble }) => `  ${endpoint}: ${trouble}`);
-        const fix = 'Is the cluster running? `npm start` starts a local one; --endpoints names another.';
+        const fix =
+          'Is the cluster running? `kimberlite dev` (`npm start` in a checkout) starts a local one; --endpoints names another.';
         throw fail('ConnectFailed', `No node answered.\n${tried.join('\n')}`, fix);
       }
       if (options.json === true) printJson(context, document);
