@@ -1,12 +1,14 @@
 import { type Checksum, type CheckpointRef, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
 import type { Found, Log, ScrubStep } from '@kimberlite/log';
-import type { Event } from '@kimberlite/vsr';
+import type { Event, Replica } from '@kimberlite/vsr';
 import type { Ports } from './ports.ts';
 
 /** Everything is read once in that time, unless `bytesPerSecondMin` reads it sooner. */
 export const scrubSecondsDefault = 86_400;
 /** A small directory is read more often: at this rate nobody notices. */
 const bytesPerSecondMin = 262_144;
+/** After another process wrote into a file: a small directory takes seconds, and the disk still serves the log. */
+const hurriedBytesPerSecond = 134_217_728;
 /** Between two pieces of which nothing was read, and at least. */
 const pauseMinMs = 1;
 /** So that a file system that is written to is never asked too seldom. */
@@ -14,6 +16,14 @@ const pauseMaxMs = 60_000;
 
 /** From the start to the first piece, or less where everything is to be read sooner. */
 const firstPauseMs = 10_000;
+
+/**
+ * A normal replica whose log view is durable nacks every op above its head, whatever the slot holds. In any other
+ * state, damage up there may be the only sign of an op that it acknowledged.
+ */
+export function unusedAbove<State>(replica: Replica<State> | undefined): number {
+  return replica?.status === 'normal' && replica.durable.logView === replica.view ? replica.head : Infinity;
+}
 
 export interface DamageStatus {
   /** Damaged pieces of the directory found since the start of the process, the opening of the log included. */
@@ -27,6 +37,8 @@ export interface ScrubWatchOptions {
   readonly seconds: number;
   readonly log: () => Log | undefined;
   readonly checkpoints: () => readonly CheckpointRef[];
+  /** See `Log.scrub`. */
+  readonly unusedAbove: () => number;
   readonly post: (event: Event) => void;
 }
 
@@ -43,6 +55,9 @@ export class ScrubWatch {
   private checkpointsDamaged: ReadonlySet<string> = new Set();
   private passBytes = 0;
   private stopped = false;
+  private isWaiting = false;
+  /** Ends of passes until the usual pace returns. */
+  private hurriedPasses = 0;
 
   constructor(options: ScrubWatchOptions) {
     this.options = options;
@@ -64,14 +79,24 @@ export class ScrubWatch {
       this.count(1, 0);
     }
     // Opening the log has just read all of it.
-    this.options.ports.timers.set('scrub', Math.min(firstPauseMs, this.options.seconds * 1000));
+    this.wait(this.hurriedPasses > 0 ? pauseMinMs : Math.min(firstPauseMs, this.options.seconds * 1000));
+  }
+
+  /** Another process wrote into that file, and perhaps others: everything is checked now. */
+  hurry(file: string): void {
+    if (this.stopped) return;
+    this.note('warn', 'another process modified a data file; checking and repairing the directory now', { file });
+    // The pass under way may be past the damage already.
+    this.hurriedPasses = 2;
+    if (this.isWaiting) this.wait(pauseMinMs);
   }
 
   /** A piece is due. */
   due(): void {
-    const { log, checkpoints } = this.options;
+    const { log, checkpoints, unusedAbove } = this.options;
     if (this.stopped) return;
-    log()?.scrub(checkpoints(), (step) => this.scrubbed(step));
+    this.isWaiting = false;
+    log()?.scrub(checkpoints(), (step) => this.scrubbed(step), unusedAbove);
   }
 
   stop(): void {
@@ -79,11 +104,13 @@ export class ScrubWatch {
     this.options.ports.timers.cancel('scrub');
   }
 
-  private scrubbed({ readBytes, found, passEnded }: ScrubStep): void {
+  private scrubbed({ readBytes, found, passEnded, lowestOp }: ScrubStep): void {
     if (this.stopped) return;
     this.passBytes += readBytes;
     for (const damage of found) this.onFound(damage);
+    for (const op of this.prepares.keys()) if (op < lowestOp && this.prepares.delete(op)) this.count(0, 1);
     if (passEnded) {
+      this.hurriedPasses = Math.max(0, this.hurriedPasses - 1);
       this.options.ports.metrics.count('scrub_passes_total', 1);
       this.note('debug', 'everything on the disk was read once', { bytes: this.passBytes });
       this.passBytes = 0;
@@ -101,6 +128,9 @@ export class ScrubWatch {
       case 'file-header':
       case 'checkpoint-header':
       case 'header-record':
+      case 'missing-file':
+      case 'padding':
+      case 'stray-bytes':
         this.count(1, 1);
         return this.note('warn', 'damage found and mended', { ...damage });
       case 'prepare': {
@@ -111,6 +141,8 @@ export class ScrubWatch {
         return post({ type: 'damage-found', op: toOp(op), id });
       }
       case 'checkpoint':
+        // It may have been replaced and removed during the step.
+        if (!this.options.checkpoints().some(({ checksum }) => checksum === damage.ref.checksum)) return;
         // Counted when the replica calls it damaged, which other readers bring about as well.
         this.note('warn', 'a damaged part of a checkpoint was found', { file: damage.file, part: damage.part });
         return post({ type: 'checkpoint-damaged', ref: damage.ref });
@@ -149,10 +181,15 @@ export class ScrubWatch {
 
   private arm(readBytes: number): void {
     const bytesPerSecond = Math.max(
-      bytesPerSecondMin,
+      this.hurriedPasses > 0 ? hurriedBytesPerSecond : bytesPerSecondMin,
       (this.options.log()?.usedBytes() ?? 0) / Math.max(1, this.options.seconds),
     );
     const delayMs = Math.min(pauseMaxMs, Math.max(pauseMinMs, Math.ceil((readBytes * 1000) / bytesPerSecond)));
+    this.wait(delayMs);
+  }
+
+  private wait(delayMs: number): void {
+    this.isWaiting = true;
     this.options.ports.timers.set('scrub', delayMs);
   }
 

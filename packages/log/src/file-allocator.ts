@@ -71,6 +71,11 @@ export class FileAllocator {
     return this.lowest[kind];
   }
 
+  /** Sequence of the highest file that exists, which may still be empty. */
+  highestOf(kind: FileKind): number {
+    return this.existing[kind];
+  }
+
   /** Sequence of the segment that is appended to. */
   get current(): number {
     return this.segment;

@@ -63,6 +63,8 @@ export class GroupCommit {
   private bodiesBusy = false;
   private headersBusy = false;
   private stopped = false;
+  /** The task of `pause` while it waits for the writes under way. */
+  private paused: ((resume: () => void) => void) | 'running' | null = null;
   private onIdle: (() => void) | null = null;
 
   /** All bodies before this place are durable, or nothing; behind it they are being written. */
@@ -118,6 +120,29 @@ export class GroupCommit {
     this.pump();
   }
 
+  /** Writes an intact prepare again at the end of the log. Its old record is not touched. */
+  relocate(prepare: Prepare): void {
+    const { op } = prepare.header;
+    assert(!this.isPending(op), 'a relocated prepare never overtakes a newer one of its op');
+    this.pending.set(op, 1);
+    this.write({ prepare, done: () => {} });
+  }
+
+  /** Runs `task` once no write is under way and all header records are durable. Appends wait until it calls `resume`. */
+  pause(task: (resume: () => void) => void): void {
+    assert(this.paused === null, 'one pause at a time');
+    this.paused = task;
+    this.pump();
+  }
+
+  private runPaused(task: (resume: () => void) => void): void {
+    this.paused = 'running';
+    task(() => {
+      this.paused = null;
+      this.pump();
+    });
+  }
+
   /** The lowest op that something is being written for, or waits to be. */
   lowestPending(): number {
     let lowest = Number.MAX_SAFE_INTEGER;
@@ -163,9 +188,11 @@ export class GroupCommit {
 
   /** Starts what can start. Also called when a file became ready. */
   pump(): void {
-    if (this.stopped) return;
-    if (!this.bodiesBusy && this.bodies.length > 0) this.writeBodies();
+    const { paused } = this;
+    if (this.stopped || paused === 'running') return;
+    if (paused === null && !this.bodiesBusy && this.bodies.length > 0) this.writeBodies();
     if (!this.headersBusy && this.headers.length > 0) this.writeHeaders();
+    if (paused !== null && !this.bodiesBusy && !this.headersBusy) return this.runPaused(paused);
     const busy = this.bodiesBusy || this.headersBusy || this.known > 0;
     // What waits for room when the log is closed was promised to nobody.
     const waits = this.bodies.length > 0 && !this.options.files.isFull;

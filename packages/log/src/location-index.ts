@@ -9,7 +9,7 @@ const opsPerChunk = 8192;
 export class LocationIndex {
   private readonly chunks = new Map<number, Uint32Array>();
   /** Nothing below it is kept. */
-  private lowest = 0;
+  lowest = 0;
   /** Highest op ever entered. */
   highest = 0;
 

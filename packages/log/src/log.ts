@@ -16,11 +16,13 @@ import { CheckpointWriter } from './checkpoint-writer.ts';
 import { inTurn } from './completion.ts';
 import { FileAllocator, type FileAllocatorOptions } from './file-allocator.ts';
 import { GroupCommit } from './group-commit.ts';
-import { fileName, isBehind, type Location, type LogIdentity, recordBytes, superblockFile } from './layout.ts';
+import { fileName, isBehind, type LogIdentity, recordBytes, superblockFile } from './layout.ts';
 import type { LocationIndex } from './location-index.ts';
+import type { LostPrepares } from './lost-prepares.ts';
 import { decodeRecord } from './record.ts';
 import { superblockBytes, type Superblock } from './superblock.ts';
-import { Scrubber, type ScrubStep } from './scrubber.ts';
+import type { ScrubStep } from './scrub-step.ts';
+import { Scrubber } from './scrubber.ts';
 import { SuperblockWrites } from './superblock-writes.ts';
 import { Trimming } from './trimming.ts';
 
@@ -73,9 +75,14 @@ export interface Log {
   /**
    * Reads the next piece of all that is to last, and begins again behind the last one; one at a time. What the log knows
    * otherwise it writes again. A damaged prepare is as one that `read` found damaged: it is here again once it was
-   * appended again. `checkpoints`: those that are relied on; a damaged one can be received.
+   * appended again. `checkpoints`: those that are relied on; a damaged one can be received. `unusedAbove`: the op
+   * above which damage cannot hide a prepare that the replica answers for; without it such damage is left in place.
    */
-  readonly scrub: (checkpoints: readonly CheckpointRef[], done: (step: ScrubStep) => void) => void;
+  readonly scrub: (
+    checkpoints: readonly CheckpointRef[],
+    done: (step: ScrubStep) => void,
+    unusedAbove?: () => number,
+  ) => void;
   /** Bytes of all files. */
   readonly usedBytes: () => number;
   /** True when there was no space to make the next file ahead of need: appends go on until the current one is full. */
@@ -95,8 +102,7 @@ export interface OpenLogOptions extends MarkPort {
   readonly identity: LogIdentity;
   readonly superblock: Superblock;
   readonly index: LocationIndex;
-  /** Where damaged prepares lie, by op. */
-  readonly damaged: ReadonlyMap<number, Location>;
+  readonly lost: LostPrepares;
   readonly segment: number;
   readonly offset: number;
   readonly existing: FileAllocatorOptions['existing'];
@@ -161,7 +167,7 @@ export class OpenLog implements Log {
     const { files, commit, checkpoints, receiver, superblock } = this;
     const shared = { geometry, files, commit, onFailure, ...options, checkpoints, superblock };
     this.scrubber = new Scrubber(shared);
-    this.trimming = new Trimming({ ...shared, receiver, scrubber: this.scrubber });
+    this.trimming = new Trimming({ ...shared, receiver });
   }
 
   /** A failed write or sync is final: what the disk holds now is unknown (pitfall 27). */
@@ -215,8 +221,7 @@ export class OpenLog implements Log {
       const isDamaged = !intact && index.holds(op, id);
       if (isDamaged) this.options.mark?.('read-found-damage');
       // The next append of this prepare writes it anew, behind everything else.
-      if (isDamaged) index.clear(op);
-      if (isDamaged) this.scrubber.noteDamage(op, id, place);
+      if (isDamaged) this.options.lost.add(op, id, place);
       finish(intact ? prepare : null);
     });
   }
@@ -267,9 +272,13 @@ export class OpenLog implements Log {
     if (this.state === 'open') this.trimming.trim(op, keep);
   }
 
-  scrub(checkpoints: readonly CheckpointRef[], done: (step: ScrubStep) => void): void {
+  scrub(
+    checkpoints: readonly CheckpointRef[],
+    done: (step: ScrubStep) => void,
+    unusedAbove = (): number => Infinity,
+  ): void {
     this.assertOpen();
-    if (this.state === 'open') this.scrubber.step(checkpoints, done);
+    if (this.state === 'open') this.scrubber.step(checkpoints, unusedAbove, done);
   }
 
   usedBytes(): number {

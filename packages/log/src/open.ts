@@ -22,6 +22,7 @@ import {
 } from './layout.ts';
 import { type Log, OpenLog } from './log.ts';
 import { diskFailure, type LogError } from './log-error.ts';
+import { LostPrepares } from './lost-prepares.ts';
 import { recoverLog, type Wanted } from './recovery.ts';
 import { type Damage, scanSegment } from './segment-scan.ts';
 import { chooseSuperblock, isStale, readSuperblockCopies, rewriteStaleCopies, type Superblock } from './superblock.ts';
@@ -393,10 +394,13 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
   const { geometry, trim } = superblock;
   // A record that reads as zeros looks like room; its header record says that it is none.
   const segments = sequencesOf(files, 'segment');
-  // In a segment that is missing nothing is used: it may be made anew.
-  const damaged = new Map([...found.damagedPlaces()].filter(([, place]) => segments.includes(place.segment)));
-  for (const { segment, offset, lengthBytes } of damaged.values())
-    found.noteUsed(segment, offset + recordBytes(lengthBytes));
+  const damaged = found.damagedPlaces();
+  for (const { segment, offset, lengthBytes } of damaged.values()) {
+    // In a segment that is missing nothing is used: it may be made anew.
+    if (segments.includes(segment)) found.noteUsed(segment, offset + recordBytes(lengthBytes));
+  }
+  const unplaced = found.damagedRecords().map((op) => [op, null] as const);
+  const lost = new LostPrepares(found.index, new Map<number, Location | null>([...damaged, ...unplaced]));
   // Appends go on where no segment up to the highest is missing, or they would run into the gap.
   const unbroken = segments.findLast((sequence) => !segments.includes(sequence - 1)) ?? trim.segment;
   const segment = Math.max(unbroken, ...found.usedEnd.keys());
@@ -406,7 +410,7 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
     identity: options,
     superblock,
     index: found.index,
-    damaged,
+    lost,
     segment,
     offset: found.usedEnd.get(segment) ?? blockBytes,
     existing: {
@@ -431,6 +435,11 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
     for (const { op, id, state } of recovered.slots) {
       const whole = state === 'durable' ? slots.aside(op) : null;
       if (whole !== null && id !== null) slots.index.set(op, whole.place, id);
+    }
+    // The slots begin above the checkpoint, so the scrub reports the damage up to it.
+    for (const [op, place] of damaged) {
+      const record = slots.header(op);
+      if (op <= (wanted.base?.op ?? 0) && record.state === 'header') lost.add(op, record.header.id, place);
     }
     if (recovered.slots.some((slot) => slot.state === 'faulty')) options.mark?.('slot-faulty');
     if (recovered.slots.some((slot) => slot.state === 'missing')) options.mark?.('slot-torn');

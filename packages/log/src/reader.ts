@@ -1,4 +1,12 @@
-import { type CheckpointRef, err, ok, type Prepare, type PrepareHeader, type Result } from '@kimberlite/base';
+import {
+  type CheckpointRef,
+  err,
+  ok,
+  pipelineMax,
+  type Prepare,
+  type PrepareHeader,
+  type Result,
+} from '@kimberlite/base';
 import { decodeCheckpointHeader } from './checkpoint-file.ts';
 import { CheckpointFiles, listCheckpointFiles } from './checkpoint-files.ts';
 import { type Done, eachInTurn } from './completion.ts';
@@ -25,6 +33,8 @@ export interface LogReader {
   readonly superblock: Superblock;
   /** By op; ops without a record are not in it. */
   readonly headers: ReadonlyMap<number, HeaderRecord>;
+  /** Intact records after a gap in the last write. They were never acknowledged and are not in `headers`. */
+  readonly cutOff: readonly { readonly file: string; readonly offset: number; readonly lengthBytes: number }[];
   /** The prepare of an op, or null when it is not intact where its header record puts it. */
   readonly read: (op: number, done: (prepare: Prepare | null) => void) => void;
   /** Of every checkpoint whose header block is whole, ascending by op. */
@@ -59,7 +69,7 @@ export function openLogReader(options: InspectOptions, done: (result: Result<Log
             const checkpoints = refs.value;
             const readCheckpointPart: LogReader['readCheckpointPart'] = (ref, number, found) =>
               files.readPart(ref, number, found);
-            done(ok({ superblock, headers, read, checkpoints, readCheckpointPart }));
+            done(ok({ superblock, headers, cutOff: completed.value, read, checkpoints, readCheckpointPart }));
           });
         });
       },
@@ -81,7 +91,7 @@ function completeHeaders(
   identity: LogIdentity,
   { geometry, trim }: Superblock,
   headers: Map<number, HeaderRecord>,
-  done: Done<DiskError>,
+  done: (cutOff: Result<LogReader['cutOff'], DiskError>) => void,
 ): void {
   const last = lastNamed(headers, trim.segment);
   const found: FoundPrepare[] = [];
@@ -100,16 +110,36 @@ function completeHeaders(
     if (!files.ok) return done(files);
     const segments = sequencesOf(files.value, 'segment').filter((s) => s >= Math.max(trim.segment, last.segment - 1));
     eachInTurn(segments, scan, (scanned) => {
-      // Where a record is damaged nobody knows how far the named places go.
-      const isKnown = ![...headers.values()].some(({ state }) => state === 'bad');
-      for (const { header, place } of isKnown ? withoutCutOff(found, last, trim.op) : found) {
+      if (!scanned.ok) return done(scanned);
+      const kept = isEndKnown(headers, found, last) ? withoutCutOff(found, last, trim.op) : found;
+      for (const { header, place } of kept) {
         const known = headers.get(header.op);
         const isNewer = known === undefined || (known.state === 'header' && isBehind(place, known.place));
         if (header.op >= trim.op && isNewer) headers.set(header.op, { state: 'header', header, place });
       }
-      done(scanned);
+      const cutOff = found.slice(kept.length).map(({ place: { segment, offset, lengthBytes } }) => {
+        return { file: fileName('segment', segment), offset, lengthBytes: recordBytes(lengthBytes) };
+      });
+      done(ok(cutOff));
     });
   });
+}
+
+/** Whether `last` is the last named place: a damaged record may have named a later one. */
+function isEndKnown(
+  headers: ReadonlyMap<number, HeaderRecord>,
+  found: readonly FoundPrepare[],
+  last: Location,
+): boolean {
+  const earlier = new Set<number>();
+  let highest = 0;
+  for (const { header, place } of found) {
+    highest = Math.max(highest, header.op);
+    if (isBehind(place, last)) earlier.delete(header.op);
+    else earlier.add(header.op);
+  }
+  // Not so where its prepare was found before `last`, or where no op has come near its slot.
+  return [...headers].every(([op, { state }]) => state !== 'bad' || earlier.has(op) || op > highest + pipelineMax);
 }
 
 /** The last place a header record names; the beginning of the lowest segment when none does. */

@@ -1,11 +1,14 @@
+import { inTurn } from './completion.ts';
 import type { Disk, DiskError } from './disk.ts';
-import { type LogIdentity, superblockFile } from './layout.ts';
+import { withDisk } from './format.ts';
+import { type LogIdentity, superblockFile, unfinishedName } from './layout.ts';
 import type { LogError } from './log-error.ts';
 import {
   isStale,
   readSuperblockCopies,
   rewriteStaleCopies,
   type Superblock,
+  superblockBytes,
   type Trim,
   writeSuperblock,
 } from './superblock.ts';
@@ -89,10 +92,36 @@ export class SuperblockWrites {
       rewriteStaleCopies(disk, identity.hasher, copies.value, this.current, (result) => {
         if (this.stopped) return;
         if (!result.ok) return failed(result.error);
-        this.busy = false;
-        done(bad);
-        this.pump();
+        this.shorten(failed, (shortened) => {
+          this.busy = false;
+          done(bad + (shortened ? 1 : 0));
+          this.pump();
+        });
       });
+    });
+  }
+
+  /** Replaces a file that has bytes after its last copy. Without space for the new one, the next scrub tries again. */
+  private shorten(failed: (error: LogError) => void, done: (shortened: boolean) => void): void {
+    const { disk, identity } = this.options;
+    const file = unfinishedName(superblockFile);
+    disk.size(superblockFile, (size) => {
+      if (this.stopped) return;
+      if (!size.ok || size.value <= superblockBytes) return done(false);
+      inTurn<LogError>(
+        [
+          withDisk((next) => disk.create(file, superblockBytes, next)),
+          (next) => writeSuperblock(disk, identity.hasher, this.current, next, file),
+          withDisk((next) => disk.rename(file, superblockFile, next)),
+        ],
+        (result) => {
+          if (this.stopped) return;
+          if (result.ok)
+            return withDisk((next) => disk.syncDirectory(next))((r) => (r.ok ? done(true) : failed(r.error)));
+          if (result.error.cause?.code !== 'no-space') return failed(result.error);
+          disk.remove(file, () => done(false));
+        },
+      );
     });
   }
 

@@ -8,7 +8,7 @@ import type { FileAllocator } from './file-allocator.ts';
 import type { GroupCommit } from './group-commit.ts';
 import { type FileKind, type Geometry, headerPlace, parseFileName } from './layout.ts';
 import type { LocationIndex } from './location-index.ts';
-import type { Scrubber } from './scrubber.ts';
+import type { LostPrepares } from './lost-prepares.ts';
 import type { Trim } from './superblock.ts';
 import type { SuperblockWrites } from './superblock-writes.ts';
 
@@ -21,7 +21,7 @@ export interface TrimmingOptions extends MarkPort {
   readonly checkpoints: CheckpointFiles;
   readonly receiver: CheckpointReceiver;
   readonly superblock: SuperblockWrites;
-  readonly scrubber: Pick<Scrubber, 'lowestSegment'>;
+  readonly lost: LostPrepares;
   readonly onFailure: (error: DiskError) => void;
 }
 
@@ -96,12 +96,12 @@ export class Trimming {
   }
 
   private run(): void {
-    const { geometry, index, files, commit, superblock, scrubber, mark } = this.options;
+    const { geometry, index, files, commit, superblock, lost, mark } = this.options;
     this.isAsked = false;
     const op = Math.max(this.lowest, Math.min(this.asked, commit.lowestPending()));
     const doomed = new Map(this.doomed);
     this.doomed.clear();
-    const segment = Math.min(files.current, index.lowestSegment(op) ?? files.current, scrubber.lowestSegment(op));
+    const segment = Math.min(files.current, index.lowestSegment(op) ?? files.current, lost.lowestSegment(op));
     const trim: Trim = { op, segment: Math.max(segment, superblock.trim.segment) };
     const isMoved = trim.op > superblock.trim.op || trim.segment > superblock.trim.segment;
     if (!isMoved && doomed.size === 0) return this.pump();

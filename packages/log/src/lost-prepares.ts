@@ -1,0 +1,64 @@
+import type { Checksum } from '@kimberlite/base';
+import { fileName, type Location } from './layout.ts';
+import type { LocationIndex } from './location-index.ts';
+import type { Found } from './scrub-step.ts';
+
+/**
+ * Ops that the log held, or may have held, and cannot read. Their remains tell the next start that the op may have been
+ * acknowledged, so the scrub leaves them alone until the op is appended again, trimmed, or declared unused.
+ */
+export class LostPrepares {
+  private readonly index: LocationIndex;
+  /** By op, where the prepare was. Null: the header record is damaged too, so the remains may be anywhere. */
+  private readonly places: Map<number, Location | null>;
+  /** The scrub does not find these itself, because they have left the index. */
+  private readonly unreported = new Map<number, Extract<Found, { kind: 'prepare' }>>();
+
+  constructor(index: LocationIndex, places: ReadonlyMap<number, Location | null>) {
+    this.index = index;
+    this.places = new Map(places);
+  }
+
+  /** Takes the op out of the index. The next scrub step reports it. */
+  add(op: number, id: Checksum, place: Location): void {
+    this.index.clear(op);
+    this.places.set(op, place);
+    const { segment, offset } = place;
+    this.unreported.set(op, { kind: 'prepare', file: fileName('segment', segment), offset, op, id, mended: false });
+  }
+
+  has(op: number): boolean {
+    return this.places.has(op) && op >= this.index.lowest && this.index.place(op) === null;
+  }
+
+  forget(op: number): void {
+    this.places.delete(op);
+  }
+
+  /** What is still lost and was not reported yet. An op that is being written waits for the outcome. */
+  takeUnreported(isPending: (op: number) => boolean): readonly Found[] {
+    const due = [...this.unreported.values()].filter(({ op }) => !isPending(op));
+    for (const { op } of due) this.unreported.delete(op);
+    return due.filter(({ op }) => this.has(op));
+  }
+
+  /** The old place of one prepare that is not lost any more. */
+  takeReplaced(): Location | null {
+    for (const [op, place] of this.places) {
+      if (this.has(op)) continue;
+      this.places.delete(op);
+      if (place !== null) return place;
+    }
+    return null;
+  }
+
+  /** The places of what is still lost from `op` on. */
+  remains(op = 0): readonly (Location | null)[] {
+    return [...this.places].filter(([at]) => at >= op && this.has(at)).map(([, place]) => place);
+  }
+
+  /** A trim to `op` must keep this segment: a prepare that could not be read may be intact. */
+  lowestSegment(op: number): number {
+    return this.remains(op).reduce((lowest, place) => Math.min(lowest, place?.segment ?? lowest), Infinity);
+  }
+}

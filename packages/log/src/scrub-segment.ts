@@ -1,0 +1,108 @@
+import { assert, type Prepare } from '@kimberlite/base';
+import { blockBytes, fileName, isZero, type Location, recordBytes, recordBytesMax } from './layout.ts';
+import type { Found, Repaired, Scrub } from './scrub-step.ts';
+import { blocksOf, clearBlocks, clearFreeBlocks, type Range, rangeOf } from './scrub-unused.ts';
+import { type ScanVisitor, scanWindow } from './segment-scan.ts';
+import { readTolerant } from './tolerant-read.ts';
+
+/** Bytes of a segment read at once; the largest record fits. Checking them takes a few milliseconds. */
+export const windowBytes: number = recordBytesMax;
+assert(windowBytes % blockBytes === 0, 'a window is whole blocks');
+
+/** Checks a window of the written part of a segment. `checkedBytes` ends before a record that leaves the window. */
+export function scrubRecords(
+  scrub: Scrub,
+  segment: number,
+  { offset, lengthBytes }: Range,
+  done: (checkedBytes: number, found: readonly Found[]) => void,
+): void {
+  const { disk, geometry } = scrub;
+  readTolerant(disk, fileName('segment', segment), offset, lengthBytes, (read) => {
+    if (scrub.isStopped()) return;
+    if (!read.ok) {
+      // Trimmed meanwhile, or cut off by another process.
+      const rest = { offset, lengthBytes: geometry.segmentBytes - offset };
+      if (read.error.code === 'short' || read.error.code === 'missing') noteLost(scrub, segment, rest, new Set());
+      return done(rest.lengthBytes, []);
+    }
+    const { checkedBytes, unwanted, relocated } = checkWindow(scrub, segment, offset, read.value);
+    const blocks = unwanted.flatMap(blocksOf);
+    const clear = (): void => clearBlocks(scrub, segment, blocks, (found) => done(checkedBytes, found));
+    if (relocated.length === 0) return clear();
+    awaitRelocation(scrub, relocated, writesAwaitedMax, clear);
+  });
+}
+
+function checkWindow(
+  scrub: Scrub,
+  segment: number,
+  offset: number,
+  window: Uint8Array,
+): { readonly checkedBytes: number; readonly unwanted: readonly Range[]; readonly relocated: readonly number[] } {
+  const { disk, identity, geometry, index } = scrub;
+  const unwanted: Range[] = [];
+  const relocated: number[] = [];
+  const intact = new Set<number>();
+  let intactBytes = 0;
+  const visitor: ScanVisitor = {
+    claim: () => null,
+    onDamage: (damage) => void unwanted.push(damage),
+    onRecord: (prepare, place, paddingZero) => {
+      const { op } = prepare.header;
+      intact.add(place.offset);
+      intactBytes += recordBytes(place.lengthBytes);
+      if (scrub.lost.has(op)) return;
+      const hasNoSlot = op >= index.lowest && index.place(op) === null;
+      if (!paddingZero || hasNoSlot) unwanted.push(rangeOf(place));
+      if (!paddingZero && relocate(scrub, prepare, place)) relocated.push(op);
+    },
+  };
+  const scan = { disk, segment, sizeBytes: geometry.segmentBytes, identity, visitor };
+  const checkedBytes = scanWindow(scan, window, offset) || blockBytes;
+  if (intactBytes < checkedBytes) noteLost(scrub, segment, { offset, lengthBytes: checkedBytes }, intact);
+  return { checkedBytes, unwanted, relocated };
+}
+
+/** Prepares of the index that begin in the range and were not found intact there. */
+function noteLost({ index, lost }: Scrub, segment: number, range: Range, intact: ReadonlySet<number>): void {
+  for (const { op, place } of index.inSegment(segment)) {
+    const isInRange = place.offset >= range.offset && place.offset < range.offset + range.lengthBytes;
+    if (isInRange && !intact.has(place.offset)) lost.add(op, index.id(op), place);
+  }
+}
+
+/**
+ * Padding shares a block with its prepare, so a torn write to it could destroy an acknowledged op. The prepare is
+ * appended again instead, which leaves the old record unused. A disk that is short of space keeps it for new ops.
+ */
+function relocate({ index, commit, files }: Scrub, prepare: Prepare, place: Location): boolean {
+  const { op, id } = prepare.header;
+  const held = index.holds(op, id) ? index.place(op) : null;
+  if (held?.segment !== place.segment || held.offset !== place.offset) return false;
+  if (commit.isPending(op) || files.lowOnSpace) return false;
+  commit.relocate(prepare);
+  return true;
+}
+
+/** Groups of writes that a step waits for. After them, as on a full disk, the next pass clears the old records. */
+const writesAwaitedMax = 4;
+
+function awaitRelocation(scrub: Scrub, ops: readonly number[], writesLeft: number, done: () => void): void {
+  const { commit } = scrub;
+  if (writesLeft === 0 || !ops.some((op) => commit.isPending(op))) return done();
+  commit.pause((resume) => {
+    resume();
+    awaitRelocation(scrub, ops, writesLeft - 1, done);
+  });
+}
+
+/** Checks a window after the end of the log. Appends may reach it meanwhile. */
+export function scrubFreeSpace(scrub: Scrub, segment: number, window: Range, done: Repaired): void {
+  const { offset, lengthBytes } = window;
+  readTolerant(scrub.disk, fileName('segment', segment), offset, lengthBytes, (read) => {
+    if (scrub.isStopped()) return;
+    if (!read.ok || isZero(read.value)) return done([]);
+    const nonZero = blocksOf(window).filter((at) => !isZero(read.value, at - offset, at - offset + blockBytes));
+    clearFreeBlocks(scrub, segment, nonZero, done);
+  });
+}

@@ -1,0 +1,80 @@
+import type { CheckpointRef, Checksum } from '@kimberlite/base';
+import type { CheckpointFiles } from './checkpoint-files.ts';
+import type { MarkPort } from './coverage.ts';
+import type { Disk, DiskError } from './disk.ts';
+import type { FileAllocator } from './file-allocator.ts';
+import type { GroupCommit } from './group-commit.ts';
+import type { Geometry, LogIdentity } from './layout.ts';
+import type { LocationIndex } from './location-index.ts';
+import type { LostPrepares } from './lost-prepares.ts';
+import type { SuperblockWrites } from './superblock-writes.ts';
+
+/** Damage that a scrub found. What is `mended` the log has written again from what it knows otherwise. */
+export type Found =
+  | { readonly kind: 'superblock'; readonly copies: number; readonly mended: true }
+  | {
+      readonly kind: 'file-header' | 'checkpoint-header' | 'missing-file';
+      readonly file: string;
+      readonly mended: true;
+    }
+  | { readonly kind: 'header-record'; readonly file: string; readonly op: number; readonly mended: true }
+  /** Bytes that should have been zero. */
+  | { readonly kind: 'padding' | 'stray-bytes'; readonly file: string; readonly offset: number; readonly mended: true }
+  /** The prepare is not in the log any more, until it is appended again. */
+  | {
+      readonly kind: 'prepare';
+      readonly file: string;
+      readonly offset: number;
+      readonly op: number;
+      readonly id: Checksum;
+      readonly mended: false;
+    }
+  /** Of the manifest the part is the one behind the last. */
+  | {
+      readonly kind: 'checkpoint';
+      readonly file: string;
+      readonly ref: CheckpointRef;
+      readonly part: number;
+      readonly mended: false;
+    };
+
+export interface ScrubStep {
+  readonly readBytes: number;
+  readonly found: readonly Found[];
+  /** Everything has been read once since the last such step, or the opening. */
+  readonly passEnded: boolean;
+  /** The low end of the log. Damaged prepares below it need no repair any more. */
+  readonly lowestOp: number;
+}
+
+export interface ScrubberOptions extends MarkPort {
+  readonly disk: Disk;
+  readonly identity: LogIdentity;
+  readonly geometry: Geometry;
+  readonly index: LocationIndex;
+  readonly files: FileAllocator;
+  readonly commit: GroupCommit;
+  readonly checkpoints: CheckpointFiles;
+  readonly superblock: SuperblockWrites;
+  readonly lost: LostPrepares;
+  readonly onFailure: (error: DiskError) => void;
+}
+
+/** What the checks of each kind of file work with. */
+export interface Scrub extends ScrubberOptions {
+  /** After a fatal error nothing more is written or completed. */
+  readonly isStopped: () => boolean;
+  /** See `Log.scrub`. */
+  readonly unusedAbove: () => number;
+}
+
+export type Repaired = (found: readonly Found[]) => void;
+
+/** Overwrites bytes durably. A file that was trimmed meanwhile is no failure. */
+export function overwrite(scrub: Scrub, file: string, offset: number, bytes: Uint8Array, done: () => void): void {
+  scrub.disk.writeDurable(file, offset, bytes, (written) => {
+    if (scrub.isStopped()) return;
+    if (written.ok || written.error.code === 'missing' || written.error.code === 'short') return done();
+    scrub.onFailure(written.error);
+  });
+}

@@ -1,0 +1,91 @@
+import { ok } from '@kimberlite/base';
+import { eachInTurn } from './completion.ts';
+import { blockBytes, fileName, headerPlace, headerRecordBytes, type Location, recordBytes } from './layout.ts';
+import { overwrite, type Repaired, type Scrub } from './scrub-step.ts';
+
+// Zeroes damage in space that the log does not use. Appends are paused for it, and what is unused is decided during the
+// pause, so the zeros never reach a prepare or header record that was written since the damage was read.
+
+export interface Range {
+  readonly offset: number;
+  readonly lengthBytes: number;
+}
+
+export const rangeOf = ({ offset, lengthBytes }: Location): Range => ({
+  offset,
+  lengthBytes: recordBytes(lengthBytes),
+});
+
+/** Offsets of the blocks in a range. */
+export const blocksOf = ({ offset, lengthBytes }: Range): number[] =>
+  Array.from({ length: lengthBytes / blockBytes }, (_, i) => offset + i * blockBytes);
+
+/** Zeroes those of the blocks, given by offset, that hold neither a prepare of the log nor the remains of a lost one. */
+export function clearBlocks(scrub: Scrub, segment: number, blocks: readonly number[], done: Repaired): void {
+  if (blocks.length === 0) return done([]);
+  clear(scrub, fileName('segment', segment), blockBytes, () => unusedBlocks(scrub, segment, blocks), done);
+}
+
+function unusedBlocks(scrub: Scrub, segment: number, blocks: readonly number[]): readonly number[] {
+  const { index, lost, superblock } = scrub;
+  // Until a trim is durable, a restart still needs what has left the index.
+  if (superblock.trim.op < index.lowest || segment < superblock.trim.segment) return [];
+  const unused = new Set(blocks);
+  for (const place of [...lost.remains(), ...[...index.inSegment(segment)].map((held) => held.place)]) {
+    // Any damage may be the newest prepare of that op. Without it, a restart would trust an older one.
+    if (place === null) return [];
+    if (place.segment === segment) for (const block of blocksOf(rangeOf(place))) unused.delete(block);
+  }
+  return [...unused].sort((a, b) => a - b);
+}
+
+/** Zeroes those of the blocks, ascending, that are after the end of the log. Opening leaves no remains there. */
+export function clearFreeBlocks(scrub: Scrub, segment: number, blocks: readonly number[], done: Repaired): void {
+  const isFree = (offset: number): boolean => {
+    const end = scrub.commit.durableEnd;
+    return segment === end.segment ? offset >= end.offset : segment > end.segment;
+  };
+  clear(scrub, fileName('segment', segment), blockBytes, () => blocks.filter(isFree), done);
+}
+
+/** Zeroes the header slots of those of the ops, ascending, that have no prepare. */
+export function clearSlots(scrub: Scrub, file: string, ops: readonly number[], done: Repaired): void {
+  const { index, lost, geometry } = scrub;
+  let unused: readonly number[] = [];
+  const select = (): readonly number[] => {
+    const above = scrub.unusedAbove();
+    unused = ops.filter((op) => op >= index.lowest && index.place(op) === null && (!lost.has(op) || op > above));
+    return unused.map((op) => headerPlace(geometry, op).offset);
+  };
+  clear(scrub, file, headerRecordBytes, select, (found) => {
+    for (const op of unused) lost.forget(op);
+    done(found);
+  });
+}
+
+function clear(scrub: Scrub, file: string, unitBytes: number, select: () => readonly number[], done: Repaired): void {
+  if (select().length === 0) return done([]);
+  scrub.commit.pause((resume) => {
+    const runs = runsOf(select(), unitBytes);
+    eachInTurn<Range, never>(
+      runs,
+      ({ offset, lengthBytes }, next) =>
+        overwrite(scrub, file, offset, new Uint8Array(lengthBytes), () => next(ok(undefined))),
+      () => {
+        resume();
+        done(runs.map(({ offset }) => ({ kind: 'stray-bytes', file, offset, mended: true })));
+      },
+    );
+  });
+}
+
+/** Joins neighbours, which also makes one write of an unreadable block: a write of a part of it would fail. */
+function runsOf(offsets: readonly number[], unitBytes: number): readonly Range[] {
+  const runs: { offset: number; lengthBytes: number }[] = [];
+  for (const offset of offsets) {
+    const last = runs.at(-1);
+    if (last !== undefined && last.offset + last.lengthBytes === offset) last.lengthBytes += unitBytes;
+    else runs.push({ offset, lengthBytes: unitBytes });
+  }
+  return runs;
+}
