@@ -3,11 +3,12 @@ import { join, resolve } from 'node:path';
 import { createDirectory, HeldFiles } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
-import { fail } from '../failure.ts';
+import { CliFailure, fail } from '../failure.ts';
 import { requireDirectory } from '../offline/directory.ts';
+import { repairCopy } from '../offline/repair-copy.ts';
 import { syncPath } from '../offline/sync-path.ts';
 import { line } from '../terminal.ts';
-import { verify, type VerifyDocument } from './verify.ts';
+import { type Verified, verify } from './verify.ts';
 
 /** A node that lets go of files just when they are opened may leave a copy with a hole; then it is copied again. */
 const attemptsMax = 5;
@@ -47,26 +48,27 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
   if (existsSync(join(to, unfinishedSuperblock)))
     throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or name another place.');
   if (existsSync(to)) throw fail('BackupExists', `${to} exists already.`, 'Name another place.');
-  let document: VerifyDocument | null = null;
-  for (let attempt = 0; attempt < attemptsMax && document?.ok !== true; attempt++) {
+  let copy: CheckedCopy | null = null;
+  for (let attempt = 0; attempt < attemptsMax && problemOf(copy) !== null; attempt++) {
     rmSync(to, { recursive: true, force: true });
     try {
       await createDirectory(to);
-      document = copyAll(from, to) ? await verify(context, to, undefined) : null;
+      copy = copyAll(from, to) ? await checkCopy(context, to) : null;
     } catch (error) {
       rmSync(to, { recursive: true, force: true });
       throw error;
     }
   }
-  if (document?.ok !== true) {
+  const problem = problemOf(copy);
+  if (copy === null || problem !== null) {
     rmSync(to, { recursive: true, force: true });
-    const problem = document?.problems[0]?.message ?? 'the node changed its files all the while';
     throw fail(
       'BackupFailed',
       `No whole copy could be made: ${problem}.`,
-      'Run `kimberlite verify` on the directory itself.',
+      'Run `kimberlite verify` on the directory itself, or back up another node.',
     );
   }
+  const { document, repaired } = copy;
   const { cluster, replica, committedAtLeast, position, stateHash, stateHashOp } = document;
   if (json)
     return printJson(context, {
@@ -78,11 +80,37 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
       position,
       stateHash,
       stateHashOp,
+      repaired,
     });
   line(
     context.terminal.out,
     `${to}: replica ${replica} of cluster ${cluster}, to op ${stateHashOp}, state hash ${stateHash}`,
   );
+  if (repaired > 0)
+    line(context.terminal.out, `Repaired ${repaired} harmless problem(s) in the copy; ${from} is unchanged.`);
+}
+
+interface CheckedCopy extends Verified {
+  /** Problems that `verify` found in the copy before its repair. */
+  readonly repaired: number;
+}
+
+async function checkCopy(context: Context, path: string): Promise<CheckedCopy> {
+  const found = await verify(context, path, undefined);
+  if (found.document.ok) return { repaired: 0, ...found };
+  try {
+    await repairCopy(path);
+  } catch (error) {
+    // The log does not open, and `verify` has said why.
+    if (error instanceof CliFailure) return { repaired: 0, ...found };
+    throw error;
+  }
+  return { repaired: found.document.problems.length, ...(await verify(context, path, undefined)) };
+}
+
+function problemOf(copy: CheckedCopy | null): string | null {
+  if (copy === null) return 'the node changed its files all the while';
+  return copy.document.problems[0]?.message ?? copy.gap;
 }
 
 /** Name of the copied superblock until all the rest is there: an interrupted backup is none, and cannot be restored. */

@@ -46,7 +46,7 @@ export function addVerify(program: Command, context: Context): void {
     .argument('<dir>', "a node's data directory")
     .option('--op <n>', 'replay to this op only, to compare with a state hash of then', wholeNumber('--op', 0, 2 ** 48))
     .action(async (path: string, options: { json?: boolean; op?: number }) => {
-      const document = await verify(context, resolve(context.directory, path), options.op);
+      const { document } = await verify(context, resolve(context.directory, path), options.op);
       if (options.json === true) printJson(context, document);
       else printVerdict(context.terminal, document);
       process.exitCode = document.ok ? 0 : 1;
@@ -57,11 +57,17 @@ export function addVerify(program: Command, context: Context): void {
   ]);
 }
 
-export function verify(context: Context, path: string, toOp: number | undefined): Promise<VerifyDocument> {
+export interface Verified {
+  readonly document: VerifyDocument;
+  /** Why the replay ended before ops that the log holds. A node fetches the op from its peers; `restore` cannot. */
+  readonly gap: string | null;
+}
+
+export function verify(context: Context, path: string, toOp: number | undefined): Promise<Verified> {
   return steadyLook({
     sequence: () => withDirectory(path, superblockSequence),
     look: () => withDirectory(path, (inspect) => verifyOnce(context, inspect, path, toOp)),
-    isWhole: ({ ok }) => ok,
+    isWhole: ({ document }) => document.ok,
   });
 }
 
@@ -70,7 +76,7 @@ async function verifyOnce(
   inspect: InspectOptions,
   path: string,
   toOp: number | undefined,
-): Promise<VerifyDocument> {
+): Promise<Verified> {
   const running = await isDirectoryLocked(path);
   const { reader, durable, head, certain } = await openWholeLog(inspect);
   const report = await completed<VerifyReport>((done) => verifyLog({ ...inspect, running, chainTo: certain }, done));
@@ -85,7 +91,9 @@ async function verifyOnce(
     onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
   });
   progress.end();
-  const problems: Problem[] = [...report.problems];
+  // A checkpoint that the superblock does not name is a leftover: no start reads it, and a trim removes it.
+  const leftovers = report.checkpoints.filter(({ op }) => !durable.checkpoints.some(({ header }) => header.op === op));
+  const problems: Problem[] = report.problems.filter((problem) => !leftovers.some(({ file }) => file === problem.file));
   const { stopped } = replayed;
   for (const { op, message } of replayed.checkpoints) {
     if (!problems.some((other) => other.op === op)) {
@@ -96,7 +104,7 @@ async function verifyOnce(
   if (stopped !== null && stopped.op <= certain && !problems.some(({ op }) => op === stopped.op)) {
     problems.push({ file: '', offset: 0, op: stopped.op, kind: 'replay', message: stopped.message });
   }
-  return {
+  const document = {
     ok: problems.length === 0,
     stateHash: replayed.stateHash,
     stateHashOp: replayed.op,
@@ -110,6 +118,8 @@ async function verifyOnce(
     unfinished: report.unfinished.length,
     problems,
   };
+  const hasGap = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
+  return { document, gap: hasGap ? stopped.message : null };
 }
 
 const shownMax = 50;
@@ -134,7 +144,7 @@ function printVerdict(terminal: Terminal, d: VerifyDocument): void {
     line(
       terminal.out,
       colors.red(
-        `${d.problems.length} problem(s). Damaged prepares are repaired from the other replicas when the node runs.`,
+        `${d.problems.length} problem(s). A running node repairs damage in its scrub; prepares and checkpoints come from the other replicas.`,
       ),
     );
 }

@@ -1,0 +1,44 @@
+import { replicaId } from '@kimberlite/base';
+import { type InspectOptions, type OpenedLog, openLog, type ScrubStep } from '@kimberlite/log';
+import { nodeCrc32, nodeHasher, openDataDirectory } from '@kimberlite/node';
+import { completed } from './directory.ts';
+import { openWholeLog } from './whole-log.ts';
+
+/** The second pass clears what the first one's repairs have made unused. */
+const passes = 2;
+
+/**
+ * Repairs in a fresh copy of a data directory what a node repairs without peers, by opening its log and scrubbing it.
+ * Damaged prepares and checkpoint content stay as they are, so `verify` still reports them.
+ */
+export async function repairCopy(path: string): Promise<void> {
+  const directory = await openDataDirectory(path);
+  try {
+    const inspect = { disk: directory.disk, hasher: nodeHasher, crc32: nodeCrc32 };
+    await new Promise<void>((resolve, reject) => void repair(inspect, reject).then(resolve, reject));
+  } finally {
+    await directory.close();
+  }
+}
+
+async function repair(inspect: InspectOptions, onFatal: (error: Error) => void): Promise<void> {
+  const { superblock, cutOff } = (await openWholeLog(inspect)).reader;
+  // Opening would give these prepares header records, and `restore` would take the gap before them for a loss.
+  for (const { file, offset, lengthBytes } of cutOff) {
+    await new Promise<void>((done) =>
+      inspect.disk.writeDurable(file, offset, new Uint8Array(lengthBytes), (written) =>
+        written.ok ? done() : onFatal(new Error(written.error.message)),
+      ),
+    );
+  }
+  const owner = { cluster: superblock.cluster, replica: replicaId(superblock.replica) };
+  const { log } = await completed<OpenedLog>((done) => openLog({ onFatal, ...owner, ...inspect }, done));
+  const { reader, durable, head } = await openWholeLog(inspect);
+  // A damaged slot right after the head may be an acknowledged op. After an empty one, nothing can be restored.
+  const unusedAbove = reader.headers.get(head + 1)?.state === 'bad' ? Infinity : head;
+  for (let ended = 0; ended < passes; ) {
+    const step = await new Promise<ScrubStep>((done) => log.scrub(durable.checkpoints, done, () => unusedAbove));
+    if (step.passEnded) ended += 1;
+  }
+  await new Promise<void>((done) => log.close(done));
+}
