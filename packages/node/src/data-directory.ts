@@ -5,11 +5,16 @@ import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import { createFileDisk, type FileDisk } from './file-disk.ts';
 import type { HeldFiles } from './held-files.ts';
 import { StartError } from './start-error.ts';
+import { type StorageListener, StorageWatch } from './storage-watch.ts';
 
 /** A data directory that no other process has. */
 export interface DataDirectory {
   readonly path: string;
   readonly disk: Disk;
+  /** Set when the lock does not hold across containers. */
+  readonly lockWarning: string | undefined;
+  /** Reports what other processes have done to the files since the directory was opened, until it is closed. */
+  readonly watch: (listener: StorageListener) => void;
   /** Waits for what is under way, closes the files, gives the directory free. */
   readonly close: () => Promise<void>;
 }
@@ -22,11 +27,16 @@ export async function openDataDirectory(path: string): Promise<DataDirectory> {
   if (!locked.ok) throw new StartError(`the data directory ${locked.error.message}`);
   const lock: DirectoryLock = locked.value;
   const disk = createFileDisk({ directory: path });
+  const watch = await StorageWatch.open(path, disk).catch(async (cause: Error) => {
+    await lock.release();
+    throw new StartError(`the data directory ${path} cannot be read: ${cause.message}. Check its owner and mount.`);
+  });
   const close = async (): Promise<void> => {
+    watch.stop();
     await closeDisk(disk);
     await lock.release();
   };
-  return { path, disk, close };
+  return { path, disk: watch.disk, lockWarning: lock.warning, watch: (listener) => watch.start(listener), close };
 }
 
 /** For looking at a directory, also beside the node that runs on it: takes no lock and changes nothing. */

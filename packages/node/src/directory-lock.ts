@@ -3,15 +3,19 @@ import * as net from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
+import { flock, isFlocked } from './flock.ts';
 
 // Two processes on one directory would each overwrite what the other acknowledged. The lock has to be gone the moment
-// its holder is, however that ended, and Node has no flock. On Linux a listening socket in the abstract namespace does
-// it: the kernel gives the name to one process and frees it with the process. The name is made of the directory's
-// device and inode, so no second path leads around it. The namespace is per network namespace: containers that share a
-// volume and not their network do not see each other's lock (the docs say so).
+// its holder is, however that ended. On Linux a node takes two locks. The kernel frees both with the process, and
+// neither leaves anything in the directory:
+// - A listening socket in the abstract namespace, named after the directory's device and inode. It reports the holder's
+//   process id and is the only lock that release 0.1.0 knows, but it is visible in one network namespace only.
+// - flock(2) on the directory itself, which holds across all namespaces of a machine.
 
 export interface DirectoryLock {
   readonly release: () => Promise<void>;
+  /** Set when the lock does not hold across containers. */
+  readonly warning?: string;
 }
 
 export interface DirectoryLockError {
@@ -28,7 +32,7 @@ const lockFile = 'lock';
 type LockResult = Result<DirectoryLock, DirectoryLockError>;
 
 function inUse(directory: string, pid: number | null): LockResult {
-  const holder = pid === null ? 'another process' : `process ${pid}`;
+  const holder = pid === null ? 'another process, possibly in another container' : `process ${pid}`;
   const message = `${directory} is in use by ${holder}. Stop that node first, or give this one a data directory of its own.`;
   return err(pid === null ? { kind: 'in-use', message } : { kind: 'in-use', message, pid });
 }
@@ -98,6 +102,31 @@ async function lockBySocket(directory: string, stats: fs.BigIntStats): Promise<L
   return failure(directory, listening.error);
 }
 
+async function lockOnLinux(directory: string, stats: fs.BigIntStats): Promise<LockResult> {
+  const socket = await lockBySocket(directory, stats);
+  if (!socket.ok) return socket;
+  const locked = await flock(directory).catch(async (cause: unknown) => {
+    await socket.value.release();
+    throw cause;
+  });
+  if (locked.type === 'busy') {
+    await socket.value.release();
+    return inUse(directory, null);
+  }
+  if (locked.type === 'unavailable') {
+    const fix = 'install `flock` (util-linux or BusyBox) and use a file system that supports it';
+    const warning = `${directory} is not locked against nodes in other containers (${locked.reason}); ${fix}`;
+    return ok({ warning, release: socket.value.release });
+  }
+  const release = (): Promise<void> => {
+    locked.release();
+    return socket.value.release();
+  };
+  // Only once: the descriptor's number may belong to another file afterwards.
+  let released: Promise<void> | undefined;
+  return ok({ release: () => (released ??= release()) });
+}
+
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -136,7 +165,7 @@ export async function lockDirectory(
     if (!stats.isDirectory()) return err({ kind: 'not-a-directory', message: `${directory} is not a directory.` });
     await fs.promises.access(directory, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
     return (options.platform ?? os.platform()) === 'linux'
-      ? await lockBySocket(directory, stats)
+      ? await lockOnLinux(directory, stats)
       : await lockByFile(directory);
   } catch (cause) {
     if (cause instanceof Error) return failure(directory, cause);
@@ -164,7 +193,8 @@ export async function isDirectoryLocked(
 ): Promise<boolean> {
   if ((options.platform ?? os.platform()) === 'linux') {
     const stats = await fs.promises.stat(directory, { bigint: true }).catch(() => null);
-    return stats !== null && (await isListening(abstractName(stats)));
+    if (stats === null) return false;
+    return (await isListening(abstractName(stats))) || isFlocked(directory).catch(() => false);
   }
   const pid = Number(await fs.promises.readFile(path.join(directory, lockFile), 'utf8').catch(() => ''));
   return Number.isInteger(pid) && pid > 0 && isAlive(pid);

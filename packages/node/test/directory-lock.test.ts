@@ -1,11 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, rm, stat, symlink } from 'node:fs/promises';
-import { connect } from 'node:net';
+import { mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isDirectoryLocked, lockDirectory } from '../src/directory-lock.ts';
 import { eventually } from './eventually.ts';
 
@@ -17,6 +17,10 @@ const program = `
   console.log(locked.ok ? 'locked' : locked.error.kind + ' ' + locked.error.pid);
   setInterval(() => {}, 1000);
 `;
+
+const namespaces = ['--map-root-user', '--net', '--mount'];
+const ownPids = ['--pid', '--kill-child'];
+const canUnshare = spawnSync('unshare', [...namespaces, ...ownPids, 'mount', '--bind', '/tmp', '/mnt']).status === 0;
 
 describe('directory lock', () => {
   let directory: string;
@@ -30,8 +34,16 @@ describe('directory lock', () => {
     await rm(directory, { recursive: true });
   });
 
-  function otherProcess(): Promise<{ readonly child: ChildProcess; readonly said: string }> {
-    const child = spawn(process.execPath, ['--input-type=module', '-e', program, built, directory]);
+  function otherProcess(
+    container?: readonly string[],
+  ): Promise<{ readonly child: ChildProcess; readonly said: string }> {
+    const script = ['--input-type=module', '-e', program, built];
+    // In a container the directory has another path.
+    const mount = ['sh', '-c', 'mount --bind "$0" "$0/volume" && exec "$@" "$0/volume"', directory];
+    const child =
+      container === undefined
+        ? spawn(process.execPath, [...script, directory])
+        : spawn('unshare', [...container, ...mount, process.execPath, ...script]);
     children.push(child);
     return new Promise((resolve, reject) => {
       let errors = '';
@@ -91,6 +103,44 @@ describe('directory lock', () => {
     expect(refused.ok ? null : refused.error.pid).toBe(child.pid);
     await killed(child);
     expect(await kindOf(directory)).toBe('ok');
+  });
+
+  describe.runIf(canUnshare)('across containers (needs permission to run unshare)', () => {
+    beforeEach(() => mkdir(join(directory, 'volume')));
+
+    it('holds while the holder is paused, ends with kill -9, and leaves no file', async () => {
+      const { child, said } = await otherProcess(namespaces);
+      expect(said).toBe('locked');
+      child.kill('SIGSTOP');
+      expect([await kindOf(directory), await isDirectoryLocked(directory)]).toEqual(['in-use', true]);
+      expect(await readdir(directory)).toEqual(['volume']);
+      await killed(child);
+      expect([await isDirectoryLocked(directory), await kindOf(directory)]).toEqual([false, 'ok']);
+    });
+
+    it('goes to exactly one of several simultaneous starts', async () => {
+      const started = await Promise.all([1, 2, 3, 4].map(() => otherProcess([...namespaces, ...ownPids])));
+      expect(started.map(({ said }) => said.split(' ')[0]).sort()).toEqual(['in-use', 'in-use', 'in-use', 'locked']);
+    });
+  });
+
+  it.runIf(process.platform === 'linux')('respects the lock of release 0.1.0', async () => {
+    const { dev, ino } = await stat(directory, { bigint: true });
+    const released = createServer((socket) => socket.end('1')).listen(`\0kimberlite-${dev}-${ino}`);
+    onTestFinished(() => void released.close());
+    await once(released, 'listening');
+    expect(await kindOf(directory)).toBe('in-use');
+  });
+
+  it.runIf(process.platform === 'linux')('warns where flock does not work, and still holds locally', async () => {
+    await writeFile(join(directory, 'flock'), '#!/bin/sh\necho No locks available >&2; exit 1', { mode: 0o755 });
+    vi.stubEnv('PATH', directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const locked = await lockDirectory(directory);
+    if (!locked.ok) throw new Error(locked.error.message);
+    onTestFinished(locked.value.release);
+    expect(locked.value.warning).toMatch(/other containers \(No locks available\); install/);
+    expect(await kindOf(directory)).toBe('in-use');
   });
 
   it('no second path leads around it', async () => {

@@ -1,0 +1,175 @@
+import { type BigIntStats, statSync } from 'node:fs';
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { err } from '@kimberlite/base';
+import type { Completion, Disk } from '@kimberlite/log';
+
+export interface StorageListener {
+  /** A restart would not find what this node writes. Called once; the disk refuses all changes from then on. */
+  readonly lost: (error: Error) => void;
+  /** Another process wrote into the file. The scrub can find and repair the effects. */
+  readonly modified: (file: string) => void;
+}
+
+/** Bounds how long a node acknowledges writes into lost files. A check costs one `stat` per file. */
+const checkIntervalMs = 500;
+
+/** The log gives a file such a name by a rename, once it has its final size. */
+const watchedName = /^(superblock|(segment|headers)-\d{8}\.wal|checkpoint-\d{16}\.ckp)$/;
+const goneCodes = new Set(['ENOENT', 'ENOTDIR', 'ESTALE', 'ENOTCONN']);
+
+interface WatchedFile {
+  /** As of the last check. */
+  stats: BigIntStats;
+  writesStarted: number;
+  writesEnded: number;
+  /** `writesEnded` before `stats` was read. While no other write has started, the modification time must not change. */
+  writesSeen: number;
+}
+
+const watched = (stats: BigIntStats): WatchedFile => ({ stats, writesStarted: 0, writesEnded: 0, writesSeen: 0 });
+const isSameInode = (a: BigIntStats, b: BigIntStats): boolean => a.dev === b.dev && a.ino === b.ino;
+
+/** Other errors say nothing about the file's identity; a failing device shows in reads and writes. */
+const look = (path: string): Promise<BigIntStats | 'gone' | 'unknown'> =>
+  stat(path, { bigint: true }).catch(({ code = '' }: NodeJS.ErrnoException) =>
+    goneCodes.has(code) ? 'gone' : 'unknown',
+  );
+
+/**
+ * Checks that the paths of a data directory still lead to the files that the node uses. Writes through an open
+ * descriptor succeed after the file has lost its name, so the log cannot notice that itself. It polls, because file
+ * system notifications miss mounts and renamed parent directories.
+ */
+export class StorageWatch {
+  /** The node must make all its changes through this disk, or they count as another process's. */
+  readonly disk: Disk;
+  private readonly path: string;
+  private readonly directory: BigIntStats;
+  private readonly files = new Map<string, WatchedFile>();
+  private loss: string | null = null;
+  private timer: NodeJS.Timeout | undefined;
+  private stopped = false;
+
+  /** Records the files as they are now. The caller holds the directory's lock. */
+  static async open(path: string, disk: Disk): Promise<StorageWatch> {
+    const watch = new StorageWatch(path, await stat(path, { bigint: true }), disk);
+    for (const file of await readdir(path)) watch.track(file, await look(join(path, file)));
+    return watch;
+  }
+
+  private constructor(path: string, directory: BigIntStats, disk: Disk) {
+    this.path = path;
+    this.directory = directory;
+    this.disk = {
+      list: (done) => disk.list(done),
+      size: (file, done) => disk.size(file, done),
+      read: (file, offset, lengthBytes, done) => disk.read(file, offset, lengthBytes, done),
+      free: (done) => disk.free(done),
+      sync: (file, done) => disk.sync(file, done),
+      syncDirectory: (done) => disk.syncDirectory(done),
+      create: (file, sizeBytes, done) => this.change(file, done, (end) => disk.create(file, sizeBytes, end)),
+      append: (file, bytes, done) => this.change(file, done, (end) => disk.append(file, bytes, end)),
+      write: (file, at, bytes, done) => this.change(file, done, (end) => disk.write(file, at, bytes, end)),
+      writeDurable: (file, at, bytes, done) =>
+        this.change(file, done, (end) => disk.writeDurable(file, at, bytes, end)),
+      rename: (from, to, done) => this.change(from, done, (end) => this.rename(disk, from, to, end)),
+      remove: (file, done) => {
+        this.files.delete(file);
+        // Again at the end: a rename to this name may have completed meanwhile.
+        const removed: Completion<void> = (result) => {
+          if (result.ok) this.files.delete(file);
+          done(result);
+        };
+        this.change(file, removed, (end) => disk.remove(file, end));
+      },
+    };
+  }
+
+  start(listener: StorageListener): void {
+    if (this.stopped) return;
+    this.timer = setTimeout(() => void this.check(listener).then(() => this.start(listener)), checkIntervalMs).unref();
+  }
+
+  stop(): void {
+    this.stopped = true;
+    clearTimeout(this.timer);
+  }
+
+  /** Checks the directory and each file once. */
+  async check(listener: StorageListener): Promise<void> {
+    let loss = await this.checkDirectory();
+    for (const [name, file] of [...this.files]) loss ??= await this.checkFile(name, file, listener);
+    if (loss === null || this.stopped) return;
+    this.stop();
+    this.loss = loss;
+    const fix =
+      'If the original files still exist, put them back and start the node again. Otherwise empty the directory and ' +
+      'run `kimberlite recover` (a single node: `kimberlite restore`). Never start the node on an older copy.';
+    listener.lost(new Error(`${loss} while the node was running, so it has stopped acknowledging writes. ${fix}`));
+  }
+
+  private async checkDirectory(): Promise<string | null> {
+    const now = await look(this.path);
+    if (now === 'gone') return `The data directory ${this.path} was removed, renamed or unmounted`;
+    if (now === 'unknown' || isSameInode(now, this.directory)) return null;
+    return `The data directory ${this.path} was replaced, unmounted or mounted over`;
+  }
+
+  private async checkFile(name: string, file: WatchedFile, listener: StorageListener): Promise<string | null> {
+    const path = join(this.path, name);
+    const { stats, writesEnded, writesSeen } = file;
+    const now = await look(path);
+    // The node may have removed or renamed it meanwhile.
+    if (now === 'unknown' || this.files.get(name) !== file || this.stopped) return null;
+    if (now === 'gone') return `${path} was removed or renamed`;
+    if (!isSameInode(now, stats)) return `${path} was replaced`;
+    // The log does not open with such a file. The scrub restores the size of the other kinds.
+    if (now.size !== stats.size && name.endsWith('.wal')) {
+      return `${path} was ${now.size < stats.size ? 'truncated' : 'extended'} from ${stats.size} to ${now.size} bytes`;
+    }
+    file.stats = now;
+    file.writesSeen = writesEnded;
+    const isUntouched = file.writesStarted === writesSeen;
+    if (now.size < stats.size || (isUntouched && now.mtimeNs !== stats.mtimeNs)) listener.modified(name);
+    return null;
+  }
+
+  private track(file: string, stats: BigIntStats | 'gone' | 'unknown'): void {
+    if (typeof stats !== 'string' && watchedName.test(file)) this.files.set(file, watched(stats));
+  }
+
+  private change(name: string, done: Completion<void>, start: (end: Completion<void>) => void): void {
+    // The path may lead to another node's files by now.
+    if (this.loss !== null) return process.nextTick(done, err({ code: 'missing', file: name, message: this.loss }));
+    const file = this.files.get(name);
+    if (file === undefined) return start(done);
+    file.writesStarted += 1;
+    start((result) => {
+      file.writesEnded += 1;
+      done(result);
+    });
+  }
+
+  private rename(disk: Disk, from: string, to: string, done: Completion<void>): void {
+    // Synchronous, so that the disk counts the rename as under way from this call on. The inode is cached.
+    const stats = lookNow(join(this.path, from));
+    const replaced = this.files.get(to);
+    this.files.delete(from);
+    this.files.delete(to);
+    disk.rename(from, to, (result) => {
+      this.track(result.ok ? to : from, stats);
+      if (!result.ok && replaced !== undefined) this.files.set(to, replaced);
+      done(result);
+    });
+  }
+}
+
+function lookNow(path: string): BigIntStats | 'unknown' {
+  try {
+    return statSync(path, { bigint: true });
+  } catch {
+    // The rename fails for the same reason, and reports it.
+    return 'unknown';
+  }
+}

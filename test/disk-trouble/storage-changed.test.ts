@@ -1,0 +1,56 @@
+import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { checkpointFile, fileName } from '@kimberlite/log';
+import { expect, onTestFinished, test } from 'vitest';
+import { Mounts, whyNoMounts } from './mounts.ts';
+import { logOf, missing, problemsOf, startTrouble, until, write } from './trouble-cluster.ts';
+
+async function start(nodes: number) {
+  const mounts = new Mounts();
+  onTestFinished(() => mounts.remove());
+  const trouble = await startTrouble({ nodes, directory: mounts.directory, settings: { checkpointInterval: 16 } });
+  onTestFinished(trouble.close);
+  const pathOf = (replica: number, file = ''): string => join(mounts.directory, `node-${replica}`, file);
+  return { mounts, trouble, cluster: trouble.cluster, pathOf };
+}
+
+test('a node repairs files that were modified, and a busy primary whose files are removed stops', async () => {
+  const { trouble, cluster, pathOf } = await start(3);
+  for (let id = 0; id < 16; id++) expect(await write(trouble, id, id, { bytes: 10 })).toBe(null);
+  await until('a checkpoint', async () => (await cluster.status(2))?.checkpoint === 16);
+  await cluster.converged();
+
+  // The padding of the first prepare, and an unused header slot that makes the head uncertain.
+  await cluster.signal(2, 'SIGKILL');
+  for (const [file, from, to] of [
+    [fileName('segment', 1), 8191, 8192],
+    [fileName('headers', 1), 60_000, 60_100],
+  ] as const) {
+    writeFileSync(pathOf(2, file), readFileSync(pathOf(2, file)).fill(1, from, to));
+  }
+  cluster.start(2);
+  await cluster.converged();
+  const truncated = ['superblock', checkpointFile(16)].map((file) => pathOf(2, file));
+  for (const path of truncated) truncateSync(path, 0);
+  await until('the files are back', async () => truncated.every((path) => statSync(path).size > 0));
+  await expect.poll(() => problemsOf(pathOf(2)), { timeout: 60_000 }).toEqual([]);
+  expect(logOf(trouble, 2)).toContain('another process modified a data file');
+  expect(logOf(trouble, 1)).not.toContain('another process');
+
+  const primary = await cluster.primary();
+  rmSync(pathOf(primary, fileName('headers', 1)));
+  let id = 100;
+  await until('the primary ends', async () => {
+    expect(await write(trouble, id++, 1, { bytes: 10 })).toBe(null);
+    return cluster.pid(primary) === undefined;
+  });
+  expect(logOf(trouble, primary)).toMatch(/headers-00000001.wal was removed.*kimberlite recover/);
+  expect(await missing(trouble)).toEqual([]);
+}, 240_000);
+
+test.runIf(whyNoMounts() === null)('an idle node whose directory is mounted over stops', async () => {
+  const { mounts, trouble, cluster } = await start(1);
+  mounts.small('node-0', 4);
+  await until('the node ends', async () => cluster.pid(0) === undefined);
+  expect(logOf(trouble, 0)).toMatch(/(mounted over|removed).*kimberlite recover/);
+});
