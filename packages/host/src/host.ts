@@ -25,7 +25,7 @@ import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } fro
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
 import { type Loading, loadingOf, ProgressTeller, waitsForPeople } from './progress-teller.ts';
 import { RoomWatch } from './room-watch.ts';
-import { scrubSecondsDefault, ScrubWatch } from './scrub-watch.ts';
+import { scrubSecondsDefault, ScrubWatch, unusedAbove } from './scrub-watch.ts';
 import { statusRow } from './status-row.ts';
 import { WarningLog } from './warning-log.ts';
 
@@ -94,6 +94,7 @@ export class Host<State> {
       seconds: options.scrubSeconds ?? scrubSecondsDefault,
       log,
       checkpoints: () => this.replica?.durable.checkpoints ?? [],
+      unusedAbove: () => unusedAbove(this.replica),
       post,
     });
     this.effects = new EffectRunner({
@@ -384,7 +385,13 @@ export class Host<State> {
     else this.log.close(finish);
   }
 
-  private fail(error: Error): void {
+  /** Another process wrote into a file of the data directory. */
+  fileModified(file: string): void {
+    if (this.phase !== 'failed') this.scrub.hurry(file);
+  }
+
+  /** Stops the replica for good: it handles no more events, so it acknowledges nothing more. */
+  fail(error: Error): void {
     if (this.phase === 'failed') return;
     this.phase = 'failed';
     this.queue.length = 0;

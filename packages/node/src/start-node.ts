@@ -169,8 +169,15 @@ class Node {
     await this.directory.close();
   }
 
+  private watchStorage(): void {
+    const { lockWarning, watch } = this.directory;
+    if (lockWarning !== undefined) this.journal.write('warn', lockWarning, {});
+    watch({ lost: (error) => this.host.fail(error), modified: (file) => this.host.fileModified(file) });
+  }
+
   run(): RunningNode {
     this.heap.start();
+    this.watchStorage();
     const opened = new Promise<void>((resolve) =>
       this.host.start(() => {
         this.checkInterval();
