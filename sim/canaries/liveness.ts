@@ -1,5 +1,5 @@
 import { type Canary, faults, plain, ploy, vsr } from './canary.ts';
-import { deafBackup, deafPrimary, echoes } from './ploys.ts';
+import { deafBackup, deafPrimary, echoes, partlyIsolatedPrimary } from './ploys.ts';
 import { twoHiccups, viewsApart, votesOfBefore } from './ploys-clients.ts';
 import { slowPeer } from './ploys-views.ts';
 
@@ -74,6 +74,15 @@ export const liveness: readonly Canary[] = [
     ],
     caughtBy: { kind: 'liveness' },
     world: ploy(deafBackup),
+    fast: true,
+  },
+  {
+    ...plain,
+    id: '31c',
+    name: 'a primary that no majority answers keeps its view',
+    patches: [vsr('normal', 'isApplying && !isPartlyIsolated(r)', 'isApplying')],
+    caughtBy: { kind: 'liveness', message: 'no write commits' },
+    world: { ...ploy(partlyIsolatedPrimary), nodes: 4 },
     fast: true,
   },
   {

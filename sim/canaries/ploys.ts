@@ -312,6 +312,22 @@ export function* deafPrimary(stage: Stage): Steps {
   yield* settle(stage);
 }
 
+/** The primary of four voters reaches one backup only: enough to commit, but not to renew its clock samples. */
+export function* partlyIsolatedPrimary(stage: Stage): Steps {
+  yield steady(stage);
+  const { a } = cast(stage);
+  for (const backup of stage.othersBehind(a).slice(1)) {
+    stage.cluster.network.cut(a, backup, true);
+    stage.cluster.network.cut(backup, a, true);
+  }
+  // Longer than a clock sample lives.
+  yield stage.after(11_000_000);
+  const { history } = stage.workload;
+  const before = history.acknowledged;
+  yield stage.within(5, 'a majority is connected, and no write commits', () => history.acknowledged > before + 5);
+  yield* settle(stage);
+}
+
 /** A backup can send and not receive: the others must go on as if nothing was. */
 export function* deafBackup(stage: Stage): Steps {
   yield steady(stage);

@@ -250,11 +250,23 @@ export function onHeartbeatTimer<S>(r: Replica<S>): void {
 }
 
 /**
- * Table B, row 5, found out late: a committed op is missing here and nobody brings it, so this primary refuses
- * everybody. Another may have applied it already and can serve.
+ * True if the primary hears a replication quorum, so it never falls silent, but no majority answers it. Its clock
+ * samples will expire and it will refuse writes, while its heartbeats keep too many backups from voting. The window is
+ * half a sample's life, so that the hand-over can finish before writes stop.
+ */
+function isPartlyIsolated<S>(r: Replica<S>): boolean {
+  const sinceUs = Math.max(0, r.now - (r.timing.clockSampleLifeMs * 1000) / 2);
+  const answering = r.group.voters.filter((voter) => voter === r.self || (r.answered.sentUs[voter] ?? 0) > sinceUs);
+  return answering.length < r.quorums.majority && hearsOthers(r);
+}
+
+/**
+ * Asks for a view change when another replica may serve and this primary cannot: it is partly isolated, or it lacks a
+ * committed op that no peer supplies (Table B, row 5, found out late). It stays primary until a quorum has voted.
  */
 function forfeitIfStuck<S>(r: Replica<S>): void {
-  if ((r.applied === r.commit && r.stateLoaded) || r.applied !== r.progress.applied) {
+  const isApplying = (r.applied === r.commit && r.stateLoaded) || r.applied !== r.progress.applied;
+  if (isApplying && !isPartlyIsolated(r)) {
     r.progress = { applied: r.applied, atUs: r.now };
     if (!r.stopping) r.voted = false;
     // There is nobody to leave the view to; a standby may have a checkpoint behind what is missing.
