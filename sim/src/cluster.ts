@@ -108,7 +108,7 @@ export class Cluster {
     this.random = this.scheduler.random('cluster');
     this.hasher = setup.hasher ?? sha256Hasher;
     this.releases = new Releases(setup.upgrades === true);
-    this.codec = createCodec({ hasher: this.hasher, versions: this.releases.newest });
+    this.codec = createCodec({ hasher: this.hasher });
     const { scheduler, trace, hasher, codec, watcher, flips } = this;
     watcher?.watch({ codec, nowUs: () => scheduler.nowUs });
     const platter = (replica: number): SimDisk => {

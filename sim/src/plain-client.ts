@@ -4,6 +4,7 @@ import {
   type ClusterId,
   type Hasher,
   protocolVersion,
+  protocolVersionOldest,
   type RandomState,
   type RequestNumber,
   randomInt,
@@ -173,7 +174,7 @@ export class PlainClient implements ClusterClient {
       opened: () => {
         if (this.connection !== id) return;
         const { client } = this;
-        this.send([{ type: 'hello', protocolVersion, client, cluster: this.options.cluster }]);
+        this.send([{ type: 'hello', protocolVersion, protocolVersionOldest, client, cluster: this.options.cluster }]);
       },
       received: (frame) => {
         if (this.connection === id) this.receive(frame);

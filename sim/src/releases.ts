@@ -2,30 +2,31 @@ import { assert, commonVersion, ownVersions, type VersionRange } from '@kimberli
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
 
-/** Stands for the next release: it speaks one version more. */
-const newerRelease: VersionRange = { oldest: ownVersions.oldest, newest: ownVersions.newest + 1 };
+/** Stands for the previous release: this code, limited to the versions before its newest. */
+const previousRelease: VersionRange = { oldest: ownVersions.oldest, newest: ownVersions.newest - 1 };
 
-/** Which release each machine runs. In a run without upgrades all run this one, for good. */
+/** Which release each machine runs. A run with upgrades starts on the previous release, any other on this one. */
 export class Releases {
-  /** What whoever looks on has to be able to read. */
-  readonly newest: VersionRange;
   private readonly hasUpgrades: boolean;
-  private readonly installed: VersionRange[] = [];
+  private readonly upgraded = new Set<number>();
   /** By op: the version in force behind it, as the first replica said. */
   private readonly inForce = new Map<number, number>();
 
   constructor(hasUpgrades: boolean) {
     this.hasUpgrades = hasUpgrades;
-    this.newest = hasUpgrades ? newerRelease : ownVersions;
   }
 
   of(machine: number): VersionRange {
-    return this.installed[machine] ?? ownVersions;
+    return this.isOutdated(machine) ? previousRelease : ownVersions;
   }
 
-  /** The newer release, from the next boot on. */
+  isOutdated(machine: number): boolean {
+    return this.hasUpgrades && !this.upgraded.has(machine);
+  }
+
+  /** The machine runs this release from its next boot on. */
   install(machine: number): void {
-    if (this.hasUpgrades) this.installed[machine] = newerRelease;
+    this.upgraded.add(machine);
   }
 
   /** An older release would stop at once and say so. While the version has not risen a new machine joins with that one. */
@@ -42,7 +43,6 @@ export class Releases {
 
   /** Equal logs put the same version in force at the same op. Says so where they did not. */
   compareInForce({ self, applied, versions }: Replica<KernelState>): string | null {
-    if (!this.hasUpgrades) return null;
     const { inForce } = versions;
     const known = this.inForce.get(applied) ?? inForce;
     this.inForce.set(applied, known);

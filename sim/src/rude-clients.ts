@@ -1,7 +1,7 @@
 import {
   type Checksum,
   type ClientId,
-  protocolVersion,
+  protocolVersionOldest,
   type RandomState,
   type RequestNumber,
   type SessionNumber,
@@ -40,7 +40,7 @@ interface Request {
 const harmless = (row: number): Uint8Array =>
   encodeCommands([{ type: 'Delete', tenantId: simTenant, table: 'rows', key: { id: noRow + row } }]);
 
-/** One connection of one client: says hello, registers, and then whatever it is told to. */
+/** One connection of one client: says hello, registers, and then whatever it is told to, in the oldest version. */
 class RawClient {
   session = 0;
   private readonly cluster: Cluster;
@@ -53,7 +53,7 @@ class RawClient {
     this.onReply = (reply) => onReply(reply, this);
     const client = randomHex128(random) as ClientId;
     this.connection = cluster.links.dial(rudeClientNumber, replica, {
-      opened: () => this.send([{ type: 'hello', protocolVersion, client, cluster: null }]),
+      opened: () => this.send([{ type: 'hello', protocolVersion: protocolVersionOldest, client, cluster: null }]),
       received: (frame) => this.receive(frame),
       closed: () => {},
     });
@@ -83,7 +83,10 @@ class RawClient {
   }
 
   send(messages: readonly ClientMessage[]): void {
-    this.cluster.links.sendToNode(this.connection, this.cluster.codec.encodeClientFrame(messages, protocolVersion));
+    this.cluster.links.sendToNode(
+      this.connection,
+      this.cluster.codec.encodeClientFrame(messages, protocolVersionOldest),
+    );
   }
 
   hangUp(): void {

@@ -43,6 +43,7 @@ const describe = ({ op, client, session }: AppliedRequest): string => `op ${op},
 const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
   a.op === b.op &&
   a.timestamp === b.timestamp &&
+  a.version === b.version &&
   a.session === b.session &&
   a.client === b.client &&
   bytesEqual(a.body, b.body);

@@ -1,4 +1,4 @@
-import { assert, type Hasher } from '@kimberlite/base';
+import { assert, type Hasher, protocolVersion } from '@kimberlite/base';
 import { initialDurableState } from '@kimberlite/vsr';
 import { registrationOp } from './cluster-requests.ts';
 import { emptyImage } from './durable-image.ts';
@@ -38,8 +38,10 @@ export function formView(world: World, hasher: Hasher): readonly Local[] {
       happen(next.replica, next.event);
     }
   };
+  // Founded in the newest version, because an upgrade op would lie outside the bounds of every world.
+  const superblock = { ...initialDurableState(), foundedIn: protocolVersion, versionInForce: protocolVersion };
   for (let replica = 0; replica < replicaCount; replica++) {
-    take(replica, runner.boot(replica, emptyImage(initialDurableState()), 0));
+    take(replica, runner.boot(replica, emptyImage(superblock), 0));
   }
   settle();
   const primary = firstView % replicaCount;

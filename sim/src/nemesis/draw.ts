@@ -97,8 +97,9 @@ export class FaultDraws {
       case 'kill':
       case 'stop':
       case 'pause':
-      case 'upgrade':
         return [{ kind, atUs, replica, forUs }];
+      case 'upgrade':
+        return this.upgrade(atUs, replica, forUs);
       case 'crash-mid-turn':
         return [{ kind, atUs, replica, calls: randomInt(random, 0, 40), forUs }];
       case 'crash-in-view-change':
@@ -220,6 +221,13 @@ export class FaultDraws {
     if (kind !== 'flapping') return [{ kind, atUs, links, forUs }];
     const periodUs = randomPick(this.random, [30_000, 150_000, 400_000]);
     return [{ kind, atUs, links, periodUs, forUs: Math.max(forUs, 4 * periodUs) }];
+  }
+
+  /** Half of the strikes go on through all outdated machines, because the version rises only after the last one. */
+  private upgrade(atUs: number, first: number, forUs: number): readonly FaultAction[] {
+    const rest = this.everyone().filter((replica) => replica !== first && this.cluster.releases.isOutdated(replica));
+    const replicas = randomChance(this.random, 0.5) ? [first, ...rest] : [first];
+    return replicas.map((replica, index) => ({ kind: 'upgrade', atUs: atUs + index * forUs, replica, forUs }));
   }
 
   /** The primary goes away, and one of those who replace it falls as they do. */
