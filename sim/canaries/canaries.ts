@@ -3,6 +3,7 @@ import { checkers } from './checkers.ts';
 import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
 import { liveness } from './liveness.ts';
+import { lostHeads } from './lost-head.ts';
 import { membership } from './membership.ts';
 import { model } from './model.ts';
 import { published } from './published.ts';
@@ -20,6 +21,7 @@ export const canaries: readonly Canary[] = [
   ...model,
   ...membership,
   ...divergence,
+  ...lostHeads,
 ].sort((a, b) => (inOrder(a.id) < inOrder(b.id) ? -1 : 1));
 
 /** `9b` before `12a`. */

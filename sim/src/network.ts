@@ -77,6 +77,8 @@ export class SimNetwork {
   };
   /** Sees every frame before its link does; false takes it away. */
   intercept: ((from: number, to: number, frame: Uint8Array) => boolean) | null = null;
+  /** Each is called with every frame that arrives. */
+  readonly taps = new Set<(to: number, frame: Uint8Array) => void>();
   private readonly scheduler: Scheduler;
   private readonly trace: Trace;
   private readonly random: RandomState;
@@ -189,6 +191,7 @@ export class SimNetwork {
         return;
       }
       this.counts.delivered += 1;
+      for (const tap of this.taps) tap(to, frame);
       this.deliver(from, to, frame);
     });
   }

@@ -1,11 +1,12 @@
-import { crc32, type RandomState, randomInt } from '@kimberlite/base';
+import { assert, crc32, type RandomState, randomInt } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import { fileName, inspectOp, type OpInspection } from '@kimberlite/log';
 import { type Membership, type Message, primaryIn, type Replica } from '@kimberlite/vsr';
 import type { Cluster } from './cluster.ts';
 import { noFaults } from './disk.ts';
 import { formatJoining } from './format-machines.ts';
-import { headerRecordBytes } from './nemesis/atlas.ts';
+import { destroyRecord } from './nemesis/apply-disk.ts';
+import { Atlas, headerRecordBytes } from './nemesis/atlas.ts';
 import { peekDisk } from './nemesis/peek-disk.ts';
 import type { Workload } from './workload.ts';
 
@@ -183,6 +184,14 @@ export class Stage {
     this.cluster.machines[replica]?.platter.flipBit(fileName('segment', segment), offset + 200, 0);
     this.note(`rot of op ${op} at ${replica}`);
     return true;
+  }
+
+  /** Overwrites the prepare and the header record of an op. Both must be durable on that disk. */
+  destroy(replica: number, op: number): void {
+    const record = new Atlas(this.cluster, []).recordOf(replica, op);
+    assert(record !== null, () => `replica ${replica} has no durable op ${op} to destroy`);
+    destroyRecord(this.cluster.machineFor(replica).platter, record);
+    this.note(`op ${op} destroyed at ${replica}`);
   }
 
   /** The header record of one op lies in the slot of another: whole bytes in the wrong place. */

@@ -30,7 +30,7 @@ describe('the list', () => {
   test('every pitfall has a canary or a reason why not, and every canary a pitfall', () => {
     const known = pitfalls();
     expect(new Set(known).size).toBe(known.length);
-    expect(new Set(known.map((id) => Number.parseInt(id, 10))).size).toBe(69);
+    expect(new Set(known.map((id) => Number.parseInt(id, 10))).size).toBe(70);
     const planted = new Set(canaries.map(({ id }) => pitfallOf(id)));
     const excused = new Set(notPlanted.map(({ pitfall }) => pitfall));
     expect(known.filter((id) => planted.has(id) === excused.has(id))).toEqual([]);
@@ -77,7 +77,7 @@ describe('the list', () => {
   });
 
   test('a canary is called by its id, its pitfall or the number of that', () => {
-    expect(unknownCanaries(['12a', '20b', '20b.1', '60', '9c', '70', ''])).toEqual(['9c', '70', '']);
+    expect(unknownCanaries(['12a', '20b', '20b.1', '60', '9c', '999', ''])).toEqual(['9c', '999', '']);
   });
 
   test('a patch that applies twice, or not at all, is an error', () => {

@@ -210,6 +210,7 @@ const samples: { readonly [Kind in FaultKind]: FaultAction & { readonly kind: Ki
   'client-cut': { kind: 'client-cut', atUs: 0, client: 0, replica: 0, forUs: 1000 },
   'slow-reader': { kind: 'slow-reader', atUs: 0, client: 0, forUs: 1000 },
   upgrade: { kind: 'upgrade', atUs: 0, replica: 0, forUs: 1000 },
+  'lose-head': { kind: 'lose-head', atUs: 0, replica: 0, forUs: 1000 },
   'lose-machine': { kind: 'lose-machine', atUs: 0, replica: 0 },
   'flip-state': { kind: 'flip-state', atUs: 0, replica: 0, part: 'row', pick: 0 },
   'rude-client': { kind: 'rude-client', atUs: 0, replica: 0 },

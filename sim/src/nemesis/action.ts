@@ -146,6 +146,8 @@ export type FaultAction =
       readonly replica: number;
       readonly fate: 'lost' | 'misdirected';
     }
+  /** A backup loses the acknowledged end of its log and gets an old start_view; then its primary is down for `forUs`. */
+  | { readonly atUs: number; readonly kind: 'lose-head'; readonly replica: number; readonly forUs: number }
   /** The machine and its disk are gone for good; an operator has an empty one take its place. */
   | { readonly atUs: number; readonly kind: 'lose-machine'; readonly replica: number }
   /**

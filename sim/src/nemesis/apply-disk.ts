@@ -1,6 +1,6 @@
-import { isForDisk, noFaults } from '../disk.ts';
+import { isForDisk, noFaults, type SimDisk } from '../disk.ts';
 import type { ActionOf } from './action.ts';
-import { everyBit, headerRecordBytes, superblockCopyBytes } from './atlas.ts';
+import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } from './atlas.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
 /** Outages of one machine that wait for a call of its disk. */
@@ -104,6 +104,14 @@ export function slowDisk(
   return 'struck';
 }
 
+const garbage = (sizeBytes: number): Uint8Array => new Uint8Array(sizeBytes).fill(0xa5);
+
+/** Overwrites a prepare and its header record, so that recovery cannot tell whether the slot ever held an op. */
+export function destroyRecord(platter: SimDisk, { file, offset, sizeBytes, headerAt }: KeptRecord): void {
+  platter.replaceBytes(file, offset, garbage(sizeBytes));
+  platter.replaceBytes(headerAt.file, headerAt.offset, garbage(headerRecordBytes));
+}
+
 type Damaging = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';
 
 /** As far as the atlas lets it: also when a list of faults is replayed in part, and other things lie there. */
@@ -114,7 +122,7 @@ export function damage({ cluster, atlas }: FaultWorld, action: ActionOf<Damaging
   if (action.kind === 'bad-sector') platter.breakSector(file, offset);
   else if (action.bit < everyBit) platter.flipBit(file, offset, action.bit);
   else if (!atlas.isWeak(replica)) return 'nothing';
-  else platter.replaceBytes(file, offset - (offset % headerRecordBytes), new Uint8Array(headerRecordBytes).fill(0xa5));
+  else platter.replaceBytes(file, offset - (offset % headerRecordBytes), garbage(headerRecordBytes));
   return 'struck';
 }
 

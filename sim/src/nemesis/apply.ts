@@ -23,6 +23,7 @@ import {
 } from './apply-process.ts';
 import { changeMembers } from './membership.ts';
 import { flipState } from './flip-state.ts';
+import { loseHead } from './lose-head.ts';
 import { loseMachine } from './replacement.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
@@ -90,6 +91,8 @@ export function applyAction(world: FaultWorld, action: FaultAction): ActionEffec
       return loseWrite(world, action);
     case 'superblock-astray':
       return strayFromSuperblock(world, action);
+    case 'lose-head':
+      return loseHead(world, action);
     case 'lose-machine':
       return loseMachine(world, action.replica);
     case 'change-members':

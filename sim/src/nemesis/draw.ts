@@ -157,6 +157,9 @@ export class FaultDraws {
         // A superblock is written when the view changes.
         return this.onWeak((weak) => [{ kind, atUs, replica: weak, fate }, ...this.unseat(atUs)]);
       }
+      // The primary stays down long enough for a view change to start.
+      case 'lose-head':
+        return this.onWeak((weak) => [{ kind, atUs, replica: weak, forUs: 400_000 + forUs }]);
       case 'change-members':
         return this.changeMembers(atUs);
       case 'lose-machine':

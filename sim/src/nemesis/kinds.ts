@@ -50,6 +50,7 @@ export const faultKinds = [
   'misdirected-write',
   'lost-write',
   'superblock-astray',
+  'lose-head',
   'lose-machine',
   // Clients.
   'client-crash',
@@ -124,6 +125,7 @@ export const faultTraits: Readonly<Record<FaultKind, Traits>> = {
   'misdirected-write': weak,
   'lost-write': weak,
   'superblock-astray': weak,
+  'lose-head': { ...weak, unseats: true },
   'lose-machine': { ...weak, weight: 0.5 },
   'flip-state': weak,
   'client-crash': {},

@@ -148,6 +148,7 @@ export class Nemesis {
     this.collectAmbient();
     this.on = false;
     cluster.whenTurned = null;
+    cluster.network.taps.clear();
     cluster.network.setFaults(calmLink);
     cluster.links.setFaults(calmLink);
     this.traps.forEach((traps) => traps.clear());

@@ -73,6 +73,7 @@ const fields: {
     'slow-reader': { client: whole, forUs: whole },
     'client-cut': { client: whole, replica: whole, forUs: whole },
     'rude-client': { replica: whole },
+    'lose-head': lasting,
     'lose-machine': { replica: whole },
     'change-members': { joins: nullOr(whole), leaves: nullOr(whole) },
     'flip-state': { replica: whole, part: oneOf(flipParts), pick: whole },
