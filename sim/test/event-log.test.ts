@@ -5,7 +5,7 @@ import { recordRun } from '../src/report/record-run.ts';
 import type { RunEvent } from '../src/report/run-event.ts';
 import { type Execute, runSeed } from '../src/run.ts';
 import { platformHasher } from './hasher.ts';
-import { readsBeforeInherited } from './plants.ts';
+import { staleReadAfter } from './stale-read.ts';
 
 const execute: Execute = (seed, options) => runSeed(seed, options, platformHasher);
 
@@ -73,12 +73,7 @@ test('recording changes no run, whatever the faults', () => {
 });
 
 test('the failure is in its place among the events', () => {
-  const options: RunOptions = {
-    nodes: 3,
-    seconds: 4,
-    faults: ['isolate', 'crash', 'loss'],
-    plants: readsBeforeInherited,
-  };
+  const options = staleReadAfter(500_000);
   const failing = Array.from({ length: 20 }, (_, index) => index + 5).find(
     (seed) => execute(seed, options).failure?.kind === 'stale-read',
   );

@@ -1,10 +1,9 @@
+import { runSeed, type Stage } from '@kimberlite/sim';
 import { defaultTiming } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { ploy } from '../canaries/canary.ts';
 import { cast, settle, type Steps, steady } from '../canaries/ploys.ts';
 import { runOptionsOf } from '../canaries/run-options.ts';
-import type { Stage } from '../src/ploy.ts';
-import { runSeed } from '../src/run.ts';
 import { platformHasher } from './hasher.ts';
 
 // Random faults end before clock samples expire, so these partitions are scripted.

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { FailureKind } from '../src/checkers/checker.ts';
 import type { FaultAction } from '../src/nemesis/action.ts';
-import type { FaultKind, Plants, RunOptions } from '../src/options.ts';
+import type { Plants, RunOptions } from '../src/options.ts';
 import { type Execute, type RunResult, runSeed } from '../src/run.ts';
 import { type Candidate, isSameFailure, optionsOf, pinned, sizeOf } from '../src/shrink/candidate.ts';
 import {
@@ -16,6 +16,7 @@ import { formatSchedule, parseSchedule, type Schedule, scheduleOf } from '../src
 import { shrink, type ShrinkProgress, type Shrunk } from '../src/shrink/shrink.ts';
 import { platformHasher } from './hasher.ts';
 import { executedTwice, readsBeforeInherited, viewBeforeDurable } from './plants.ts';
+import { staleReadAfter } from './stale-read.ts';
 
 const execute: Execute = (seed, options) => runSeed(seed, options, platformHasher);
 
@@ -192,7 +193,7 @@ interface Planted {
   readonly name: string;
   readonly plants: Plants;
   readonly checker: FailureKind;
-  readonly faults: readonly FaultKind[];
+  readonly options: RunOptions;
   /** Where to begin looking for a run that is caught by it. */
   readonly firstSeed: number;
 }
@@ -202,23 +203,22 @@ const planted: readonly Planted[] = [
     name: 'a read before the inherited ops',
     plants: readsBeforeInherited,
     checker: 'stale-read',
-    faults: ['isolate', 'crash', 'loss'],
-    firstSeed: 5,
+    options: staleReadAfter(10_000_000),
+    firstSeed: 1,
   },
   {
     name: 'a request executed twice',
     plants: executedTwice,
     checker: 'exactly-once',
-    faults: ['client-cut', 'crash'],
+    options: { nodes: 3, faults: ['client-cut', 'crash'], seconds: 10 },
     firstSeed: 10,
   },
 ];
 
 /** The first run of a kind worth shrinking: one that was long before it failed. */
-function findFailing({ plants, checker, faults, firstSeed }: Planted): RunResult {
+function findFailing({ plants, checker, options, firstSeed }: Planted): RunResult {
   for (let seed = firstSeed; seed < 200; seed++) {
-    const options: RunOptions = { nodes: 3, faults, seconds: 10, plants };
-    const result = execute(seed, options);
+    const result = execute(seed, { ...options, plants });
     if (result.failure?.kind === checker && result.stats.events > 5_000) return result;
   }
   throw new Error(`no seed is caught by ${checker}`);
