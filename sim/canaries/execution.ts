@@ -133,7 +133,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '39b',
     name: 'of sessions that were quiet equally long the first in the table goes, which has another order after a restart',
-    patches: [vsr('sessions', ' || (lastOp === victim.lastOp && candidate < victim.client)', '')],
+    patches: [vsr('session-eviction', ' || (a.client < b.client ? -1 : 1)', '')],
     caughtBy: { kind: 'divergence' },
     world: { ...faults('session-flood', 'crash', 'kill'), plan: { checkpointInterval: 16 } },
   },
