@@ -2,6 +2,7 @@ import {
   assert,
   crc32,
   type Hasher,
+  protocolVersion,
   type RandomState,
   type ReplicaId,
   randomInt,
@@ -107,7 +108,7 @@ export class Cluster {
     this.trace = createTrace(setup.options.recordTrace ?? false);
     this.random = this.scheduler.random('cluster');
     this.hasher = setup.hasher ?? sha256Hasher;
-    this.releases = new Releases(setup.upgrades === true);
+    this.releases = new Releases(setup.options.startVersion ?? protocolVersion - (setup.upgrades === true ? 1 : 0));
     this.codec = createCodec({ hasher: this.hasher });
     const { scheduler, trace, hasher, codec, watcher, flips } = this;
     watcher?.watch({ codec, nowUs: () => scheduler.nowUs });

@@ -31,6 +31,8 @@ export interface RunOptions {
   readonly seconds?: number;
   /** Clients that follow all changes, beside those that call; drawn from the seed when left out. */
   readonly watchers?: number;
+  /** The newest protocol version that a machine speaks until it is upgraded. Left out: as the faults require. */
+  readonly startVersion?: number;
   /** Pins what the seed would draw; a run's own plan pins all of it. */
   readonly plan?: Partial<RunPlan>;
   /** Faults to do instead of drawing any. */

@@ -2,26 +2,23 @@ import { assert, commonVersion, ownVersions, type VersionRange } from '@kimberli
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
 
-/** Stands for the previous release: this code, limited to the versions before its newest. */
-const previousRelease: VersionRange = { oldest: ownVersions.oldest, newest: ownVersions.newest - 1 };
-
-/** Which release each machine runs. A run with upgrades starts on the previous release, any other on this one. */
+/** Which release each machine runs. An older release is this code, limited to the versions up to `startVersion`. */
 export class Releases {
-  private readonly hasUpgrades: boolean;
+  private readonly initial: VersionRange;
   private readonly upgraded = new Set<number>();
   /** By op: the version in force behind it, as the first replica said. */
   private readonly inForce = new Map<number, number>();
 
-  constructor(hasUpgrades: boolean) {
-    this.hasUpgrades = hasUpgrades;
+  constructor(startVersion: number) {
+    this.initial = { oldest: ownVersions.oldest, newest: startVersion };
   }
 
   of(machine: number): VersionRange {
-    return this.isOutdated(machine) ? previousRelease : ownVersions;
+    return this.isOutdated(machine) ? this.initial : ownVersions;
   }
 
   isOutdated(machine: number): boolean {
-    return this.hasUpgrades && !this.upgraded.has(machine);
+    return this.initial.newest < ownVersions.newest && !this.upgraded.has(machine);
   }
 
   /** The machine runs this release from its next boot on. */
