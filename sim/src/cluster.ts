@@ -2,6 +2,7 @@ import {
   assert,
   crc32,
   type Hasher,
+  protocolVersion,
   type RandomState,
   type ReplicaId,
   randomInt,
@@ -18,6 +19,7 @@ import {
   primaryIn,
   type Replica,
   type ReplicaMark,
+  smallSessionTable,
   type StateMachine,
 } from '@kimberlite/vsr';
 import { type Codec, createCodec, createKernelStateMachine, type MemberAddress } from '@kimberlite/wire';
@@ -107,8 +109,8 @@ export class Cluster {
     this.trace = createTrace(setup.options.recordTrace ?? false);
     this.random = this.scheduler.random('cluster');
     this.hasher = setup.hasher ?? sha256Hasher;
-    this.releases = new Releases(setup.upgrades === true);
-    this.codec = createCodec({ hasher: this.hasher, versions: this.releases.newest });
+    this.releases = new Releases(setup.options.startVersion ?? protocolVersion - (setup.upgrades === true ? 1 : 0));
+    this.codec = createCodec({ hasher: this.hasher });
     const { scheduler, trace, hasher, codec, watcher, flips } = this;
     watcher?.watch({ codec, nowUs: () => scheduler.nowUs });
     const platter = (replica: number): SimDisk => {
@@ -243,6 +245,8 @@ export class Cluster {
           stateMachine,
           seed,
           nonce,
+          // A run must be able to fill the table.
+          sessionLimits: smallSessionTable,
           ports: {
             ...ports,
             network: { versionTo: (to) => this.releases.versionBetween(index, to), ...ports.network },

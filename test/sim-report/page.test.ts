@@ -5,7 +5,7 @@ import { nodeHasher } from '@kimberlite/node';
 import { buildReport, type Execute, recordRun, type ReportData, renderReport, runSeed } from '@kimberlite/sim';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { readsBeforeInherited } from '../../sim/test/plants.ts';
+import { staleReadAfter } from '../../sim/test/stale-read.ts';
 import { Browser, type Opened, pixelsOf, requireBrowser } from '../support/browser.ts';
 
 // The page of a run that fails, in a real browser, from a file. Needs a build: the page's script is bundled there.
@@ -13,10 +13,10 @@ import { Browser, type Opened, pixelsOf, requireBrowser } from '../support/brows
 const page = (name: string): string =>
   readFileSync(new URL(`../../sim/dist/report-page/${name}`, import.meta.url), 'utf8');
 const parts = { script: page('main.js'), style: page('page.css') };
-const execute: Execute = (seed, options) => runSeed(seed, { ...options, plants: readsBeforeInherited }, nodeHasher);
+const execute: Execute = (seed, options) => runSeed(seed, options, nodeHasher);
 
 function staleRead(): ReportData {
-  const options = { nodes: 3, seconds: 4, faults: ['isolate', 'crash', 'loss'] as const };
+  const options = staleReadAfter(1_500_000, 'pause');
   for (let seed = 7; seed < 60; seed++) {
     const run = recordRun(seed, options, execute);
     if (run.result.failure?.kind !== 'stale-read') continue;

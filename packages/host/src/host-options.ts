@@ -1,5 +1,5 @@
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kimberlite/base';
-import type { Effect, StateMachine, Timing } from '@kimberlite/vsr';
+import type { Effect, StateMachine, SessionLimits, Timing } from '@kimberlite/vsr';
 import type { ChangeFeed, Codec, HeapModel, MemberAddress } from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
 import type { DamageStatus } from './scrub-watch.ts';
@@ -20,6 +20,8 @@ export interface HostOptions<State> {
   /** 128 bits drawn anew at every boot, as hex. */
   readonly nonce: string;
   readonly timing?: Partial<Timing>;
+  /** For simulations, which need a session table that they can fill. Must be equal on all replicas. */
+  readonly sessionLimits?: SessionLimits;
   /** The disk is read through once in that time, to find damage. Left out: a day. */
   readonly scrubSeconds?: number;
   /** Bytes of answers that a client may have waiting; it is told to ask for more of them later. Left out: 16 MiB. */

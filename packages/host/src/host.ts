@@ -296,6 +296,7 @@ export class Host<State> {
         durable: durable.value,
         recovered,
         versions: codec.versions,
+        sessionLimits: this.options.sessionLimits,
         ...(timing === undefined ? {} : { timing }),
         ...(this.ports.mark === undefined ? {} : { mark: this.ports.mark }),
       });
