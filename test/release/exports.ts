@@ -1,0 +1,71 @@
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, join } from 'node:path';
+import { API, type Checker, ModifierFlags, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/async';
+import { temporaryDirectory } from '../support/dev-cluster.ts';
+import type { Build } from './build.ts';
+
+/** Packages whose interfaces are options, results and JSON documents. Elsewhere only classes have their members listed. */
+const packagesWithPublicFields = ['client', 'cli', 'node', 'wire'];
+
+async function publicMembers(checker: Checker, symbol: Declared): Promise<string[]> {
+  const names: string[] = [];
+  const own = [...(await symbol.getExports()).values()];
+  for (const member of [
+    ...own,
+    ...(await checker.getPropertiesOfType(await checker.getDeclaredTypeOfSymbol(symbol))),
+  ]) {
+    const declaration = await member.declarations[0]?.resolve();
+    if (declaration === undefined) continue;
+    if ('modifierFlags' in declaration && Number(declaration.modifierFlags) & ModifierFlags.Private) continue;
+    // The compiler names a well-known symbol `__@asyncDispose@123`, with a number that varies.
+    names.push(member.name.replace(/^__@(\w+)@\d+$/, '[$1]'));
+  }
+  return names;
+}
+
+async function exportsOf(checker: Checker, module: Declared, name: string): Promise<string[]> {
+  const lines: string[] = [];
+  const withMembers = SymbolFlags.Class | (packagesWithPublicFields.includes(name) ? SymbolFlags.Interface : 0);
+  for (const exported of await checker.getExportsOfModule(module)) {
+    const symbol = exported.flags & SymbolFlags.Alias ? await checker.getAliasedSymbol(exported) : exported;
+    if (symbol.flags & SymbolFlags.Type) lines.push(`${name} type ${exported.name}`);
+    const members = symbol.flags & withMembers ? await publicMembers(checker, symbol) : [];
+    lines.push(...members.map((member) => `${name} member ${exported.name}.${member}`));
+  }
+  return lines;
+}
+
+/** One line for each value, type and public member that the packages of a build export. */
+export async function listExports({ root }: Build): Promise<string[]> {
+  const folders = [
+    ...readdirSync(join(root, 'packages')).map((name) => join(root, 'packages', name)),
+    join(root, 'sim'),
+  ];
+  const entryOf = (folder: string): string => join(folder, 'dist/index.d.ts');
+  const built = folders.filter((folder) => existsSync(entryOf(folder)));
+  const scratch = temporaryDirectory();
+  const config = join(scratch.path, 'tsconfig.json');
+  const compilerOptions = { module: 'nodenext', lib: ['esnext'], types: [] };
+  writeFileSync(config, JSON.stringify({ compilerOptions, files: built.map(entryOf) }));
+  const api = new API({ cwd: scratch.path });
+  try {
+    const [project] = (await api.updateSnapshot({ openProjects: [config] })).getProjects();
+    const lines: string[] = [];
+    for (const folder of built) {
+      const source = await project?.program.getSourceFile(entryOf(folder));
+      const module = source && (await project?.checker.getSymbolAtLocation(source));
+      if (project === undefined || module === undefined) throw new Error(`cannot read ${entryOf(folder)}`);
+      const name = basename(folder);
+      const values = Object.keys(createRequire(import.meta.url)(join(folder, 'dist/index.js')));
+      lines.push(
+        ...values.map((value) => `${name} value ${value}`),
+        ...(await exportsOf(project.checker, module, name)),
+      );
+    }
+    return lines.sort();
+  } finally {
+    await api.close();
+    scratch.remove();
+  }
+}

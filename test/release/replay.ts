@@ -1,0 +1,45 @@
+import { concatBytes, op as toOp, type Prepare, replicaId, sha256Hasher as hasher } from '@kimberlite/base';
+import { expect } from 'vitest';
+import type { Build } from './build.ts';
+
+export interface Trace {
+  /** One line per op with its state hash and checkpoint checksum, and one per report that peers would compare. */
+  readonly hashes: readonly string[];
+  /** Reply bodies by op. The recorded client had one request in flight at a time. */
+  readonly replies: ReadonlyMap<number, Uint8Array>;
+}
+
+/** Replays a data directory from its first op with the code of `build`. */
+export function traceReplay(build: Build, path: string): Promise<Trace> {
+  const vsr = build.load('vsr/index');
+  return build.load('cli/offline/directory').withDirectory(path, async (inspect) => {
+    const { reader, durable, head } = await build.load('cli/offline/whole-log').openWholeLog(inspect);
+    const { checkpointInterval, foundedIn } = durable;
+    const stateMachine = build.load('wire/index').createKernelStateMachine();
+    const shared = { cluster: reader.superblock.cluster, hasher, stateMachine };
+    const replay = vsr.createReplay({ ...shared, checkpointInterval, foundedIn });
+    // A `Replay` hides its session table, so a bare replica applies the same ops.
+    const replica = vsr.createReplica({
+      ...shared,
+      replica: replicaId(0),
+      replicaCount: 1,
+      seed: 0,
+      nonce: '0'.repeat(32),
+      durable: { ...vsr.initialDurableState(checkpointInterval), foundedIn, versionInForce: foundedIn },
+      recovered: { slots: [], head: toOp(0), headCertain: true },
+    });
+    const hashes: string[] = [];
+    const replies = new Map<number, Uint8Array>();
+    for (let op = 1; op <= head; op++) {
+      const prepare = await new Promise<Prepare | null>((resolve) => reader.read(op, resolve));
+      expect(prepare && replay.apply(prepare), `op ${op}`).toMatchObject({ ok: true });
+      build.load('vsr/apply').applyOp(replica, prepare);
+      hashes.push(`${op} state ${replay.stateHash()} checkpoint ${hasher(concatBytes([...replay.content()]))}`);
+      if (replica.report?.op === op) hashes.push(`${op} sessions ${replica.report.sessions}`);
+      for (const { outcomes } of replica.sessions.values()) {
+        for (const outcome of outcomes.values()) replies.set(outcome.op, outcome.body);
+      }
+    }
+    return { hashes, replies };
+  });
+}
