@@ -1,3 +1,4 @@
+import { ownVersions } from '@kimberlite/base';
 import { type Patch, patchedCopy } from '../../sim/canaries/patched-copy.ts';
 
 const file = 'packages/base/dist/limits.js';
@@ -10,13 +11,10 @@ export function otherRelease(
   directory: string,
   versions: { readonly oldest: number; readonly newest: number },
 ): string {
-  const constant = (name: string, value: number): Patch => ({
+  const constant = (name: string, end: 'oldest' | 'newest'): Patch => ({
     file,
-    find: `export const ${name} = 1;`,
-    replace: `export const ${name} = ${value};`,
+    find: `export const ${name} = ${ownVersions[end]};`,
+    replace: `export const ${name} = ${versions[end]};`,
   });
-  return patchedCopy(directory, [
-    constant('protocolVersion', versions.newest),
-    constant('protocolVersionOldest', versions.oldest),
-  ]);
+  return patchedCopy(directory, [constant('protocolVersion', 'newest'), constant('protocolVersionOldest', 'oldest')]);
 }

@@ -1,9 +1,10 @@
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { ownVersions } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { type NodeStatus, ProcessCluster, waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { bin, Spoken, temporaryDirectory } from '../support/dev-cluster.ts';
+import { bin, Spoken, temporaryDirectory, until } from '../support/dev-cluster.ts';
 import { otherRelease } from './other-release.ts';
 
 // A cluster of real processes goes from this release to one that speaks a newer version, node by node, under load; and
@@ -11,16 +12,20 @@ import { otherRelease } from './other-release.ts';
 
 vi.setConfig({ testTimeout: 240_000 });
 
+const { oldest, newest: current } = ownVersions;
+const next = current + 1;
+const newerRange = `${oldest} to ${next}`;
+const skippingRange = `${next + 1} to ${next + 2}`;
+
 const directory = temporaryDirectory();
 let cluster: ProcessCluster;
-/** Speaks versions 1 and 2. */
 let newer: string;
-/** Speaks 3 and 4: somebody has skipped a release. */
+/** Shares no version with the others: the operator skipped a release. */
 let skipping: string;
 
 beforeAll(async () => {
-  newer = otherRelease(join(directory.path, 'newer'), { oldest: 1, newest: 2 });
-  skipping = otherRelease(join(directory.path, 'skipping'), { oldest: 3, newest: 4 });
+  newer = otherRelease(join(directory.path, 'newer'), { oldest, newest: next });
+  skipping = otherRelease(join(directory.path, 'skipping'), { oldest: next + 1, newest: next + 2 });
   const settings = { checkpointInterval: 64, logLevel: 'info' };
   cluster = await ProcessCluster.create({ bin, nodes: 3, directory: join(directory.path, 'cluster'), settings });
   cluster.startAll();
@@ -36,6 +41,12 @@ afterAll(async () => {
 
 const inForce = (rows: readonly (NodeStatus | undefined)[]): (number | null)[] =>
   rows.map((row) => row?.versionInForce ?? null);
+const untilInForce = (version: number) =>
+  until(
+    `version ${version} is in force everywhere`,
+    async () => inForce(await cluster.statuses()).every((each) => each === version),
+    60_000,
+  );
 const logOf = (replica: number): string => readFileSync(join(directory.path, 'cluster', `node-${replica}.log`), 'utf8');
 const dataDir = (replica: number): string => join(directory.path, 'cluster', `node-${replica}`);
 const configOf = (replica: number): string => join(directory.path, 'cluster', `node-${replica}.json`);
@@ -102,7 +113,7 @@ const says = (replica: number, text: RegExp) =>
 
 describe.sequential('a rolling upgrade', () => {
   test('node by node, under load: the newer version is in force once all nodes have it, and nothing is lost', async () => {
-    expect(inForce(await cluster.statuses())).toEqual([1, 1, 1]);
+    await untilInForce(current);
     const { acknowledged, stop } = await load();
     await writes(acknowledged, 50);
     // Clients of both releases are served by both.
@@ -110,7 +121,7 @@ describe.sequential('a rolling upgrade', () => {
     for (const replica of [2, 1, 0]) {
       await cluster.signal(replica, 'SIGTERM');
       await writes(acknowledged, 20);
-      expect(inForce(await cluster.statuses()).filter((version) => version !== null)).toEqual([1, 1]);
+      expect(inForce(await cluster.statuses()).filter((version) => version !== null)).toEqual([current, current]);
       cluster.start(replica, newer);
       await waitFor(
         `node ${replica} with the newer release, and up to date`,
@@ -118,17 +129,13 @@ describe.sequential('a rolling upgrade', () => {
           const rows = await cluster.statuses();
           const row = rows[replica];
           const commit = Math.max(...rows.map((other) => other?.commit ?? 0));
-          return row?.status === 'normal' && row.versionNewest === 2 && row.commit + 64 > commit ? true : undefined;
+          return row?.status === 'normal' && row.versionNewest === next && row.commit + 64 > commit ? true : undefined;
         },
         { timeoutMs: 60_000 },
       );
       await writes(acknowledged, 50);
     }
-    await waitFor(
-      'version 2 in force everywhere',
-      async () => (inForce(await cluster.statuses()).every((version) => version === 2) ? true : undefined),
-      { timeoutMs: 60_000 },
-    );
+    await untilInForce(next);
     // Several checkpoints more: nodes make the same ones.
     await writes(acknowledged, 300);
     await stop();
@@ -148,14 +155,16 @@ describe.sequential('a rolling upgrade', () => {
     const { code, text } = await run(bin, 'verify', dataDir(1));
     expect(code).not.toBe(0);
     expect(text).toMatch(/install a newer release/);
-    expect(cluster.logTail(1)).toMatch(/protocol version 2 is in force in this cluster.*install a newer release/);
+    expect(cluster.logTail(1)).toMatch(
+      new RegExp(`protocol version ${next} is in force in this cluster.*install a newer release`),
+    );
   });
 
   test('an older release with an empty directory is refused by the others, which say what to do', async () => {
     renameSync(dataDir(1), `${dataDir(1)}.kept`);
     expect((await run(bin, 'format', '--config', configOf(1))).code).toBe(0);
     cluster.start(1);
-    const refusal = /install a newer release on replica 1: version 2 is in force/;
+    const refusal = new RegExp(`install a newer release on replica 1: version ${next} is in force`);
     await says(1, refusal);
     await says(0, refusal);
     await cluster.signal(1, 'SIGKILL');
@@ -165,26 +174,31 @@ describe.sequential('a rolling upgrade', () => {
     rmSync(dataDir(1), { recursive: true });
     expect((await run(skipping, 'format', '--config', configOf(1))).code).toBe(0);
     cluster.start(1, skipping);
-    const refusal =
-      /or one in between: protocol versions (3 to 4 there, versions 1 to 2|1 to 2 there, versions 3 to 4) here/;
+    const refusal = new RegExp(
+      `or one in between: protocol versions (${skippingRange} there, versions ${newerRange}|${newerRange} there, versions ${skippingRange}) here`,
+    );
     await says(1, refusal);
     await says(0, refusal);
     await cluster.signal(1, 'SIGKILL');
     const asked = await query(skipping);
     expect(asked.code).not.toBe(0);
-    expect(asked.text).toMatch(/speaks protocol versions 1 to 2, the client versions 3 to 4: use an older client/);
+    expect(asked.text).toMatch(
+      new RegExp(`speaks protocol versions ${newerRange}, the client versions ${skippingRange}: use an older client`),
+    );
 
     // On the directory that the cluster knows it does not start at all.
     rmSync(dataDir(1), { recursive: true });
     renameSync(`${dataDir(1)}.kept`, dataDir(1));
     cluster.start(1, skipping);
     await ended(1);
-    expect(cluster.logTail(1)).toMatch(/protocol version 2 is in force.*install a release in between first/);
+    expect(cluster.logTail(1)).toMatch(
+      new RegExp(`protocol version ${next} is in force.*install a release in between first`),
+    );
   });
 
   test('with the right release the node is there again', async () => {
     cluster.start(1, newer);
     await cluster.converged();
-    expect(inForce(await cluster.statuses())).toEqual([2, 2, 2]);
+    expect(inForce(await cluster.statuses())).toEqual([next, next, next]);
   });
 });
