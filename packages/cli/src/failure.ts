@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import { KimberliteError } from '@kimberlite/client';
 
 // How a command of the CLI fails. The exit code says which of the two it was: 1 the operation failed, 2 wrong usage.
@@ -11,14 +12,22 @@ export interface ErrorReport {
   readonly [field: string]: unknown;
 }
 
+/** Indents later lines, so that a newline in an argument cannot pass for separate output. */
+const printableLines = (text: string): string => text.split('\n').map(escapeControls).join('\n  ');
+
 /** The operation failed. `fix` is a sentence of its own: what the person does next. */
 export class CliFailure extends Error {
   override readonly name = 'CliFailure';
   readonly report: ErrorReport;
+  /** The message, escaped for a terminal. */
+  readonly printable: string;
 
   constructor(report: ErrorReport, fix?: string) {
     super(fix === undefined ? report.message : `${report.message}\n${fix}`);
     this.report = { ...report, message: this.message };
+    // A report with an outcome comes from the SDK. Its message is one line, so any newline in it is part of a value.
+    const problem = report.outcome === undefined ? printableLines(report.message) : escapeControls(report.message);
+    this.printable = fix === undefined ? problem : `${problem}\n${printableLines(fix)}`;
   }
 }
 
@@ -40,6 +49,13 @@ export function reportOf(error: unknown): ErrorReport {
   if (isOfSystem(error)) return { code: error.code, message: error.message };
   if (!(error instanceof Error)) return { code: 'Unexpected', message: String(error) };
   return { code: 'Unexpected', message: error.message, at: error.stack };
+}
+
+/** The message of an error, escaped for a terminal. */
+export function printableMessage(error: unknown): string {
+  if (error instanceof CliFailure) return error.printable;
+  if (error instanceof UsageFailure) return printableLines(error.message);
+  return escapeControls(reportOf(error).message);
 }
 
 /** A file that may not be read, a full disk: nothing that a stack would explain. */

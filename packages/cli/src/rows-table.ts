@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import CliTable from 'cli-table3';
 import type { Terminal } from './terminal.ts';
 
@@ -42,9 +43,11 @@ const plainLines = {
   middle: '  ',
 };
 
-/** A control character in a value must not move the cursor. */
+/** Escapes a value before its column is measured, so that the table stays aligned. */
 const printable = (text: string): string =>
-  text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  escapeControls(
+    text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, '0')}`),
+  );
 
 function shown(value: unknown): string {
   if (value === undefined) return '';

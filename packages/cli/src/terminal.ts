@@ -3,6 +3,7 @@ import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import picocolors from 'picocolors';
+import { escapingTerminal } from './escaping-terminal.ts';
 
 /**
  * Where a command writes. Results go to stdout, everything else (progress, hints, logs) to stderr, so that
@@ -31,14 +32,14 @@ export function processTerminal(): Terminal {
   process.stderr.on('error', () => undefined);
   // Terminals and pipes are sockets to Node. Not asked with fstat: in Node 20 that of a pipe upsets how modules are found.
   const isFile = !(process.stdout instanceof Socket);
-  return {
+  return escapingTerminal({
     out: isFile ? fileWriter(process.stdout.fd, lose) : (text) => void process.stdout.write(text),
     err: (text) => void process.stderr.write(text),
     lost: () => lost,
     interactive: process.stderr.isTTY === true,
     width: process.stdout.columns ?? 100,
     colors: picocolors.createColors(process.stdout.isTTY === true && !noColor && process.env['TERM'] !== 'dumb'),
-  };
+  });
 }
 
 /** Node's stream takes a write to a file for done when a full disk has cut it short. */

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import picocolors from 'picocolors';
 import type { Context } from '../src/context.ts';
+import { escapingTerminal } from '../src/escaping-terminal.ts';
 import { runCli } from '../src/program.ts';
 
 export interface Ran {
@@ -23,7 +24,7 @@ export async function run(
   let out = '';
   let err = '';
   const context: Context = {
-    terminal: {
+    terminal: escapingTerminal({
       out: (text) => {
         out += text;
       },
@@ -34,7 +35,7 @@ export async function run(
       interactive: false,
       width: 100,
       colors: picocolors.createColors(false),
-    },
+    }),
     env: options.env ?? {},
     directory: options.directory ?? '/nonexistent',
     stdin: () => Readable.from([options.stdin ?? '']),

@@ -1,6 +1,27 @@
 import { PassThrough } from 'node:stream';
+import picocolors from 'picocolors';
 import { expect, it } from 'vitest';
-import { drained } from '../src/terminal.ts';
+import { escapingTerminal } from '../src/escaping-terminal.ts';
+import { drained, processTerminal } from '../src/terminal.ts';
+
+it.each([
+  [true, '\r\u001b[K\u001b[31mred\u001b[39m \\u001b[8m\\u000d\\u001b[K 👩‍💻 שלום\n'],
+  [false, '\\u000d\\u001b[K\\u001b[31mred\\u001b[39m \\u001b[8m\\u000d\\u001b[K 👩‍💻 שלום\n'],
+])(
+  'passes colours and a progress redraw only to a terminal, and no other sequence (terminal: %s)',
+  (interactive, expected) => {
+    const written: string[] = [];
+    const colors = picocolors.createColors(interactive);
+    const terminal = escapingTerminal({
+      ...processTerminal(),
+      interactive,
+      colors,
+      err: (text) => void written.push(text),
+    });
+    terminal.err('\r\u001b[K\u001b[31mred\u001b[39m \u001b[8m\r\u001b[K 👩‍💻 שלום\n');
+    expect(written).toEqual([expected]);
+  },
+);
 
 it('waits for a slow reader as often as needed, and for one that left no more', async () => {
   const stream = new PassThrough({ highWaterMark: 1 });

@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import type { Journal } from '@kimberlite/host';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
 import type { LogLevel } from './config.ts';
@@ -23,6 +24,8 @@ function createLogger({ level, replica, standing, to }: JournalOptions): Logger 
     base: { replica },
     timestamp: (): string => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }) },
+    // JSON escapes only the C0 controls, and operators read logs in terminals.
+    hooks: { streamWrite: (line: string): string => `${escapeControls(line.trimEnd())}\n` },
     // A line's own view and op win: they are of the moment it speaks about.
     mixin: () => {
       const now = standing();

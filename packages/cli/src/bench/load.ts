@@ -19,7 +19,7 @@ export interface BenchOptions {
   readonly mode: BenchMode;
   /** Called now and then while it runs. */
   readonly onProgress: (measure: Measure, elapsedMs: number) => void;
-  /** What a person should know beside the result. */
+  /** Reports a failed call that the result does not count. */
   readonly onTrouble: (text: string) => void;
   /** Ends the measurement early; what was measured counts. */
   readonly signal: AbortSignal;
@@ -102,6 +102,9 @@ async function loadTenant(
     clearInterval(progress);
   }
   const elapsedMs = Math.max(0, performance.now() - startMs);
+  if (warmUp.errors > 0) {
+    options.onTrouble(`Calls failed during the warm-up: ${JSON.stringify(Object.fromEntries(warmUp.errorCodes))}`);
+  }
   const { mode, connections, valueBytes } = options;
   return measure.document({ mode, clients: options.clients, connections, valueBytes, elapsedMs });
 }

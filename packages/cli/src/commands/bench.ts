@@ -34,7 +34,8 @@ export function addBench(program: Command, context: Context): void {
     .description(
       'Puts load on a cluster, in a tenant of its own that is deleted afterwards. Writes are upserts, each durable\n' +
         'on a quorum before it counts; reads are linearizable. Percentiles are over acknowledged calls. The first\n' +
-        'seconds are not counted: they show how fast processes start, not how fast they are.',
+        'seconds are not counted: they show how fast processes start, not how fast they are.\n' +
+        'The exit code is 1 if any call failed.',
     )
     .option('--clients <n>', 'calls in flight at a time', wholeNumber('--clients', 1, 100_000), 100)
     .option('--connections <n>', 'connections they share', wholeNumber('--connections', 1, 1000), 1)
@@ -68,7 +69,11 @@ async function act(context: Context, flags: Flags): Promise<void> {
   try {
     const endpoints = endpointsOf(context, flags);
     const options = { endpoints, clients, connections, warmUpSeconds, seconds, valueBytes, mode, signal: abort.signal };
-    const onTrouble = (text: string): void => line(terminal.err, terminal.colors.yellow(text));
+    const onTrouble = (text: string): void => {
+      draw.end();
+      line(terminal.err, terminal.colors.yellow(text));
+      process.exitCode = 1;
+    };
     const document = await runBench({ ...options, onProgress: draw.update, onTrouble }).catch(tooEarly);
     draw.end();
     if (document.acknowledged === 0) {
@@ -78,6 +83,7 @@ async function act(context: Context, flags: Flags): Promise<void> {
     }
     if (flags.json === true) printJson(context, document);
     else printBench(terminal, document);
+    if (document.errors > 0) process.exitCode = 1;
   } finally {
     letGo();
   }

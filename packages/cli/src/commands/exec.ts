@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { asCommand, type Database, readArgument, withClient } from '../cluster.ts';
@@ -67,10 +68,13 @@ export function addExec(program: Command, context: Context): void {
   ]);
 }
 
+/** Flattens arrays at any depth. The SDK resolves for an array even if it rejects commands, so `executeOne` must not get one. */
+export const commandsIn = (value: unknown): readonly unknown[] =>
+  Array.isArray(value) ? value.flatMap(commandsIn) : [value];
+
 /** Anything may stand in the array: what is no command is rejected in its place, like any other bad command. */
 function commandsOf(value: unknown): readonly unknown[] {
-  if (Array.isArray(value)) return value;
-  if (typeof value === 'object' && value !== null) return [value];
+  if (typeof value === 'object' && value !== null) return commandsIn(value);
   throw new UsageFailure('A command is a JSON object such as {"type":"CreateTenant","tenantId":1,"name":"clinic"}.');
 }
 
@@ -124,7 +128,7 @@ export function printRow(terminal: Terminal, row: ExecRow): void {
   const { colors } = terminal;
   if (!row.ok) {
     const at = row.position === undefined ? '' : colors.dim(` (position ${row.position})`);
-    line(terminal.out, `${colors.red('✗')} ${row.error.code}: ${row.error.message}${at}`);
+    line(terminal.out, `${colors.red('✗')} ${row.error.code}: ${escapeControls(row.error.message)}${at}`);
     if (row.error.outcome === 'unknown') {
       line(
         terminal.out,

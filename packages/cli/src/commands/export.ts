@@ -1,5 +1,6 @@
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { escapeControls } from '@kimberlite/base';
 import type { Command } from 'commander';
 import { withClient } from '../cluster.ts';
 import {
@@ -103,7 +104,8 @@ interface Sink {
   readonly close: () => void;
 }
 
-const textOf = (lines: readonly object[]): string => lines.map((each) => `${JSON.stringify(each)}\n`).join('');
+const textOf = (lines: readonly object[]): string =>
+  lines.map((each) => `${escapeControls(JSON.stringify(each))}\n`).join('');
 
 function stdoutSink({ terminal }: Context): Sink {
   const nothing = (): void => undefined;

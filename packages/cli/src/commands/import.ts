@@ -8,22 +8,25 @@ import { type Database, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
 import { graceAfter, onInterrupt } from '../interrupt.ts';
+import { definitionConflict } from '../lines/definition-conflict.ts';
 import { progressFileOf, readProgress, removeProgress, writeProgress } from '../lines/progress-file.ts';
 import { createProgressLine } from '../lines/progress-line.ts';
 import { notText, readLines, textOf } from '../lines/text.ts';
 import { line } from '../terminal.ts';
-import { executeOne, type ExecRow } from './exec.ts';
+import { commandsIn, executeOne, type ExecRow } from './exec.ts';
+import type { Reader } from './query.ts';
 
 interface Flags extends ClusterOptions {
   readonly resume?: boolean;
 }
 
-/** Lines whose commands are under way; they take effect in order all the same. */
+/** Commands under way; they take effect in order all the same. */
 const inFlightMax = 1_024;
 /** Lines between two notes of how far it has come. */
 const keepEvery = 8_192;
 /** What an import finds there already stays as it is. */
 const alreadyThere: ReadonlySet<string> = new Set(['TenantAlreadyExists', 'TableAlreadyExists', 'IndexAlreadyExists']);
+const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
 
 export function addImport(program: Command, context: Context): void {
   const command = withCluster(program.command('import'))
@@ -32,6 +35,8 @@ export function addImport(program: Command, context: Context): void {
       'Submits the command on each line of a file, in order: what `kimberlite export` writes, or any others. It stops at the\n' +
         'first line that is rejected and says which. Some behind it may be in by then: --resume leaves those out.\n' +
         'Tenants, tables and indexes that are there already stay as they are, tenants with their quotas and retention.\n' +
+        'The import fails if one of them conflicts with the file, such as a table with another primary key.\n' +
+        'A line may hold an array of commands, which is not atomic.\n' +
         'After an interruption some lines are sent again: an Upsert may be, an Insert would be found to be there.',
     )
     .argument('<file>', 'JSON lines, or - for stdin')
@@ -51,7 +56,7 @@ interface Progress {
   readonly tenantsThere: readonly unknown[];
   /** Indexes and projections that may not have all rows yet. */
   readonly building: readonly Derived[];
-  /** Hashes of lines further down that are in as well: they were under way when one above them was rejected. */
+  /** Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array. */
   readonly ahead: readonly string[];
 }
 
@@ -129,14 +134,50 @@ async function act(context: Context, name: string, flags: Flags): Promise<void> 
   line(terminal.err, `${lines} lines are in${there === 0 ? '' : `; ${there} of them were there already`}`);
 }
 
-/** A line whose command is under way. */
-interface Waiting {
+/** A line, or one command of a line that holds an array. */
+interface Item {
   readonly line: number;
+  /** Its place in the array, from 1, or null if the line is not an array. */
+  readonly place: number | null;
+  readonly endsLine: boolean;
+  /** Identifies it when the import resumes. */
   readonly bytes: Uint8Array;
+  /** Undefined if the line has nothing to send. */
+  readonly command: unknown;
+}
+
+/** An item whose command is under way. */
+interface Waiting {
+  readonly item: Item;
   readonly row: Promise<ExecRow>;
   /** Id of the tenant that it makes, if it does. */
   readonly makes: unknown;
-  readonly command: unknown;
+}
+
+function itemsOf(line: number, bytes: Uint8Array, value: unknown): readonly Item[] {
+  if (!Array.isArray(value)) return [{ line, place: null, endsLine: true, bytes, command: value }];
+  const commands = commandsIn(value);
+  if (commands.length === 0) return itemsOf(line, bytes, undefined);
+  return commands.map((command, i) => ({
+    line,
+    place: i + 1,
+    endsLine: i === commands.length - 1,
+    bytes: Buffer.from(JSON.stringify(command)),
+    command,
+  }));
+}
+
+/** Submits a command that creates something. A name that is taken by something incompatible is a failure of its own. */
+async function define(client: Database, command: unknown, options: { readonly signal: AbortSignal }): Promise<ExecRow> {
+  const row = await executeOne(client, command, options);
+  if (row.ok || !alreadyThere.has(row.error.code)) return row;
+  const reader: Reader = { query: (query) => client.query(query, options) };
+  try {
+    const message = await definitionConflict(reader, command);
+    return message === null ? row : { ok: false, error: { ...row.error, code: 'DefinitionConflict', message } };
+  } catch (error) {
+    return { ok: false, error: reportOf(error) };
+  }
 }
 
 /** The tenant that a command is about, if it is one of these. */
@@ -169,6 +210,8 @@ class Import {
   private readonly tenantsThere: Set<unknown>;
   private readonly ahead: string[];
   private readonly waiting: Waiting[] = [];
+  /** Hashes of the applied commands of the line after `done`. */
+  private partOfLine: string[] = [];
 
   constructor(source: Source, progressed: (lines: number) => void) {
     this.source = source;
@@ -185,18 +228,29 @@ class Import {
     for await (const bytes of this.source.lines()) {
       number += 1;
       if (number <= this.source.from.lines) continue;
-      if (signal.aborted) {
-        await this.settle(0);
-        throw this.interrupted();
+      // A progress file from an earlier release names an array by its whole line.
+      const isSent = this.ahead.length > 0 && this.ahead.includes(hashOf(bytes));
+      for (const item of itemsOf(number, bytes, isSent ? undefined : await this.parse(bytes, number))) {
+        if (signal.aborted) {
+          await this.settle(0);
+          throw this.interrupted();
+        }
+        await this.submit(client, item, patience);
       }
-      const nothing = this.isAhead(bytes) ? sentBefore : leftOut;
-      const command = nothing === sentBefore ? null : await this.parse(bytes, number);
-      const isLeftOut = command === null || (await this.isOfTenantThere(command));
-      const row: Promise<ExecRow> = isLeftOut ? Promise.resolve(nothing) : executeOne(client, command, patience);
-      this.waiting.push({ line: number, bytes, row, makes: tenantOf(command, ['CreateTenant']), command });
-      await this.settle(inFlightMax - 1);
     }
     await this.settle(0);
+  }
+
+  private async submit(client: Database, item: Item, options: { readonly signal: AbortSignal }): Promise<void> {
+    const nothing = this.isAhead(item.bytes) ? sentBefore : leftOut;
+    const command = nothing === sentBefore ? undefined : item.command;
+    const isLeftOut = command === undefined || (await this.isOfTenantThere(command));
+    const isDefinition = tenantOf(command, definitions) !== undefined;
+    const send = isDefinition ? define : executeOne;
+    const row = isLeftOut ? Promise.resolve(nothing) : send(client, command, options);
+    this.waiting.push({ item, row, makes: tenantOf(command, ['CreateTenant']) });
+    // Rows must not reach a table before it is known to be the right one.
+    await this.settle(isDefinition ? 0 : inFlightMax - 1);
   }
 
   private interrupted(): CliFailure {
@@ -209,7 +263,7 @@ class Import {
       lines: this.done,
       tenantsThere: [...this.tenantsThere],
       building: this.building,
-      ahead: this.ahead,
+      ahead: [...this.partOfLine, ...this.ahead],
     });
     return isKept ? 'go on with --resume' : `import what is behind line ${this.done}`;
   }
@@ -232,10 +286,10 @@ class Import {
     return at !== -1;
   }
 
-  /** Null: an empty line. What is no JSON ends the import; the lines before it count. */
+  /** Undefined: an empty line. What is no JSON ends the import; the lines before it count. */
   private async parse(bytes: Uint8Array, number: number): Promise<unknown> {
     const text = textOf(bytes);
-    if (text?.trim() === '') return null;
+    if (text?.trim() === '') return undefined;
     const value = text === null ? null : parseJson(text);
     if (value?.ok === true) return value.value;
     await this.settle(0);
@@ -253,25 +307,37 @@ class Import {
         await this.lookAhead();
         // Nobody but Ctrl-C gives up on a call.
         if (row.error.code === 'Aborted') throw this.interrupted();
-        throw rejected(next.line, row, this.keep());
+        throw rejected(next.item, row, this.keep());
       }
       if (!row.ok) this.there += 1;
-      // One that was there may still be built, or have failed.
-      const derived = row.ok && !isBuilding(row.result) ? null : derivedOf(next.command);
-      if (derived !== null) this.building.push(derived);
+      this.noteBuilding(next.item, row);
       if (row.ok) this.tenantsThere.delete(next.makes);
       else if (next.makes !== undefined) this.tenantsThere.add(next.makes);
-      this.done = next.line;
-      if (this.done % keepEvery === 0) this.keep();
-      this.progressed(this.done);
+      if (next.item.endsLine) this.finishLine(next.item.line);
+      else if (row.ok && row !== leftOut) this.partOfLine.push(hashOf(next.item.bytes));
     }
+  }
+
+  private finishLine(number: number): void {
+    this.done = number;
+    this.partOfLine = [];
+    if (number % keepEvery === 0) this.keep();
+    this.progressed(number);
+  }
+
+  private noteBuilding({ command }: Item, row: ExecRow): void {
+    // One that was there may still be built, or have failed.
+    const derived = row.ok && !isBuilding(row.result) ? null : derivedOf(command);
+    if (derived !== null) this.building.push(derived);
   }
 
   /** An Insert that is sent again would be rejected, so what is in behind a rejected line is remembered. */
   private async lookAhead(): Promise<void> {
-    for (const { bytes, row } of this.waiting.splice(0)) {
+    for (const { item, row } of this.waiting.splice(0)) {
       const there = await row;
-      if (there.ok && there !== leftOut) this.ahead.push(hashOf(bytes));
+      if (!there.ok || there === leftOut) continue;
+      this.ahead.push(hashOf(item.bytes));
+      this.noteBuilding(item, there);
     }
   }
 }
@@ -280,9 +346,11 @@ class Import {
 const leftOut: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: false };
 const sentBefore: ExecRow = { ...leftOut, isReplay: true };
 
-function rejected(number: number, { error }: Extract<ExecRow, { ok: false }>, goOn: string): CliFailure {
-  const message = `Line ${number}: ${error.message}`;
+function rejected({ line: number, place }: Item, { error }: Extract<ExecRow, { ok: false }>, goOn: string): CliFailure {
+  const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
   // A cluster without a majority, a full disk: there is nothing wrong with the line.
   const first = error.retryable === true || error.outcome === 'unknown' ? 'Once that is over,' : 'Correct it, and';
-  return new CliFailure({ ...error, message, line: number }, `What is above it is in. ${first} ${goOn}.`);
+  const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
+  const others = place === null ? '' : ' Other commands of this line may be in too.';
+  return new CliFailure(report, `What is above it is in.${others} ${first} ${goOn}.`);
 }

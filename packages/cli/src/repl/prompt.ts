@@ -2,13 +2,13 @@ import { createInterface, type Interface } from 'node:readline';
 import { clusterStatus } from '@kimberlite/client';
 import { unreachable } from '@kimberlite/base';
 import { type Database, withClient } from '../cluster.ts';
-import { type ExecRow, executeOne, printRow } from '../commands/exec.ts';
+import { commandsIn, type ExecRow, executeOne, printRow } from '../commands/exec.ts';
 import { ask, printAnswer, type QueryDocument, type Reader } from '../commands/query.ts';
 import { printStatus } from '../commands/status.ts';
 import { describe, listTables, listTenants, printDescription, shortTable } from '../commands/tables.ts';
 import { type Context, printJson } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { type ErrorReport, reportOf, UsageFailure } from '../failure.ts';
+import { fail, printableMessage, reportOf, UsageFailure } from '../failure.ts';
 import { notText, readLines, textOf } from '../lines/text.ts';
 import { statusDocument } from '../status-document.ts';
 import { line } from '../terminal.ts';
@@ -102,25 +102,26 @@ async function take(session: Session, text: string): Promise<boolean> {
   try {
     await run(session, statement, session.running.signal);
   } catch (error) {
-    complain(session, reportOf(error));
+    complain(session, error);
   } finally {
     session.running = null;
   }
   return true;
 }
 
-function complain(session: Session, error: ErrorReport): void {
+function complain(session: Session, thrown: unknown): void {
+  const error = reportOf(thrown);
   session.failed = true;
   const { context, json } = session;
   if (json) return printJson(context, { ok: false, error });
   const { terminal } = context;
-  line(terminal.err, terminal.colors.red(`✗ ${error.code}: ${error.message}`));
+  line(terminal.err, terminal.colors.red(`✗ ${error.code}: ${printableMessage(thrown)}`));
 }
 
 async function execute(session: Session, commands: readonly unknown[], signal: AbortSignal): Promise<void> {
   const { context, client, json } = session;
   const rows: ExecRow[] = [];
-  for (const command of commands) {
+  for (const command of commandsIn(commands)) {
     const row = await executeOne(client, command, { signal });
     if (!row.ok) session.failed = true;
     if (json) rows.push(row);
@@ -146,7 +147,7 @@ async function run(
     case 'help':
       return line(session.json ? terminal.err : terminal.out, helpText);
     case 'mistake':
-      return complain(session, { code: 'NotUnderstood', message: statement.message });
+      return complain(session, fail('NotUnderstood', statement.message));
     case 'use':
       session.tenantId = statement.tenantId;
       return refresh(session);
@@ -166,7 +167,7 @@ async function run(
     case 'status': {
       const document = statusDocument(await clusterStatus(session.endpoints));
       return document === null
-        ? complain(session, { code: 'ConnectFailed', message: 'No node answered.' })
+        ? complain(session, fail('ConnectFailed', 'No node answered.'))
         : show(document, (shown) => printStatus(terminal, shown));
     }
     default:
