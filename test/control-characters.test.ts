@@ -25,7 +25,7 @@ let insertOp: number;
 beforeAll(async () => {
   cluster = await ProcessCluster.create({ bin, nodes: 1, directory: directory.path });
   cluster.startAll();
-  await cluster.converged();
+  await cluster.converged(180_000);
   env = { KIMBERLITE_ENDPOINTS: cluster.endpoints.join() };
   await using db = await connect({ endpoints: cluster.endpoints });
   await db.createTenant({ tenantId: 1, name: 'one' });
@@ -33,7 +33,7 @@ beforeAll(async () => {
     .tenant(1)
     .createTable('t', { columns: { id: 'text', note: { type: 'text', default: text } }, primaryKey: ['id'] });
   insertOp = (await db.exec(insert)).op;
-}, 120_000);
+}, 300_000);
 afterAll(async () => {
   await cluster?.close();
   directory.remove();

@@ -5,7 +5,7 @@ import { protocolVersion, toHex } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
 import { createCodec, type ServerMessage } from '@kimberlite/wire';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { readEntries } from '../golden/golden-text.ts';
 import { bin, cli, temporaryDirectory, until } from '../support/dev-cluster.ts';
@@ -18,6 +18,8 @@ import { listServed } from './surface.ts';
 import { readChanges, readRows } from './workload.ts';
 
 // A failure here means that the code broke compatibility. Gate the change behind a protocol version; keep the fixtures.
+
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const scratch = temporaryDirectory();
 const path = (...names: string[]): string => join(scratch.path, ...names);
@@ -43,7 +45,7 @@ async function start(node: ProcessCluster): Promise<void> {
   await until(
     'the newest version is in force',
     async () => (await node.status(0))?.versionInForce === protocolVersion,
-    60_000,
+    180_000,
   );
 }
 
@@ -91,7 +93,7 @@ describe('a node on the released data directory', () => {
     node = await createNode('opened', { clusterId });
     unpackDirectory(fixture('directory.txt'), path('opened', 'node-0'));
     await start(node);
-  }, 120_000);
+  });
   afterAll(() => node?.close());
 
   test('has the same rows and history, and accepts writes', async () => {

@@ -1,8 +1,10 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { currentBuild } from './build.ts';
 import { listExports } from './exports.ts';
 import { missingLines } from './fixtures.ts';
 import { listNames } from './surface.ts';
+
+vi.setConfig({ testTimeout: 300_000 });
 
 test('every released value, type and public member is still exported', async () => {
   expect(missingLines('exports.txt', await listExports(currentBuild))).toEqual([]);

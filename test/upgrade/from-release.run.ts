@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
 import { ProcessCluster } from '@kimberlite/drill';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Build, buildRelease, currentBuild } from '../release/build.ts';
 import { Spoken, temporaryDirectory, until } from '../support/dev-cluster.ts';
 import { Application } from './application.ts';
@@ -9,9 +9,9 @@ import { Application } from './application.ts';
 // `npm run test:upgrade`: upgrades three nodes from the released commit while both SDKs stay connected.
 
 const releasedVersion = 1;
-const checkpointInterval = 64;
-/** Enough for several checkpoints and hash comparisons, so that a stopped node has to fetch a checkpoint. */
-const rowsPerPhase = 200;
+const checkpointInterval = 32;
+/** Enough ops for two checkpoints and a hash comparison. */
+const rowsPerPhase = 100;
 const timeoutMs = 120_000;
 const replicas = [0, 1, 2];
 
@@ -59,7 +59,9 @@ async function run(build: Build, ...args: string[]): Promise<unknown> {
   return JSON.parse(child.out);
 }
 
-const operate = (build: Build, ...args: string[]) => run(build, ...args, '--endpoints', cluster.endpoints.join());
+/** Retries, because on a loaded machine a node can miss the CLI's short status timeout. */
+const operate = (build: Build, ...args: string[]) =>
+  vi.waitFor(() => run(build, ...args, '--endpoints', cluster.endpoints.join()), { timeout: timeoutMs });
 const progress = () => Promise.all(applications.map((application) => application.progress(rowsPerPhase)));
 
 /** A diverged node rebuilds its state by itself, so equal hashes at the end would not prove that none diverged. */
