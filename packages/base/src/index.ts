@@ -2,6 +2,7 @@ export * from './assert.ts';
 export * from './bytes.ts';
 export * from './checkpoint.ts';
 export * from './checksum.ts';
+export * from './escape-controls.ts';
 export * from './ids.ts';
 export * from './limits.ts';
 export * from './name-resolver.ts';

@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { type Context, printJson } from './context.ts';
-import { exitCodeOf, reportOf, UsageFailure } from './failure.ts';
+import { exitCodeOf, printableMessage, reportOf, UsageFailure } from './failure.ts';
 import { line } from './terminal.ts';
 import { version } from './version.ts';
 
@@ -226,7 +226,7 @@ function explain(thrown: unknown, context: Context, json: boolean): number {
   const report = reportOf(error);
   if (json) printJson(context, { ok: false, error: report });
   const { colors } = context.terminal;
-  line(context.terminal.err, `${colors.red('error:')} ${report.message}`);
+  line(context.terminal.err, `${colors.red('error:')} ${printableMessage(error)}`);
   // Only a bug of ours has a stack worth showing.
   if (report.code === 'Unexpected' && typeof report['at'] === 'string')
     line(context.terminal.err, colors.dim(report['at']));

@@ -1,3 +1,5 @@
+import { escapeControls } from '@kimberlite/base';
+
 /** What is wrong with a configuration, for people: which key, what about it, and what to do. */
 export interface ConfigProblem {
   /** A warning does not stop the node. */
@@ -16,5 +18,10 @@ export function explainProblems(problems: readonly ConfigProblem[]): string {
     ...problems.filter((problem) => problem.severity === 'error'),
     ...problems.filter((problem) => problem.severity === 'warning'),
   ];
-  return ordered.map(({ severity, key, message, fix }) => `${severity}: ${key} ${message}\n  fix: ${fix}`).join('\n');
+  return ordered
+    .map(
+      ({ severity, key, message, fix }) =>
+        `${severity}: ${escapeControls(`${key} ${message}`)}\n  fix: ${escapeControls(fix)}`,
+    )
+    .join('\n');
 }

@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import type { Colors } from '../terminal.ts';
 
 /** In pino's numbers. */
@@ -50,9 +51,9 @@ export function showLine(
   const { colors, levelMin } = options;
   const who = colors.cyan(`node ${replica}`);
   const parsed = parse(text);
-  if (parsed === null) return text.trim() === '' ? null : `${who} ${text}`;
+  if (parsed === null) return text.trim() === '' ? null : `${who} ${escapeControls(text)}`;
   if (parsed.level < levelMin) return null;
   const { name } = parsed;
   const level = parsed.level >= 50 ? colors.red(name) : parsed.level >= 40 ? colors.yellow(name) : colors.dim(name);
-  return `${who} ${level} ${parsed.msg}${parsed.rest === '' ? '' : ` ${colors.dim(parsed.rest)}`}`;
+  return `${who} ${level} ${escapeControls(parsed.msg)}${parsed.rest === '' ? '' : ` ${colors.dim(escapeControls(parsed.rest))}`}`;
 }
