@@ -182,6 +182,12 @@ export function onRequestApplied<S>(r: Replica<S>, op: number, request: ClientRe
   for (const sequence of waiting) {
     const q = r.queries.get(sequence);
     if (q === undefined) continue;
+    // The client may repeat the skipped request in a new session, and must then repeat the query after it.
+    if (orderOf(r, q.query) === 'evicted') {
+      r.queries.delete(sequence);
+      notify(r, q.query.client, { type: 'evicted', session: q.query.session });
+      continue;
+    }
     // An inherited op may have been acknowledged by the primary before: others may know of all that is in it.
     const isWhole = op >= q.needed && op > r.inherited;
     const captured = isWhole ? captureOnTheWay(r, op) : null;
