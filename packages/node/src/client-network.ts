@@ -9,6 +9,7 @@ import { type Act, actionPath, serveAction } from './action-socket.ts';
 import type { Address } from './address.ts';
 import { actionHeader } from './admin-actions.ts';
 import { ClientLink } from './client-link.ts';
+import { FramePacer } from './frame-pacer.ts';
 import { listenOn } from './listen.ts';
 import type { NodeMetrics } from './metrics.ts';
 import type { PeerForwarding } from './peer-forwarding.ts';
@@ -43,6 +44,8 @@ export interface ClientNetworkOptions {
   readonly queueBytesTotalMax: number;
   readonly opened: (connection: ConnectionId) => void;
   readonly receive: (connection: ConnectionId, frame: Uint8Array) => void;
+  /** Called during a burst of frames, when reading the sockets alone can delay timers. */
+  readonly congested?: () => void;
   readonly closed: (connection: ConnectionId) => void;
   readonly journal: Journal;
   readonly metrics: NodeMetrics;
@@ -66,6 +69,7 @@ export class ClientNetwork implements Clients {
   /** After a failover all clients come at once: heartbeats and messages of peers go in between. */
   private readonly entrance = new FewATurn((turn) => setImmediate(turn), clientsPerTurn);
   private readonly saidToStrangers = new SaidLately();
+  private readonly frames: FramePacer<ConnectionId>;
   private lastId = 0;
   /** Added to connections with much waiting since the total was looked at. */
   private uncountedBytes = 0;
@@ -75,6 +79,9 @@ export class ClientNetwork implements Clients {
 
   constructor(options: ClientNetworkOptions) {
     this.options = options;
+    this.frames = new FramePacer((connection, frame) => {
+      if (this.links.has(connection)) options.receive(connection, frame);
+    }, options.congested);
     const server = createServer(upgradeServerOptions);
     options.budget.guard(server);
     server.on('request', (_request, response) => {
@@ -243,7 +250,7 @@ export class ClientNetwork implements Clients {
       events: {
         frame: (from, frame) => {
           metrics.count('client_frames_received_total', 1);
-          this.options.receive(from.id, frame);
+          this.frames.add(from.id, frame);
         },
         badFrame: (from, what) => this.onBadFrame(from, what),
         ended: (from) => this.onEnded(from),

@@ -451,6 +451,7 @@ class Node {
       act: (route, meant) => runAction(this.actions, route, { meant, own: clusterId }),
       queueBytesMax: clientQueueBytes,
       queueBytesTotalMax: clientQueueBytesTotal,
+      congested: () => this.timers.fireIfDue('heartbeat'),
       opened: (connection) => this.host.clientOpened(connection),
       receive: (connection, frame) => this.host.receiveClient(connection, frame),
       closed: (connection) => this.host.clientClosed(connection),

@@ -5,7 +5,10 @@ import type { HostTimer, Timers } from '@kimberlite/host';
  * of the process the heartbeats that arrived meanwhile count before the timeout that missed them does (pitfall 28).
  */
 export class NodeTimers implements Timers {
-  private readonly armed = new Map<HostTimer, { readonly timeout: NodeJS.Timeout | undefined }>();
+  private readonly armed = new Map<
+    HostTimer,
+    { readonly timeout: NodeJS.Timeout | undefined; readonly dueMs: number }
+  >();
   private readonly fired: (timer: HostTimer) => void;
   private closed = false;
 
@@ -24,10 +27,21 @@ export class NodeTimers implements Timers {
     };
     const isDue = (): void => void setImmediate(inTurn);
     // The platform has no timeout below a millisecond: work that goes on in the next turn would mostly wait.
-    const handle = { timeout: delayMs > 0 ? setTimeout(isDue, delayMs) : undefined };
+    const handle = {
+      timeout: delayMs > 0 ? setTimeout(isDue, delayMs) : undefined,
+      dueMs: performance.now() + delayMs,
+    };
     if (delayMs <= 0) isDue();
     this.armed.set(timer, handle);
   };
+
+  /** Fires a due timer without waiting for the sockets. Only for timers that send, never for timeouts. */
+  fireIfDue(timer: HostTimer): void {
+    const handle = this.armed.get(timer);
+    if (handle === undefined || performance.now() < handle.dueMs) return;
+    this.cancel(timer);
+    this.fired(timer);
+  }
 
   readonly cancel = (timer: HostTimer): void => {
     const handle = this.armed.get(timer);
