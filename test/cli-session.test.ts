@@ -200,7 +200,8 @@ describe('through the CLI', () => {
     };
     expect(wal.rows.map(({ op }) => op)).toEqual(wal.rows.map((_, i) => i + 1));
     expect(wal.rows.every(({ state }) => state === 'intact')).toBe(true);
-    const op = JSON.parse((await cli(['inspect', 'op', '2', node, '--json'])).out) as object;
+    // Ops 1 and 2 are the upgrade to the newest protocol version and the client's registration.
+    const op = JSON.parse((await cli(['inspect', 'op', '3', node, '--json'])).out) as object;
     expect(op).toMatchObject({
       intact: true,
       requests: [{ commands: [{ type: 'CreateTenant', tenantId: 1 }, {}, {}] }],

@@ -13,7 +13,7 @@ import { peerHelloSchema } from '../src/peer-hello.ts';
 /** What each protocol version says. Once a release has gone out with one, a change is a new version with a new line here. */
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
-  2: '19ae16653d8315b860034693ff1db8bc',
+  2: 'c917fbb69225a24d050ec35608ed61e5',
 };
 
 /** Greetings are the same for all versions: a change may only add what may be missing. */
