@@ -104,7 +104,8 @@ export class StorageWatch {
     this.stop();
     this.loss = loss;
     const fix =
-      'If the original files still exist, put them back and start the node again. Otherwise empty the directory and ' +
+      'If the original files still exist, put them back and start the node again. If only checkpoint files are missing, ' +
+      'just start it again. Otherwise move the directory aside and ' +
       'run `kimberlite recover` (a single node: `kimberlite restore`). Never start the node on an older copy.';
     listener.lost(new Error(`${loss} while the node was running, so it has stopped acknowledging writes. ${fix}`));
   }
