@@ -1,7 +1,8 @@
+import { crc32 } from '@kimberlite/base';
 import type { Grouping } from './aggregate.ts';
 import { wholeCells } from './columns.ts';
-import { indexPartsKey } from './index-entry.ts';
 import { namedKey } from './key.ts';
+import { keyBytesMax } from './limits.ts';
 import { estimateDistinct, sampleRows } from './row-sample.ts';
 import type { KernelState, TableState } from './state.ts';
 import { PackedRow } from './stored-row.ts';
@@ -19,6 +20,8 @@ const foldBytes = 512;
 /** Rows sampled to estimate an average size, and a number of groups. Either takes a few milliseconds at most. */
 const sizeSamples = 256;
 const groupSamples = 4_096;
+/** Tables of large rows get fewer samples: about this many bytes of them. */
+const sampledBytesMax = 2_097_152;
 
 /** Heap that a cell takes in addition to its array slot. The contents of a bytes value are outside the heap. */
 function cellBytes(cell: Cell): number {
@@ -34,8 +37,25 @@ const cellsBytes = (cells: readonly Cell[]): number => 48 + 8 * cells.length + s
 /** Leaves a packed row packed. Otherwise each sample would bias the next. */
 const packedCells = (row: StoredRow): readonly Cell[] | null => (row instanceof PackedRow ? row.peekPacked() : null);
 
-const keyOf = (table: TableState, places: readonly number[], row: StoredRow): string =>
-  places.length === 0 ? '' : indexPartsKey(table, places, wholeCells(table, packedCells(row) ?? row.cells));
+/** Text that distinguishes a cell from others and is about as long as its part of a key. */
+function keyPart(cell: Cell, lengthMax: number): string {
+  if (cell instanceof Uint8Array) {
+    const head = cell.subarray(0, lengthMax);
+    return String(crc32(head)).padEnd(head.length);
+  }
+  if (typeof cell !== 'string') return String(cell).padEnd(8);
+  const head = cell.slice(0, lengthMax);
+  return /[\u0080-\uffff]/.test(head) ? head.padEnd(Math.min(lengthMax, 3 * head.length)) : head;
+}
+
+/** A stand-in for a row's key. Encoding real keys would stall the primary on long values, which no key can hold anyway. */
+function keyOf(table: TableState, places: readonly number[], row: StoredRow): string {
+  if (places.length === 0) return '';
+  const cells = wholeCells(table, packedCells(row) ?? row.cells);
+  let key = '';
+  for (const place of places) key += `${keyPart(cells[place] ?? null, Math.max(0, keyBytesMax - key.length))}\0`;
+  return key;
+}
 
 /** Heap for one entry of an index on these columns. */
 export function indexEntryHeapBytes(table: TableState, places: readonly number[]): number {
@@ -47,7 +67,8 @@ export const groupHeapBytes = ({ folds }: Grouping): number => groupBytes + fold
 
 /** Heap for a projection of all the table's rows, of which `groupsBuilt` groups exist already. */
 export function projectionHeapBytes(table: TableState, grouping: Grouping, groupsBuilt: number): number {
-  const rows = [...sampleRows(table, groupSamples).values()];
+  const affordable = Math.floor((sampledBytesMax * table.rows.size) / Math.max(1, table.rowBytes));
+  const rows = [...sampleRows(table, Math.max(sizeSamples, Math.min(groupSamples, affordable))).values()];
   const distinctBytes = (places: readonly number[], eachBytes: number, built = 0): number => {
     const keys = rows.map((row) => keyOf(table, places, row));
     return Math.max(0, estimateDistinct(keys, table.rows.size) - built) * (eachBytes + meanLength(keys));
