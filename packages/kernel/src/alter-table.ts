@@ -13,17 +13,17 @@ import type { Column } from './value.ts';
 
 type Failure = KernelError | undefined;
 
-/** What still needs the column at this place, as people would name it. */
-function userOf(draft: Draft, table: TableState, place: number): string | undefined {
-  if (table.inKey[place]) return 'the primary key';
+/** What still needs the column at this place. */
+function userOf(draft: Draft, table: TableState, place: number): reject.DerivedName | 'primaryKey' | undefined {
+  if (table.inKey[place]) return 'primaryKey';
   const index = table.indexes.map((key) => draft.indexOf(key)).find(({ places }) => places.includes(place));
-  return index === undefined ? projectionOf(draft, table, place) : `index "${index.name}"`;
+  return index === undefined ? projectionOf(draft, table, place) : { kind: 'index', name: index.name };
 }
 
 /** A projection that names the column at this place, if there is one. */
-function projectionOf(draft: Draft, table: TableState, place: number): string | undefined {
+function projectionOf(draft: Draft, table: TableState, place: number): reject.DerivedName | undefined {
   const projection = table.projections.map((key) => draft.projectionOf(key)).find(({ places }) => places.has(place));
-  return projection === undefined ? undefined : `projection "${projection.name}"`;
+  return projection === undefined ? undefined : { kind: 'projection', name: projection.name };
 }
 
 function dropColumns(draft: Draft, table: TableState, names: readonly string[], columns: Column[]): Failure {

@@ -25,7 +25,7 @@ function indexPlaces(table: TableState, columns: readonly string[]): readonly nu
     const place = table.places.get(name);
     if (place === undefined) return reject.columnNotFound(table, name, columnNames(table));
     if (table.columns[place]?.type === 'json') {
-      return reject.jsonHasNoOrder(table, name, 'an index');
+      return reject.jsonHasNoOrder(table, name, 'index');
     }
     places.push(place);
   }

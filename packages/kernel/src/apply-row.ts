@@ -93,7 +93,7 @@ function fillKey(table: TableState, key: Row, cells: Cell[]): Failure {
 
 /** Why there can be no row with this key. Asked before the key is named in any other rejection, which may be remembered. */
 function keyProblem(table: TableState, key: string): Failure {
-  return key.length > keyBytesMax ? reject.rowTooLarge(table, 'primary key', key.length, keyBytesMax) : undefined;
+  return key.length > keyBytesMax ? reject.rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
 }
 
 /** The primary key as people see it. */

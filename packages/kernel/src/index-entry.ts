@@ -40,7 +40,7 @@ export function entryProblem(
   cells: readonly Cell[],
 ): KernelError | undefined {
   if (parts.length > keyBytesMax) {
-    return reject.rowTooLarge(table, `key in index "${index.name}"`, parts.length, keyBytesMax);
+    return reject.rowTooLarge(table, { kind: 'index', name: index.name }, parts.length, keyBytesMax);
   }
   if (!index.unique || index.places.some((place) => cells[place] === null)) return undefined;
   const at = index.entries.ascend(parts);

@@ -130,7 +130,7 @@ export function groupGrowth(projection: ProjectionState, table: TableState, stor
   const { grouping, view, name } = projection;
   const key = groupKey(table, grouping, row.cells);
   const longest = Math.max(key.length, longestKey(grouping, row.cells));
-  if (longest > keyBytesMax) return reject.rowTooLarge(table, `key in projection "${name}"`, longest, keyBytesMax);
+  if (longest > keyBytesMax) return reject.rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
   const found = view.rows.get(key);
   if (found instanceof Group) return found.growth(row.cells);
   const group = Group.around(grouping, row.cells, 0, null);

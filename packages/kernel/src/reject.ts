@@ -125,11 +125,20 @@ export const sessionsElsewhere = defineRejection('sessionsElsewhere', () =>
   stateTransitionFailed('$sessions shows the sessions of a running node: ask by a query, not by a command in the log'),
 );
 
-/** `user`: what needs the column, such as `index "by_name"`. */
-export const columnInUse = defineInTable('columnInUse', (at: TableName, column: string, user: string) =>
-  stateTransitionFailed(
-    `column "${column}" of table "${at.name}" is in ${user}, and stays as it is until that is dropped`,
-  ),
+/** The index or projection that something belongs to. */
+export interface DerivedName {
+  readonly kind: 'index' | 'projection';
+  readonly name: string;
+}
+
+const showDerived = ({ kind, name }: DerivedName): string => `${kind} "${name}"`;
+
+export const columnInUse = defineInTable(
+  'columnInUse',
+  (at: TableName, column: string, user: DerivedName | 'primaryKey') =>
+    stateTransitionFailed(
+      `column "${column}" of table "${at.name}" is in ${user === 'primaryKey' ? 'the primary key' : showDerived(user)}, and stays as it is until that is dropped`,
+    ),
 );
 
 const typeMismatch = (at: TableName, column: string, expected: string, got: string): KernelError => ({
@@ -143,10 +152,10 @@ const typeMismatch = (at: TableName, column: string, expected: string, got: stri
   got,
 });
 
-/** `use`: what compares values, such as `orderBy`. */
+/** `use`: `index`, or the part of a query that compares values, such as `orderBy`. */
 export const jsonHasNoOrder = defineInTable('jsonHasNoOrder', (at: TableName, column: string, use: string) => ({
   ...typeMismatch(at, column, 'values that have an order', 'json'),
-  message: `column "${column}" of table "${at.name}" is json, which has no order and cannot be used for ${use}; use another column`,
+  message: `column "${column}" of table "${at.name}" is json, which has no order and cannot be used for ${use === 'index' ? 'an index' : use}; use another column`,
 }));
 
 export const notNullViolation = defineInTable('notNullViolation', (at: TableName, column: string) => ({
@@ -187,11 +196,13 @@ export const rowNotFound = defineInTable('rowNotFound', (at: TableName, key: Row
   key,
 }));
 
+const sizedParts = { row: 'row', schema: 'schema', primaryKey: 'primary key' } as const;
+
 export const rowTooLarge = defineInTable(
   'rowTooLarge',
-  (at: TableName, what: string, bytes: number, bytesMax: number) => ({
+  (at: TableName, what: keyof typeof sizedParts | DerivedName, bytes: number, bytesMax: number) => ({
     code: 'RowTooLarge',
-    message: `the ${what} for table "${at.name}" takes ${bytes} bytes and may take ${bytesMax}; split it or keep large values elsewhere`,
+    message: `the ${typeof what === 'string' ? sizedParts[what] : `key in ${showDerived(what)}`} for table "${at.name}" takes ${bytes} bytes and may take ${bytesMax}; split it or keep large values elsewhere`,
     retryable: false,
     tenantId: at.tenantId,
     table: at.name,

@@ -160,5 +160,5 @@ test('the stable encoding decodes to the same values as that of msgpackr', () =>
 
 test('the stored form of version 2 is fixed', () => {
   const all = cases.flatMap(({ requests }) => run(requests, () => 2).stored.slice(-2));
-  expect(sha256Hasher(concatBytes(all))).toMatchInlineSnapshot(`"03aba3a6e87b9a769a9345d7f4a5c8ac"`);
+  expect(sha256Hasher(concatBytes(all))).toMatchInlineSnapshot(`"d423c13dcced77e6ad02de5d3d699d9f"`);
 });
