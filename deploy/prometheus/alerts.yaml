@@ -84,10 +84,15 @@ groups:
         annotations: { summary: "The clock of {{ $labels.instance }} agrees with no majority. runbook.md: clocks" }
       - alert: KimberliteClockJumped
         # A restart of a majority would adopt the jump, and log time cannot go back.
-        expr: kimberlite_clock_jump_seconds > 0
+        expr: kimberlite_clock_jump_seconds >= 60
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is ignoring a clock jump of {{ $value }} s. docs/operations/clocks.md" }
+      - alert: KimberliteClockStepped
+        expr: kimberlite_clock_jump_seconds > 0 < 60
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} is ignoring a clock step of {{ $value }} s. docs/operations/clocks.md" }
       - alert: KimberliteLogTimeAhead
         expr: kimberlite_log_time_ahead_seconds > 0
         for: 1m
