@@ -37,6 +37,7 @@ export interface ClientNetworkOptions {
   readonly budget: SocketBudget;
   readonly forwarding: Pick<PeerForwarding, 'open'>;
   readonly isPrimary: () => boolean;
+  readonly allowsActions: boolean;
   readonly act: Act;
   /** For one connection. */
   readonly queueBytesMax: number;
@@ -56,6 +57,8 @@ export interface ClientNetworkOptions {
  * to sum up a thousand slow clients for each of the thousand that a change is told to would take the node a third of a second.
  */
 const worthCountingBytes = 262_144;
+
+const isActionUpgrade = ({ request }: Upgrade): boolean => request.url?.split('?', 1)[0] === actionPath;
 
 /** Client connections, and the port they come in by. Numbers are never used twice. */
 export class ClientNetwork implements Clients {
@@ -183,7 +186,7 @@ export class ClientNetwork implements Clients {
     refuseUpgrade(socket, status, why);
   }
 
-  /** Refuses the upgrade and returns false unless there is capacity for it. */
+  /** Refuses the upgrade and returns false unless it is allowed and there is capacity for it. */
   private admit(upgrade: Upgrade, purpose: 'serve' | 'forward'): boolean {
     const { connectionsMax, descriptorsMax, isPrimary } = this.options;
     const served = this.links.size + this.actions.size + (purpose === 'serve' ? 1 : 0);
@@ -192,7 +195,10 @@ export class ClientNetwork implements Clients {
     // Without a reserve for that, a full backup would hold clients of which none can write.
     const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
     if (this.stopped) this.refuse(upgrade, 503, 'stopping', 'this node stops; use another one');
-    else if (Math.max(served, forwarded) > connectionsMax) {
+    else if (isActionUpgrade(upgrade) && !this.options.allowsActions) {
+      const why = 'operator actions are denied on the client port; use the admin port or set clientPortActions: allow';
+      this.refuse(upgrade, 403, 'action-denied', why);
+    } else if (Math.max(served, forwarded) > connectionsMax) {
       this.refuse(upgrade, 503, 'too-many', `${connectionsMax} connections are open already: clientsMax on this node`);
     } else if (served + 2 * forwarded + reserve > descriptorsMax) {
       const why = `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
@@ -224,7 +230,7 @@ export class ClientNetwork implements Clients {
 
   private serve(upgrade: Upgrade): void {
     const { request, socket, head } = upgrade;
-    const isAction = request.url?.split('?', 1)[0] === actionPath;
+    const isAction = isActionUpgrade(upgrade);
     const cluster = request.headers[actionHeader];
     if (isAction && cluster === undefined) {
       return this.refuse(upgrade, 403, 'bad-url', `${actionPath} is for the kimberlite command; connect clients to /`);

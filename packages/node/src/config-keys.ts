@@ -30,6 +30,11 @@ export const configKeys = [
     about: "origins of web pages that may connect (default: the cluster's dashboards)",
   },
   { key: 'allowedHosts', kind: 'list', about: 'further host names under which this node may be addressed' },
+  {
+    key: 'clientPortActions',
+    kind: 'text',
+    about: 'allow or deny operator actions on the client port (default allow; deny if only `admin` is on loopback)',
+  },
   { key: 'peerSecret', kind: 'text', about: 'shared secret by which replicas prove themselves to each other' },
   { key: 'logLevel', kind: 'text', about: 'debug, info, warn or error (default info)' },
   { key: 'peerQueueBytes', kind: 'number', about: 'bytes waiting for one peer before messages to it are dropped' },

@@ -125,6 +125,10 @@ const level = parsedText<LogLevel>(
     refuse(`is unknown (${quote(value)})`, `Use one of ${levels.join(', ')}.`),
 );
 
+const permission = parsedText<'allow' | 'deny'>((value, refuse) =>
+  value === 'allow' || value === 'deny' ? value : refuse(`is unknown (${quote(value)})`, 'Use allow or deny.'),
+);
+
 const dataDir = parsedText<string>((value, refuse) => {
   if (value === '' || value.includes('\0')) {
     return refuse('is not a path', 'Write the path of a directory that belongs to this node alone.');
@@ -156,6 +160,7 @@ export const configSchema = z.strictObject({
   advertisedAdmin: url(['http:', 'https:'], '"http://db-0.example.com:7021"').optional(),
   allowedOrigins: list(origin, 'origins').optional(),
   allowedHosts: list(allowedHost, 'host names').optional(),
+  clientPortActions: permission.optional(),
   peerSecret: secret.optional(),
   logLevel: level.optional(),
   peerQueueBytes: queueBytes.optional(),

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { type ClusterId, err, ok, type ReplicaId, type Result } from '@kimberlite/base';
 import { scrubSecondsDefault } from '@kimberlite/host';
-import type { Address } from './address.ts';
+import { type Address, isLoopback } from './address.ts';
 import { configKeys, type ConfigKeyName, flagOf, nearestName, variableOf } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import { checkRelations } from './config-relations.ts';
@@ -34,6 +34,8 @@ export interface NodeConfig {
   readonly clientQueueBytes: number;
   readonly clientQueueBytesTotal: number;
   readonly clientsMax: number;
+  /** Whether the client port serves `transfer`, `member` and `recover`. `allowsClientPortActions` has the default. */
+  readonly clientPortActions?: 'allow' | 'deny' | undefined;
   /** Ops between two checkpoints: fixed by `format`, and the same on all nodes. Null: the default, or as it was formatted. */
   readonly checkpointInterval: number | null;
   /** Seconds in which the whole disk is read once. */
@@ -135,6 +137,7 @@ function withDefaults(values: ConfigValues): NodeConfig {
     clientQueueBytesTotal: values.clientQueueBytesTotal ?? 256 * mebibyte,
     // 10,000 clients, plus this node's share of their watch connections.
     clientsMax: values.clientsMax ?? 16_384,
+    clientPortActions: values.clientPortActions,
     checkpointInterval: values.checkpointInterval ?? null,
     scrubSeconds: values.scrubSeconds ?? scrubSecondsDefault,
     stopGraceMs: values.stopGraceMs ?? 5000,
@@ -142,3 +145,9 @@ function withDefaults(values: ConfigValues): NodeConfig {
 }
 
 export type { ConfigKeyName };
+
+/** An admin port that is kept on loopback beside a public client port shows that clients are not meant to be operators. */
+export function allowsClientPortActions({ clientPortActions, admin, client }: NodeConfig): boolean {
+  if (clientPortActions !== undefined) return clientPortActions === 'allow';
+  return !isLoopback(admin.host) || isLoopback(client.host);
+}

@@ -25,7 +25,7 @@ import { type AdminActions, type ChangeAnswer, type ReplaceAnswer, runAction } f
 import { AdminHttp, type Pages } from './admin-http.ts';
 import { ClientNetwork } from './client-network.ts';
 import { createClock } from './clock.ts';
-import type { NodeConfig } from './config.ts';
+import { allowsClientPortActions, type NodeConfig } from './config.ts';
 import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './descriptors.ts';
 import { createJournal } from './journal.ts';
@@ -448,6 +448,7 @@ class Node {
       budget: new SocketBudget('client', this.descriptors.sockets.client, this.journal),
       forwarding: this.peers.forwarding,
       isPrimary: () => this.host.status()?.role === 'primary',
+      allowsActions: allowsClientPortActions(this.config),
       act: (route, meant) => runAction(this.actions, route, { meant, own: clusterId }),
       queueBytesMax: clientQueueBytes,
       queueBytesTotalMax: clientQueueBytesTotal,

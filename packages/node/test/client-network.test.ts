@@ -6,6 +6,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { Access } from '../src/access.ts';
 import { ClientLink } from '../src/client-link.ts';
+import { requestAction } from '../src/action-socket.ts';
 import { ClientNetwork, type ClientNetworkOptions } from '../src/client-network.ts';
 import { clientsPerTurn, handshakeTimeoutMs, idleConnectionsMax } from '../src/socket-limits.ts';
 import { SocketBudget } from '../src/socket-budget.ts';
@@ -36,6 +37,7 @@ async function server(bounds: Bounds = {}) {
     budget: new SocketBudget('client', (bounds.connectionsMax ?? 10) + idleConnectionsMax, journal),
     forwarding: { open: () => err('there are no peers') },
     isPrimary: () => true,
+    allowsActions: false,
     act: async () => null,
     queueBytesMax: 1_000_000,
     queueBytesTotalMax: 10_000_000,
@@ -383,4 +385,11 @@ describe('a client that does not read its replies', () => {
     await eventually('it is closed', () => closed.length === 1, 20_000);
     expect(journal.text()).toContain('does not read its replies');
   });
+});
+
+it.each([0, 1])('refuses an operator action for replica %i where actions are denied', async (replica) => {
+  const { port, journal } = await server();
+  const result = await requestAction({ endpoint: `ws://127.0.0.1:${port}`, cluster: 'c', replica, route: '/transfer' });
+  expect(result.type).toBe('not-delivered');
+  expect(journal.text('warn')).toContain('clientPortActions');
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { configKeys, flagOf, variableOf } from '../src/config-keys.ts';
 import { explainProblems } from '../src/config-problem.ts';
-import { checkConfig, loadConfig } from '../src/config.ts';
+import { allowsClientPortActions, checkConfig, loadConfig } from '../src/config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-config-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -35,6 +35,7 @@ describe('sources', () => {
   it('takes the flag before the variable before the file before the default, for every key', () => {
     const samples: Record<string, readonly [string, string, string]> = {
       clusterId: ['1'.repeat(32), '2'.repeat(32), '3'.repeat(32)],
+      clientPortActions: ['allow', 'deny', 'allow'],
       replica: ['0', '1', '2'],
       dataDir: ['/a', '/b', '/c'],
       client: ['h:1111', 'h:1112', 'h:1113'],
@@ -207,4 +208,15 @@ describe('messages name the key, what is wrong and the fix', () => {
     expect(text).toMatch(message);
     expect(text).not.toMatch(/^error/m);
   });
+});
+
+it.each([
+  [{}, true],
+  [{ clientPortActions: 'deny' }, false],
+  [{ client: '10.0.0.2:7001' }, false],
+  [{ client: '10.0.0.2:7001', clientPortActions: 'allow' }, true],
+  [{ client: '10.0.0.2:7001', admin: '10.0.0.2:7021' }, true],
+])('with %o, operator actions on the client port are allowed: %s', (values, isAllowed) => {
+  const checked = checkConfig({ ...good, ...values });
+  expect(checked.ok ? allowsClientPortActions(checked.value.config) : checked.error).toBe(isAllowed);
 });
