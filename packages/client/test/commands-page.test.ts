@@ -19,7 +19,8 @@ import { expect, it } from 'vitest';
 import { connect } from '../src/index.ts';
 import { freePort, OneNodeServer } from './one-node-server.ts';
 
-const page = readFileSync(new URL('../COMMANDS.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/reference/commands.md', import.meta.url), 'utf8');
+const limits = readFileSync(new URL('../../../docs/reference/limits.md', import.meta.url), 'utf8');
 const examples = [...page.matchAll(/```json\n(.*?)```/gs)]
   .flatMap(([, block = '']) => block.trim().split('\n'))
   .map((line) => JSON.parse(line) as { readonly type?: string });
@@ -35,10 +36,10 @@ it('every example of the page works, in the order in which they stand there', as
   await server.stop();
 });
 
-it('the page has every command, and the bounds as they are', () => {
+it('the reference has every command and the current limits', () => {
   const shown = new Set(examples.map(({ type }) => type));
   expect(commandTypes.filter((type) => !shown.has(type))).toEqual([]);
-  const table = page.slice(page.indexOf('## How much'));
+  const table = limits.slice(limits.indexOf('## Sizes'), limits.indexOf('## History'));
   const bounds = [
     [commandsPerRequestMax, requestBodyBytesMax, transactionPartsMax, rowBytesMax, keyBytesMax],
     [columnsMax, keyColumnsMax, indexesPerTableMax, tablesPerTenantMax, tenantsMax],

@@ -34,7 +34,7 @@ const insert = (row: Record<string, string | number | null>, more: object = {}):
 
 export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
   TenantNotFound: {
-    when: 'The tenant does not exist, or not any more.',
+    when: 'The tenant does not exist.',
     by: [{ type: 'CreateTable', tenantId: 2, table: 't', columns: { id: 'int' }, primaryKey: ['id'] }],
   },
   TenantAlreadyExists: {
@@ -42,7 +42,7 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [{ type: 'CreateTenant', tenantId: 1, name: 'school' }],
   },
   InvalidTenantId: {
-    when: 'What is given cannot be the number of a tenant.',
+    when: 'The value is not a valid tenant id.',
     by: [{ type: 'CreateTenant', tenantId: -1, name: 'nobody' }],
   },
   TableNotFound: {
@@ -58,7 +58,7 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [{ type: 'DropIndex', tenantId: 1, index: 'byBirth' }],
   },
   IndexAlreadyExists: {
-    when: 'The tenant has an index of that name, on whatever table.',
+    when: 'The tenant has an index of that name, on any table.',
     by: [{ type: 'CreateIndex', tenantId: 1, table: 'patients', index: 'byName', columns: ['born'] }],
   },
   ProjectionNotFound: {
@@ -74,11 +74,11 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [{ type: 'AlterTable', tenantId: 1, table: 'patients', add: { name: 'text?' } }],
   },
   TypeMismatch: {
-    when: 'The column is of another type than the value.',
+    when: 'The value does not have the type of its column.',
     by: [insert({ id: 'two', name: 'Eva' })],
   },
   NotNullViolation: {
-    when: 'A column that takes no null gets none, or no value and has no default.',
+    when: 'A non-nullable column is null, or is omitted and has no default.',
     by: [insert({ id: 2 })],
   },
   DuplicateKey: {
@@ -94,23 +94,23 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [{ type: 'Delete', tenantId: 1, table: 'patients', key: { id: 2 } }],
   },
   RowTooLarge: {
-    when: 'The row, or one of its keys, takes more bytes than it may.',
+    when: 'The row or one of its keys exceeds its size limit.',
     by: [insert({ id: 2, name: 'x'.repeat(2_000) })],
   },
   PreconditionFailed: {
-    when: 'The row is not of the version that `ifVersion` names: somebody has changed it.',
+    when: 'The row does not match `ifVersion` or a precondition of the transaction.',
     by: [{ type: 'Update', tenantId: 1, table: 'patients', key: { id: 1 }, set: { name: 'Eva' }, ifVersion: 1 }],
   },
   QuotaExceeded: {
-    when: 'The state of the cluster, or of the tenant, or the heap of a node has no room: deletes and reads go on. Or the tenant has its number of rows or tables, or has used its commands of this second (`scope`: `cluster`, `tenant`, `heap`, `rows`, `tables`, `rate`).',
+    when: 'A limit is reached. `scope` names it: `cluster` (budget), `tenant` (bytes), `heap`, `rows`, `tables` or `rate`. Size limits do not block reads or deletes.',
     by: [{ type: 'SetBudget', budgetBytes: 1 }, insert({ id: 2, name: 'Eva' })],
   },
   QueryTooExpensive: {
-    when: 'A query looked at as much as one may, and has no answer yet.',
+    when: 'The query reached its work limit before it had an answer.',
     by: { query: { tenantId: 1, table: 'large', where: { value: 'nowhere' } } },
   },
   PositionUnavailable: {
-    when: 'The past that a query asks for is not kept any more, or not there yet.',
+    when: 'The requested position is no longer retained, was lost in a restore, or is in the future.',
     by: { query: { tenantId: 1, table: 'patients', at: { position: 99 } } },
   },
   DuplicateIdempotencyId: {
@@ -118,26 +118,25 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [insert({ id: 2, name: 'Eva' }, { idempotencyId: 'req-1' })],
   },
   InvalidCommand: {
-    when: 'The command or query is not one: `path` says where.',
+    when: 'The command or query is malformed; `path` names the field.',
     by: [{ type: 'Insert', tenantId: 1, table: '', row: {} }],
   },
   StateTransitionFailed: {
-    when: 'The state does not allow it; `reason` says why. (Retryable of a projection that is still built.)',
+    when: 'The current state forbids it; see `reason`. Retryable for a projection that is still building.',
     by: [{ type: 'AlterTable', tenantId: 1, table: 'patients', drop: ['name'] }],
   },
 };
 
 /** When the client itself gives up, or was told to go. */
 export const failures: { readonly [Code in ClientErrorCode]: string } = {
-  Timeout: 'The time of the call was over (`timeoutMs`).',
+  Timeout: 'The call exceeded `timeoutMs`.',
   Aborted: "The caller's `AbortSignal` fired.",
-  Overloaded: 'The client, or the primary, has too much to do.',
-  DiskFull: 'No majority has room on its disks. Reads are answered; writes go on by themselves once there is room.',
-  SessionEvicted: 'More clients than the cluster remembers were active while the call was under way.',
+  Overloaded: 'A queue in the client or the primary is full.',
+  DiskFull: 'No majority has free disk space. Reads continue, and writes resume when there is space.',
+  SessionEvicted: 'The cluster evicted the session while the call was in flight.',
   Closed: 'The client was closed.',
-  RequestTooLarge: 'One command or query is larger than a request may be.',
+  RequestTooLarge: 'One command or query exceeds the request size limit.',
   ConnectFailed: 'No endpoint answered in time: check the addresses, and `kimberlite status`.',
-  Resync:
-    'A watch cannot go on without a gap: what comes next is not kept any more (`oldest` says where one can begin), its `where` names a column that the table has no more, or the cluster was restored.',
-  ProtocolError: 'The other side said something that makes no sense: is it a Kimberlite node, of a release that fits?',
+  Resync: 'A watch cannot continue without a gap. See [Resync](../guides/watches.md#resync).',
+  ProtocolError: 'The reply was invalid. Check that the endpoint is a Kimberlite node of a compatible release.',
 };

@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { Kernel } from '../../kernel/test/kernel.ts';
 import { before, failures, type Provoked, rejections } from './error-catalogue.ts';
 
-// ERRORS.md is written by this test: UPDATE_ERRORS=1 npx vitest run packages/client/test/errors.test.ts
-const page = fileURLToPath(new URL('../ERRORS.md', import.meta.url));
+// This test generates the page: UPDATE_ERRORS=1 npx vitest run packages/client/test/errors.test.ts
+const page = fileURLToPath(new URL('../../../docs/reference/errors.md', import.meta.url));
 
 /** More rows than one query may look at. */
 function withLargeTable(kernel: Kernel): void {
@@ -42,24 +42,23 @@ function written(): string {
   const own = Object.entries(failures).map(([code, when]) => `| \`${code}\` | ${when} |`);
   return `# Errors
 
-A call that fails rejects with a \`KimberliteError\`; the command line prints the same as JSON. Scripts decide by three of its
-fields, which are stable:
+A call that fails rejects with a \`KimberliteError\`; the CLI prints the same as JSON. Three fields are stable:
 
 - \`code\`: one of those below.
-- \`outcome\`: \`not-applied\`, or \`unknown\`: the command may have taken effect, or still may. Look before trying again.
+- \`outcome\`: \`not-applied\`, or \`unknown\`: the command may have taken effect, or still may. See [retries](../guides/sdk.md#errors-and-retries).
 - \`retryable\`: the same call may succeed later, and calling again cannot apply it twice.
 
 ## Rejections
 
-The cluster says no, the same on every replica, and nothing has changed (\`not-applied\`).
+A rejected command changes nothing (\`not-applied\`).
 
-| code | when | retryable | for example |
+| Code | Cause | Retryable | Example |
 | --- | --- | --- | --- |
 ${rows.join('\n')}
 
 ## Failures
 
-| code | when |
+| Code | Cause |
 | --- | --- |
 ${own.join('\n')}
 `;

@@ -6,9 +6,9 @@ import { transfer } from './transfer.ts';
 
 const textOf = (file: string): string => readFileSync(new URL(file, import.meta.url), 'utf8');
 
-it('the README has the transfer that is tested', () => {
+it('the guide has the transfer that is tested', () => {
   const [, example = ''] = textOf('./transfer.ts').split('export ');
-  expect(textOf('../README.md')).toContain(example);
+  expect(textOf('../../../docs/guides/transactions.md')).toContain(example);
 });
 
 it('transfers at the same time lose nothing, and each takes effect once', async () => {

@@ -1,6 +1,6 @@
 import { KimberliteError, type Tenant } from '../src/index.ts';
 
-// The example of README.md, word for word.
+// The example of docs/guides/transactions.md, word for word.
 
 export async function transfer(bank: Tenant, id: string, from: number, to: number, amount: number): Promise<void> {
   if (from === to) throw new Error('from one account to another');
@@ -9,7 +9,7 @@ export async function transfer(bank: Tenant, id: string, from: number, to: numbe
   for (;;) {
     const payer = await accounts.get({ id: from }, { select });
     const payee = await accounts.get({ id: to }, { select });
-    // Looked for last: whoever sees balances that this very transfer has changed finds it here.
+    // Check this last: if the balances already include this transfer, its row exists too.
     if ((await bank.table('transfers').get({ id })) !== null) return;
     if (payer === null || payee === null || payer.balance < amount)
       throw new Error('no such account, or not enough in it');
@@ -21,7 +21,7 @@ export async function transfer(bank: Tenant, id: string, from: number, to: numbe
           .update({ id: to }, { balance: payee.balance + amount }, { ifVersion: payee.$version });
       });
     } catch (error) {
-      // Somebody was faster: read again and decide anew. Or this very transfer is there already.
+      // Another client changed an account or made this transfer first: read again.
       const isOvertaken =
         error instanceof KimberliteError && ['PreconditionFailed', 'DuplicateKey'].includes(error.code);
       if (!isOvertaken) throw error;

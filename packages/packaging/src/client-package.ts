@@ -1,4 +1,4 @@
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeEntryPoints } from './entry-points.ts';
 import { readManifest, writeManifest } from './manifest.ts';
@@ -10,8 +10,9 @@ export function writeClientPackage(repository: string, destination: string): voi
   writeEntryPoints(join(destination, 'dist'));
   vendor(source, join(destination, 'dist'));
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
-  for (const page of ['README.md', 'COMMANDS.md', 'ERRORS.md'])
-    copyFileSync(join(source, page), join(destination, page));
+  cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
+  const readme = readFileSync(join(source, 'README.md'), 'utf8');
+  writeFileSync(join(destination, 'README.md'), readme.replaceAll('](../../docs/', '](docs/'));
   const { name, version, description, license } = readManifest(source);
   writeManifest(destination, {
     name,
@@ -20,7 +21,7 @@ export function writeClientPackage(repository: string, destination: string): voi
     license,
     type: 'module',
     engines: readManifest(repository).engines,
-    files: ['dist', '*.md'],
+    files: ['dist', 'docs'],
     main: './dist/client.cjs',
     types: './dist/client.d.ts',
     exports: {
