@@ -198,7 +198,7 @@ function apply(
   return {
     state: run.state,
     reply,
-    storedReply: stable?.storedReply ?? reply,
+    ...(stable && stable.storedReply !== reply && { storedReply: stable.storedReply }),
     effects: run.effects,
     ...(checkpoint && { checkpoint }),
     ...(compact && { compact }),
