@@ -168,14 +168,17 @@ describe('starting again', () => {
 
   it('does not start a node again that was removed from the cluster', async () => {
     const dev = await startDev(data(), basePort);
-    const removed = await cli(['member', 'remove', '2', '--endpoints', dev.endpoints]);
+    // The primary cannot be removed, and any node may have won the first view change.
+    const status = await cli(['status', '--json', '--endpoints', dev.endpoints]);
+    const backup = (JSON.parse(status.out) as { primary: number }).primary === 2 ? 1 : 2;
+    const removed = await cli(['member', 'remove', String(backup), '--endpoints', dev.endpoints]);
     expect([removed.code, removed.err]).toEqual([0, '']);
-    await until('its process has ended', async () => portIsFree(basePort + 2), 30_000);
+    await until('its process has ended', async () => portIsFree(basePort + backup), 30_000);
     // The next message of the supervisor is about another node.
     const [first = 0] = await nodePids(dev.endpoints);
     process.kill(first, 'SIGKILL');
     await until('a node is started again', () => dev.process.err.includes('starting it again'), 30_000);
-    expect(`${dev.process.out}${dev.process.err}`).not.toContain('node 2 ended');
+    expect(`${dev.process.out}${dev.process.err}`).not.toContain(`node ${backup} ended`);
     await dev.stop();
   });
 

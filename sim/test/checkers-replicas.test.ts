@@ -287,7 +287,8 @@ const execution: Record<string, Rejected> = {
       {
         twist: onReplica1((applied) => {
           const outcome = { ok: true, position: 3, op: 3, timestamp: 3000, isReplay: false } as const;
-          return { ...applied, reply: encodeOutcomes([outcome]) };
+          const reply = encodeOutcomes([outcome]);
+          return { ...applied, reply, storedReply: reply };
         }),
       },
     ),

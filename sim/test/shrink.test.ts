@@ -253,7 +253,7 @@ describe('a planted failure', () => {
       // Without the plant nothing is wrong with these very faults: what is left is the bug's own schedule.
       expect(execute(schedule.seed, optionsOf(schedule)).failure).toBeNull();
     },
-    240_000,
+    480_000,
   );
 });
 

@@ -6,14 +6,18 @@ import { readsBeforeInherited } from './plants.ts';
  * `crashUs`. Replica 2 restarts, so it forgets that they are committed. As the next primary it answers reads while the
  * slow disk of replica 0 delays their commit.
  */
-export const staleReadAfter = (crashUs: number, outage: 'crash' | 'pause' = 'crash'): Omit<RunOptions, 'ploy'> => ({
+export const staleReadAfter = (
+  crashUs: number,
+  outage: 'crash' | 'pause' = 'crash',
+  keys = 1,
+): Omit<RunOptions, 'ploy'> => ({
   nodes: 3,
   seconds: crashUs / 1_000_000 + 2,
   faults: [],
   plants: readsBeforeInherited,
   plan: {
     clients: ['sdk', 'plain', 'sdk', 'plain', 'sdk'],
-    workload: { keys: 1, window: 1, thinkUs: 30_000, plenty: 10_000, readRate: 0.5, sharedRate: 0 },
+    workload: { keys, window: 1, thinkUs: 30_000, plenty: 10_000, readRate: 0.5, sharedRate: 0 },
   },
   script: [
     { kind: 'one-way', atUs: crashUs - 100_000, links: [[1, 0]], forUs: 100_000 },

@@ -16,12 +16,14 @@ const parts = { script: page('main.js'), style: page('page.css') };
 const execute: Execute = (seed, options) => runSeed(seed, options, nodeHasher);
 
 function staleRead(): ReportData {
-  const options = staleReadAfter(1_500_000, 'pause');
+  const options = staleReadAfter(1_500_000, 'pause', 8);
   for (let seed = 7; seed < 60; seed++) {
     const run = recordRun(seed, options, execute);
     if (run.result.failure?.kind !== 'stale-read') continue;
     const facts = [['events', String(run.result.stats.events)]] as const;
-    return buildReport({ run, replay: `kimberlite sim --seed ${seed} --runs 1 --nodes 3`, facts });
+    const report = buildReport({ run, replay: `kimberlite sim --seed ${seed} --runs 1 --nodes 3`, facts });
+    // Two calls are marked when the read missed a write to another row.
+    if (report.calls.filter(({ suspect }) => suspect).length === 2) return report;
   }
   throw new Error('no seed is caught by stale-read');
 }
@@ -74,12 +76,12 @@ describe('the page of a failing run', () => {
     expect(red.length).toBeGreaterThan(100);
     expect(Math.min(...red.map(({ y }) => y))).toBeGreaterThan(34);
     expect(Math.max(...red.map(({ y }) => y))).toBeLessThan(box?.height ?? 0);
-    const suspect = opened.page.locator('#register .suspect').last();
+    const suspect = opened.page.locator('#register .suspect[aria-label*=": get"]');
     expect(await suspect.isVisible()).toBe(true);
     expect(await suspect.getAttribute('aria-label')).toContain(`violation: ${reader}, call ${staleGet.id}: get`);
     // And beside it what was acknowledged before it began, on whatever row that was.
     expect(await opened.page.locator('#register .suspect').count()).toBe(2);
-    const acknowledged = opened.page.locator('#register .suspect').first();
+    const acknowledged = opened.page.locator('#register .suspect:not([aria-label*=": get"])');
     expect(await acknowledged.isVisible()).toBe(true);
     expect(await acknowledged.getAttribute('aria-label')).toMatch(/, done at position \d+/);
   });
@@ -117,7 +119,7 @@ describe('the page of a failing run', () => {
   test('leads from a call to its place in the diagram', async () => {
     const { page: at } = opened;
     await at.click('#register-focus');
-    const suspect = at.locator('#register .suspect').last();
+    const suspect = at.locator('#register .suspect[aria-label*=": get"]');
     await suspect.focus();
     await at.keyboard.press('Enter');
     expect(await seen('#details h3')).toMatch(/^get \w+\/\d+: found/);
