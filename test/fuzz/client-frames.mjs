@@ -109,7 +109,7 @@ export const fatal = {
     frame[random.below(4)] ^= 0xff;
     return frame;
   },
-  'wrong version': (random) => seal(bodyOf(genuine(random)), { version: 2 + random.below(60_000) }),
+  'wrong version': (random) => seal(bodyOf(genuine(random)), { version: 3 + random.below(60_000) }),
   'wrong length': (random) => seal(bodyOf(genuine(random)), { length: random.next() }),
   'wrong kind': (random) =>
     seal(bodyOf(genuine(random)), { kind: random.pick([0, kinds.peer, kinds.server, kinds.peerHello, 200]) }),
@@ -131,7 +131,7 @@ export const fatal = {
         },
       ]),
     ),
-  'a hello of another version': (random) => hello(random.hex(32), { protocolVersion: 2 + random.below(99) }),
+  'a hello of another version': (random) => hello(random.hex(32), { protocolVersion: 3 + random.below(99) }),
   'a hello of another cluster': (random) => hello(random.hex(32), { cluster: random.hex(32) }),
   'a client id that is none': () =>
     seal(encodeCommands([{ type: 'hello', protocolVersion: 1, client: '__proto__', cluster: null }])),

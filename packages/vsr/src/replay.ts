@@ -19,6 +19,7 @@ import { decodeBatch } from './batch.ts';
 import { ContentDecoder, encodeContent } from './checkpoint-content.ts';
 import { initialDurableState } from './durable-codec.ts';
 import { createReplica } from './create-replica.ts';
+import type { SessionLimits } from './session-eviction.ts';
 import { adopt } from './state-load.ts';
 import type { StateMachine } from './state-machine.ts';
 import { systemOpIn } from './system-op.ts';
@@ -34,6 +35,8 @@ export interface ReplayOptions<S> {
   readonly foundedIn?: number;
   /** Those that the log may have risen to. Left out: the versions of this release. */
   readonly versions?: VersionRange;
+  /** The limits that the log's replicas ran with, if not the default. */
+  readonly sessionLimits?: SessionLimits;
 }
 
 /** A checkpoint that is read back, part by part. */
@@ -88,6 +91,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     replicaCount: 1,
     hasher,
     seed: 0,
+    sessionLimits: options.sessionLimits,
     nonce: '0'.repeat(32),
     stateMachine,
     // It is none of the replicas, so no fence in the log is meant for it.

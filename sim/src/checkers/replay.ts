@@ -1,6 +1,6 @@
 import { bytesEqual, concatBytes, replicasMax } from '@kimberlite/base';
 import { encode, type KernelState, recomputeStateHash } from '@kimberlite/kernel';
-import { createReplay, type Replica } from '@kimberlite/vsr';
+import { createReplay, type Replica, smallSessionTable } from '@kimberlite/vsr';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
@@ -37,6 +37,7 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
       cluster: world.cluster,
       hasher: world.hasher,
       versions: world.versions,
+      sessionLimits: smallSessionTable,
       stateMachine: {
         ...machine,
         apply: (before, request) => {
