@@ -48,7 +48,7 @@ export const pitfallOf = (id: string): string => id.split('.')[0] ?? id;
 
 const patchOf =
   (directory: string) =>
-  (module: string, find: string, replace: string): Patch => ({ file: `${directory}/dist/${module}.js`, find, replace });
+  (find: string, replace: string, inFileWith = ''): Patch => ({ directory, find, replace, inFileWith });
 
 export const base: ReturnType<typeof patchOf> = patchOf('packages/base');
 export const kernel: ReturnType<typeof patchOf> = patchOf('packages/kernel');
@@ -60,7 +60,7 @@ export const client: ReturnType<typeof patchOf> = patchOf('packages/client');
 export const sim: ReturnType<typeof patchOf> = patchOf('sim');
 
 /** Broken invariants are not noticed by the code itself. */
-export const silence: Patch = base('assert', 'if (!condition)', 'if (false)');
+export const silence: Patch = base('if (!condition)', 'if (false)');
 
 /** Patches of the build without the bug. */
 export const groundOf = ({ ground }: Canary): readonly Patch[] => ground ?? [];

@@ -13,19 +13,18 @@ export const divergence: readonly Canary[] = [
     name: 'whoever differs from the primary has diverged, and the primary never has',
     patches: [
       vsr(
-        'divergence',
         'const verdict = verdictOn(said, text(own), r.quorums.majority);',
         `const leader = said[r.group.voters.indexOf(primaryOf(r, r.view))] ?? null;
             const verdict = leader === null ? { type: 'open' }
                 : leader === text(own) ? { type: 'agreed' } : { type: 'against', majority: leader };`,
       ),
       vsr(
-        'divergence',
         'import { isNormalPrimary, isSoleVoter }',
         'import { isNormalPrimary, isSoleVoter, primaryOf }',
+        'function reportState(',
       ),
       // What the primary would find out by itself.
-      vsr('audit', "if (found?.type === 'damaged')", "if (found?.type === 'never')"),
+      vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
     ],
     // Witness: a replica of which nothing was changed says that it has diverged.
     caughtBy: { kind: 'divergence', message: 'and it has not' },
@@ -35,7 +34,7 @@ export const divergence: readonly Canary[] = [
     ...plain,
     id: '65.2',
     name: 'a replica that has diverged acknowledges',
-    patches: [vsr('log-writes', 'if (isSuspect(r))', 'if (false)')],
+    patches: [vsr('if (isSuspect(r))', 'if (false)', 'function acknowledge(')],
     caughtBy: { kind: 'divergence', message: 'sends prepare-ok' },
     // On a fast disk its state is made anew before the next prepare comes.
     world: { ...faults('flip-state'), plan: { weak: [0], broken: [] }, ploy: slowDiskOf(0) },
@@ -45,8 +44,8 @@ export const divergence: readonly Canary[] = [
     id: '65.3',
     name: 'nobody looks through the memory, and reports are not compared',
     patches: [
-      vsr('audit', "if (found?.type === 'damaged')", "if (found?.type === 'never')"),
-      vsr('divergence', '!r.divergence.isFresh || !r.stateLoaded', 'true || !r.stateLoaded'),
+      vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
+      vsr('!r.divergence.isFresh || !r.stateLoaded', 'true || !r.stateLoaded'),
     ],
     caughtBy: { kind: 'divergence', message: 'it should know by now' },
     world: flips,

@@ -8,51 +8,40 @@ import type { Patch } from './patched-copy.ts';
 
 /** A query is answered as soon as its round has started, whoever has confirmed it (pitfall 41). */
 export const readsWithoutRound: readonly Patch[] = [
-  vsr('reads', 'descending[r.quorums.replication - 1] ?? 0', 'r.startedRound'),
+  vsr('descending[r.quorums.replication - 1] ?? 0', 'r.startedRound'),
 ];
 
 /** Nobody remembers what was admitted or executed, so a request sent again runs again (pitfalls 42, 56). */
 export const executedTwice: readonly Patch[] = [
+  vsr("outcome === undefined ? 'none' : outcome.checksum === request.checksum ? 'same' : 'other'", "'none'"),
+  vsr("{ name: 'in flight', matches: (f) => f.inFlight,", "{ name: 'in flight', matches: () => false,"),
+  vsr('request.session === 0 ? 0 : executed + 1', 'request.number'),
   vsr(
-    'sessions',
-    "outcome === undefined ? 'none' : outcome.checksum === request.checksum ? 'same' : 'other'",
-    "'none'",
-  ),
-  vsr('sessions', "{ name: 'in flight', matches: (f) => f.inFlight,", "{ name: 'in flight', matches: () => false,"),
-  vsr('pipeline', 'request.session === 0 ? 0 : executed + 1', 'request.number'),
-  vsr(
-    'pipeline',
     'if (request.number < admission.next)\n        return;',
     'admission.next = Math.min(admission.next, request.number);',
   ),
 ];
 
 /** What a transaction did before one of its commands was rejected stays (pitfall 69). */
-export const halfTransactions: readonly Patch[] = [kernel('transaction', 'draft.fork()', 'draft')];
+export const halfTransactions: readonly Patch[] = [kernel('draft.fork()', 'draft')];
 
 /** An insert is not rejected for a row that is there (pitfall 38). */
 export const insertsOverRows: readonly Patch[] = [
   kernel(
-    'apply-row',
     '    if (old !== undefined)\n        return reject.duplicateKey(',
     '    if (old !== undefined && false)\n        return reject.duplicateKey(',
   ),
-  kernel(
-    'apply-row',
-    'return writeRow(draft, table, key, null, cells, ',
-    'return writeRow(draft, table, key, old ?? null, cells, ',
-  ),
+  kernel('return writeRow(draft, table, key, null, cells, ', 'return writeRow(draft, table, key, old ?? null, cells, '),
 ];
 
 /** Sessions are few, so that runs reach the end of the table. */
-const fewSessions: readonly Patch[] = [base('limits', 'sessionsMax = 1024', 'sessionsMax = 6')];
+const fewSessions: readonly Patch[] = [base('sessionsMax = 1024', 'sessionsMax = 6')];
 
 /** Few changes are kept, so that runs go beyond them. A watch that is told so has ended rightly, and is not waited for. */
 const shortHistory: readonly Patch[] = [
-  kernel('limits', 'changeChunkBytes = 65_536', 'changeChunkBytes = 1_024'),
-  kernel('limits', 'changeBytesPerTenantDefault = 16_777_216', 'changeBytesPerTenantDefault = 4_096'),
+  kernel('changeChunkBytes = 65_536', 'changeChunkBytes = 1_024'),
+  kernel('changeBytesPerTenantDefault = 16_777_216', 'changeBytesPerTenantDefault = 4_096'),
   sim(
-    'watcher',
     'failed(output.failure.message);',
     "output.failure.code === 'Resync' ? (this.through = Number.POSITIVE_INFINITY) : failed(output.failure.message);",
   ),
@@ -65,12 +54,15 @@ export const execution: readonly Canary[] = [
     name: 'the session table has a request once it is prepared',
     patches: [
       vsr(
-        'pipeline',
         '    broadcast(r, prepareMessage(r, prepare));',
         '    for (const { client, number } of decodeBatch(prepareBody(prepare)).value) {\n        const entry = r.sessions.get(client);\n        if (entry === undefined) continue;\n        entry.executed = Math.max(entry.executed, number);\n        seal(entry);\n    }\n    broadcast(r, prepareMessage(r, prepare));',
       ),
       // As code that means to change it would: unsealed, it would be taken for damaged memory.
-      vsr('pipeline', 'import { sessionFacts, sessionRow }', 'import { seal, sessionFacts, sessionRow }'),
+      vsr(
+        'import { sessionFacts, sessionRow }',
+        'import { seal, sessionFacts, sessionRow }',
+        'function whyNotServing(',
+      ),
     ],
     // Witness: the replicas compare what their tables say, and differ before a client waits in vain for its answer.
     caughtBy: { kind: 'divergence' },
@@ -80,7 +72,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '13a',
     name: 'reads stay when their view is left, and end in the next one in which this replica is primary',
-    patches: [vsr('view-change', "    refuseQueries(r, 'view-change');\n", '')],
+    patches: [vsr("    refuseQueries(r, 'view-change');\n", '')],
     // Witness: the answer has no round of its view that began after the query, whether the state it shows is old or
     // not.
     caughtBy: { kind: 'read-confirmation' },
@@ -93,7 +85,6 @@ export const execution: readonly Canary[] = [
     ground: fewSessions,
     patches: [
       vsr(
-        'sessions',
         "{ name: 'no such session', matches: (f) => !f.sessionKnown, primary: 'evicted'",
         "{ name: 'no such session', matches: (f) => !f.sessionKnown, primary: 'silence'",
       ),
@@ -107,7 +98,6 @@ export const execution: readonly Canary[] = [
     name: 'a rejected command takes no position',
     patches: [
       kernel(
-        'apply',
         '        draft.rejected++;\n        return { ok: false, error, position };',
         '        draft.rejected++;\n        draft.position--;\n        return { ok: false, error, position };',
       ),
@@ -133,7 +123,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '39b',
     name: 'of sessions that were quiet equally long the first in the table goes, which has another order after a restart',
-    patches: [vsr('session-eviction', ' || (a.client < b.client ? -1 : 1)', '')],
+    patches: [vsr(' || (a.client < b.client ? -1 : 1)', '')],
     caughtBy: { kind: 'divergence' },
     world: { ...faults('session-flood', 'crash', 'kill'), plan: { checkpointInterval: 16 } },
   },
@@ -141,7 +131,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '39e',
     name: 'a refusal that is remembered has its members in another order once it was read from a checkpoint',
-    patches: [kernel('apply', 'const first = asReadBack(known.outcome);', 'const first = known.outcome;')],
+    patches: [kernel('const first = asReadBack(known.outcome);', 'const first = known.outcome;')],
     // Witness: replicas of one log that tell a client different bytes, and so come to keep different sessions.
     caughtBy: { kind: 'state-hash' },
     world: {
@@ -158,7 +148,6 @@ export const execution: readonly Canary[] = [
     name: 'the age of an outcome is taken by the clock of the machine',
     patches: [
       kernel(
-        'idempotency',
         'const told = { idempotencyId: id, position, timestamp,',
         'const told = { idempotencyId: id, position, timestamp: timestamp - (Math.floor(globalThis.performance.now() * 1000) % 2),',
       ),
@@ -172,7 +161,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '40a.1',
     name: 'what was applied before the boot is handed on as new when it is applied again',
-    patches: [vsr('apply', 'const replay = header.op <= r.replayUntil;', 'const replay = false;')],
+    patches: [vsr('const replay = header.op <= r.replayUntil;', 'const replay = false;')],
     caughtBy: { kind: 'effects' },
     world: faults('crash'),
     fast: true,
@@ -182,11 +171,7 @@ export const execution: readonly Canary[] = [
     id: '40a.2',
     name: 'every replica answers the client whose command it applies',
     patches: [
-      vsr(
-        'apply',
-        'const answers = isNormalPrimary(r) && op > r.replayUntil && !isSuspect(r);',
-        'const answers = true;',
-      ),
+      vsr('const answers = isNormalPrimary(r) && op > r.replayUntil && !isSuspect(r);', 'const answers = true;'),
     ],
     caughtBy: { kind: 'effects' },
     world: faults('isolate', 'crash'),
@@ -195,7 +180,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '40b',
     name: 'what a backup applies is not handed on there, and not later either',
-    patches: [vsr('apply', 'if (effects.length > 0) {', 'if (effects.length > 0 && isNormalPrimary(r)) {')],
+    patches: [vsr('if (effects.length > 0) {', 'if (effects.length > 0 && isNormalPrimary(r)) {')],
     caughtBy: { kind: 'effects' },
     world: faults('crash'),
     fast: true,
@@ -214,7 +199,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '41b',
     name: 'a new primary answers before its inherited ops have committed',
-    patches: [vsr('reads', 'const needed = Math.max(r.commit, r.inherited);', 'const needed = r.commit;')],
+    patches: [vsr('const needed = Math.max(r.commit, r.inherited);', 'const needed = r.commit;')],
     caughtBy: { kind: 'stale-read' },
     world: ploy(readBeforeInherited, { keys: 1, readRate: 0.6 }),
   },
@@ -224,7 +209,6 @@ export const execution: readonly Canary[] = [
     name: 'a query joins the confirmation round that is under way',
     patches: [
       vsr(
-        'reads',
         '{ query, needed, round: r.nextRound,',
         '{ query, needed, round: r.confirmedRound < r.startedRound ? r.startedRound : r.nextRound,',
       ),
@@ -248,7 +232,6 @@ export const execution: readonly Canary[] = [
     name: 'the workload calls nobody',
     patches: [
       sim(
-        'workload',
         'if (this.running && this.epochs[index] === epoch && this.mayCall)\n                this.next(index, epoch);',
         '',
       ),
@@ -262,7 +245,6 @@ export const execution: readonly Canary[] = [
     name: 'the faults do nothing',
     patches: [
       sim(
-        'nemesis/nemesis',
         'const effect = applyAction(this.world, action);',
         "const effect = action.kind === 'calm' ? applyAction(this.world, action) : 'nothing';",
       ),
@@ -276,7 +258,6 @@ export const execution: readonly Canary[] = [
     name: 'a watch that dials again goes on behind the position after the last one it was told of',
     patches: [
       client(
-        'session/watch-session',
         'const { through: after, credit, body } = watch;',
         'const { through, credit, body } = watch;\n        const after = through === 0 ? 0 : through + 1;',
       ),
@@ -289,7 +270,7 @@ export const execution: readonly Canary[] = [
     id: '43b',
     name: 'a watch that is behind the oldest change kept goes on with that one',
     ground: shortHistory,
-    patches: [kernel('read-changes', 'if (from.through < floor && !isFromBeginning)', 'if (false)')],
+    patches: [kernel('if (from.through < floor && !isFromBeginning)', 'if (false)')],
     caughtBy: { kind: 'watch' },
     world: { ...faults('kill', 'crash'), plan: { watchers: 3 } },
   },
@@ -298,15 +279,9 @@ export const execution: readonly Canary[] = [
     id: '56',
     name: 'a new primary does not index what is in flight',
     // On ground where only the primary looks whether a request was seen before.
-    ground: [
-      vsr('sessions', "primary: 'resend-outcome', apply: 'skip' }", "primary: 'resend-outcome', apply: 'run' }"),
-    ],
+    ground: [vsr("primary: 'resend-outcome', apply: 'skip' }", "primary: 'resend-outcome', apply: 'run' }")],
     patches: [
-      vsr(
-        'pipeline',
-        'for (let op = r.applied + 1; op <= r.head; op++) {',
-        'for (let op = r.head + 1; op <= r.head; op++) {',
-      ),
+      vsr('for (let op = r.applied + 1; op <= r.head; op++) {', 'for (let op = r.head + 1; op <= r.head; op++) {'),
     ],
     caughtBy: { kind: 'exactly-once' },
     world: ploy(askedAgain),
@@ -315,7 +290,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '57',
     name: 'a session whose registration this primary has not applied yet is called evicted',
-    patches: [vsr('sessions', 'reached: r.applied >= request.session,', 'reached: true,')],
+    patches: [vsr('reached: r.applied >= request.session,', 'reached: true,')],
     // Witness: the word "evicted" itself, held against the sessions that the log makes. It follows the registrations of
     // the last committed op too, so it speaks long before a call that was given up for nothing could be missed.
     caughtBy: { kind: 'replies' },
@@ -327,9 +302,9 @@ export const execution: readonly Canary[] = [
     name: 'a session keeps its last outcome only',
     patches: [
       vsr(
-        'sessions',
         '    entry.outcomes.set(number, outcome);',
         '    countBytes(r, entry, -entry.outcomeBytes);\n    entry.outcomes.clear();\n    entry.outcomes.set(number, outcome);',
+        'function keepOutcome(',
       ),
     ],
     caughtBy: { kind: 'sessions' },
@@ -346,7 +321,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '67',
     name: 'not applied is said when the last transmission was refused',
-    patches: [client('session/request', 'request.onWire === 0 && request.lost === 0', 'request.onWire === 0')],
+    patches: [client('request.onWire === 0 && request.lost === 0', 'request.onWire === 0')],
     caughtBy: { kind: 'honest-outcomes' },
     world: {
       ...faults('client-cut', 'isolate', 'crash'),

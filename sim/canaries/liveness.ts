@@ -12,12 +12,11 @@ export const liveness: readonly Canary[] = [
     name: 'start_view_changes of older views count in this one',
     patches: [
       vsr(
-        'votes',
         'export function onStartViewChange(r, m) {\n    if (m.view < r.view)',
         'export function onStartViewChange(r, m) {\n    if (m.view < r.view - 1)',
       ),
-      vsr('view-change', '    r.votes.clear();\n    r.dvcs.clear();\n    r.stash', '    r.dvcs.clear();\n    r.stash'),
-      vsr('votes', 'if (live && vote.view === r.view)', 'if (live)'),
+      vsr('    r.votes.clear();\n    r.dvcs.clear();\n    r.stash', '    r.dvcs.clear();\n    r.stash'),
+      vsr('if (live && vote.view === r.view)', 'if (live)'),
     ],
     caughtBy: { kind: 'orderly-views' },
     world: ploy(votesOfBefore),
@@ -26,7 +25,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '28',
     name: 'a heartbeat does not reset the timeout',
-    patches: [vsr('normal', '        setHeartbeatTimeout(r, heartbeatTimeoutMs(r));\n', '')],
+    patches: [vsr('        setHeartbeatTimeout(r, heartbeatTimeoutMs(r));\n', '', 'function onHeartbeat(')],
     caughtBy: { kind: 'liveness' },
     world: { ...faults('loss'), plan: { broken: [], simulatedSecondsMin: 9 } },
     fast: true,
@@ -36,8 +35,8 @@ export const liveness: readonly Canary[] = [
     id: '29',
     name: 'the timer of a view change is never set',
     patches: [
-      vsr('view-change', "    setTimer(r, 'view-change', r.viewChangeDelayMs);\n}", '}'),
-      vsr('view-change', "            setTimer(r, 'view-change', r.viewChangeDelayMs);\n", ''),
+      vsr("    setTimer(r, 'view-change', r.viewChangeDelayMs);\n}", '}'),
+      vsr("            setTimer(r, 'view-change', r.viewChangeDelayMs);\n", ''),
     ],
     caughtBy: { kind: 'liveness' },
     world: {
@@ -56,7 +55,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '31a',
     name: 'a primary that hears nobody goes on heartbeating',
-    patches: [vsr('normal', 'r.silent = true;', 'r.silent = false;')],
+    patches: [vsr('r.silent = true;', 'r.silent = false;')],
     caughtBy: { kind: 'liveness' },
     world: ploy(deafPrimary),
     fast: true,
@@ -67,7 +66,6 @@ export const liveness: readonly Canary[] = [
     name: 'one vote makes everybody vote',
     patches: [
       vsr(
-        'votes',
         'const handOver = isNormalBackup(r) && m.from === primaryOf(r, r.view);',
         'const handOver = isNormalBackup(r);',
       ),
@@ -80,7 +78,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '31c',
     name: 'a primary that no majority answers keeps its view',
-    patches: [vsr('normal', 'isApplying && !isPartlyIsolated(r)', 'isApplying')],
+    patches: [vsr('isApplying && !isPartlyIsolated(r)', 'isApplying')],
     caughtBy: { kind: 'liveness', message: 'no write commits' },
     world: { ...ploy(partlyIsolatedPrimary), nodes: 4 },
     fast: true,
@@ -90,12 +88,8 @@ export const liveness: readonly Canary[] = [
     id: '32a',
     name: 'whoever misses heartbeats goes on to the next view by itself',
     patches: [
-      vsr('votes', "setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));", 'return enterView(r, r.view + 1);'),
-      vsr(
-        'view-change',
-        "setTimer(r, 'view-change', jittered(r, r.timing.viewChangeMs / 2));",
-        'return enterView(r, r.view + 1);',
-      ),
+      vsr("setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));", 'return enterView(r, r.view + 1);'),
+      vsr("setTimer(r, 'view-change', jittered(r, r.timing.viewChangeMs / 2));", 'return enterView(r, r.view + 1);'),
     ],
     caughtBy: { kind: 'orderly-views' },
     world: faults('isolate'),
@@ -105,7 +99,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '32b',
     name: 'clients are told of the view in memory',
-    patches: [vsr('send', 'const view = toView(r.durable.logView);', 'const view = toView(r.view);')],
+    patches: [vsr('const view = toView(r.durable.logView);', 'const view = toView(r.view);')],
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash'),
     fast: true,
@@ -114,7 +108,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '32b.2',
     name: 'clients are told of a view that was only joined',
-    patches: [vsr('send', 'const view = toView(r.durable.logView);', 'const view = toView(r.durable.view);')],
+    patches: [vsr('const view = toView(r.durable.logView);', 'const view = toView(r.durable.view);')],
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash'),
     fast: true,
@@ -125,12 +119,10 @@ export const liveness: readonly Canary[] = [
     name: 'a commit waits for every replica, up to 50 ms',
     patches: [
       vsr(
-        'commit',
         'sizeOf(r.acks.get(commit + 1) ?? 0) >= r.quorums.replication)',
         'sizeOf(r.acks.get(commit + 1) ?? 0) >= (r.now - (r.sent.get(commit + 1)?.atUs ?? 0) > 50_000 ? r.quorums.replication : r.group.voters.length))',
       ),
       vsr(
-        'normal',
         '    startRound(r);\n    startPrepares(r);',
         '    commitByAcks(r);\n    startRound(r);\n    startPrepares(r);',
       ),
@@ -144,11 +136,10 @@ export const liveness: readonly Canary[] = [
     name: 'what was asked of a slow peer stays asked of it, and counts against all peers',
     patches: [
       vsr(
-        'repair',
         'if (same && !isOverdue(r, pending.peer, pending.sentUs))\n        return true;\n    const attempts = same ? pending.attempts + 1 : 0;\n    const asked = same ? pending.asked : [];\n    const holders',
         'if (same)\n        return true;\n    const attempts = 0;\n    const asked = [];\n    const holders',
       ),
-      vsr('repair', 'all.filter((peer) => owedBy(r, peer) < ', 'all.filter(() => r.fetches.size < '),
+      vsr('all.filter((peer) => owedBy(r, peer) < ', 'all.filter(() => r.fetches.size < '),
     ],
     caughtBy: { kind: 'liveness' },
     world: ploy(slowPeer),
@@ -157,7 +148,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '35a',
     name: 'the timer that sends prepares again is armed once',
-    patches: [vsr('normal', "    disarm(r, 'prepare');\n", '')],
+    patches: [vsr("    disarm(r, 'prepare');\n", '')],
     caughtBy: { kind: 'liveness' },
     world: faults('loss'),
   },
@@ -166,14 +157,14 @@ export const liveness: readonly Canary[] = [
     id: '35b',
     name: 'prepares are sent again at every tick',
     patches: [
-      vsr('normal', 'prepare === null || r.now - sent.atUs < pauseMs * 1000', 'prepare === null'),
-      vsr('normal', ' && isThroughTo(r, peer, sent)', ''),
+      vsr('prepare === null || r.now - sent.atUs < pauseMs * 1000', 'prepare === null'),
+      vsr(' && isThroughTo(r, peer, sent)', ''),
+      vsr("armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));\n}", "armTimer(r, 'prepare', 0.1);\n}"),
       vsr(
-        'normal',
-        "armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));\n}",
-        "armTimer(r, 'prepare', 0.1);\n}",
+        "armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));",
+        "armTimer(r, 'prepare', 0.1);",
+        'function sendPrepare(',
       ),
-      vsr('pipeline', "armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));", "armTimer(r, 'prepare', 0.1);"),
     ],
     caughtBy: { kind: 'performance' },
     world: { type: 'degraded', nodes: 3, fault: 'dead' },
@@ -182,9 +173,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '55',
     name: 'the bound on undecided ops leaves inherited ones out',
-    patches: [
-      vsr('pipeline', 'r.head - r.commit < pipelineMax', 'r.head - Math.max(r.commit, r.inherited) < pipelineMax'),
-    ],
+    patches: [vsr('r.head - r.commit < pipelineMax', 'r.head - Math.max(r.commit, r.inherited) < pipelineMax')],
     caughtBy: { kind: 'pipeline-bound' },
     world: {
       ...faults('isolate', 'crash', 'loss'),
@@ -197,7 +186,6 @@ export const liveness: readonly Canary[] = [
     name: 'a vote from a higher view is not followed',
     patches: [
       vsr(
-        'votes',
         '    if (m.view > r.view)\n        enterView(r, m.view);\n    hearBackup',
         '    if (m.view > r.view)\n        return;\n    hearBackup',
       ),
@@ -209,9 +197,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '60a',
     name: 'votes never expire',
-    patches: [
-      vsr('votes', 'const live = r.now - vote.receivedUs <= r.timing.voteWindowMs * 1000;', 'const live = true;'),
-    ],
+    patches: [vsr('const live = r.now - vote.receivedUs <= r.timing.voteWindowMs * 1000;', 'const live = true;')],
     caughtBy: { kind: 'liveness' },
     world: ploy(twoHiccups),
   },
@@ -219,7 +205,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '60b.1',
     name: 'a start_view_change that is sent again counts as another replica',
-    patches: [vsr('votes', 'r.votes.set(m.from, {', 'r.votes.set(r.votes.size, {')],
+    patches: [vsr('r.votes.set(m.from, {', 'r.votes.set(r.votes.size, {')],
     caughtBy: { kind: 'liveness' },
     world: ploy(deafBackup),
   },
@@ -229,7 +215,6 @@ export const liveness: readonly Canary[] = [
     name: 'a prepare_ok that arrives twice counts as two replicas',
     patches: [
       vsr(
-        'commit',
         'r.acks.set(op, withReplica(r.acks.get(op) ?? 0, replica));',
         'r.acks.set(op, ((r.acks.get(op) ?? 0) << 1) | 1);',
       ),
@@ -242,7 +227,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '60c',
     name: 'a heartbeat said before counts as a live primary',
-    patches: [vsr('normal', 'if (m.number > r.heartbeatSeen) {', 'if (m.number >= 0) {')],
+    patches: [vsr('if (m.number > r.heartbeatSeen) {', 'if (m.number >= 0) {')],
     caughtBy: { kind: 'liveness' },
     world: ploy(echoes),
     fast: true,
@@ -253,16 +238,11 @@ export const liveness: readonly Canary[] = [
     name: 'a primary listens for prepare_ok only, and asks to be replaced when it hears none',
     patches: [
       vsr(
-        'normal',
         'if (!hearBackup(r, m.from, m.view))\n        return;\n    commitByBackup',
         'if (!isNormalPrimary(r) || m.view !== r.view)\n        return;\n    commitByBackup',
       ),
-      vsr(
-        'normal',
-        'const waits = (r) => r.head > r.commit || r.confirmedRound < r.startedRound;',
-        'const waits = () => true;',
-      ),
-      vsr('normal', 'r.silent = true;', 'r.silent = true;\n    voteToLeave(r);'),
+      vsr('const waits = (r) => r.head > r.commit || r.confirmedRound < r.startedRound;', 'const waits = () => true;'),
+      vsr('r.silent = true;', 'r.silent = true;\n    voteToLeave(r);'),
     ],
     caughtBy: { kind: 'liveness' },
     world: { ...faults('loss'), plan: { broken: [], simulatedSecondsMin: 9 } },
@@ -273,17 +253,12 @@ export const liveness: readonly Canary[] = [
     id: '61b',
     name: 'a primary that gave up goes on retransmitting, at the same pace, and its backups take that for life',
     patches: [
-      vsr('normal', '    if (r.silent)\n        return;\n    for (let op', '    for (let op'),
-      vsr('normal', ' && isThroughTo(r, peer, sent)', ''),
+      vsr('    if (r.silent)\n        return;\n    for (let op', '    for (let op'),
+      vsr(' && isThroughTo(r, peer, sent)', ''),
       // One that gave up asks to be replaced, which alone would make up for it.
+      vsr("    if (r.silent) {\n        r.mark('silent-primary-votes');", '    if (r.silent) {\n        return;'),
+      vsr('prepareResendCeilingMs, sent.attempts) * 0.8', 'prepareResendCeilingMs, 0) * 0.8'),
       vsr(
-        'normal',
-        "    if (r.silent) {\n        r.mark('silent-primary-votes');",
-        '    if (r.silent) {\n        return;',
-      ),
-      vsr('normal', 'prepareResendCeilingMs, sent.attempts) * 0.8', 'prepareResendCeilingMs, 0) * 0.8'),
-      vsr(
-        'normal',
         '    commitByMessage(r, m.commit);\n    const { header } = m.prepare;',
         '    r.voted = false;\n    setHeartbeatTimeout(r, heartbeatTimeoutMs(r));\n    commitByMessage(r, m.commit);\n    const { header } = m.prepare;',
       ),

@@ -46,12 +46,12 @@ const bugs = [
   {
     id: '70a',
     name: 'a replica unsure of its head accepts a start_view from before its boot',
-    patches: [vsr('start-view', 'thisBoot: m.nonce === r.nonce,', 'thisBoot: true,')],
+    patches: [vsr('thisBoot: m.nonce === r.nonce,', 'thisBoot: true,')],
   },
   {
     id: '70b',
     name: 'an undecidable slot above the head counts as empty',
-    patches: [log('recovery-table', "verdict: 'undecidable',", "verdict: 'empty',")],
+    patches: [log("verdict: 'undecidable',", "verdict: 'empty',")],
   },
 ];
 

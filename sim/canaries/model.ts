@@ -11,14 +11,10 @@ export const model: readonly Canary[] = [
     id: '45',
     name: 'a duplicate of a prepare is acknowledged while the first one is being written',
     patches: [
-      vsr(
-        'normal',
-        'if (isDurableAt(r, header.op)) {',
-        'if (isDurableAt(r, header.op) || bodyAt(r, header.op) !== null) {',
-      ),
-      vsr('normal', 'return acknowledge(r, header.op);', 'return acknowledge(r, header.op, true);'),
-      vsr('log-writes', 'export function acknowledge(r, op) {', 'export function acknowledge(r, op, sure = false) {'),
-      vsr('log-writes', 'op > r.head || !isDurableAt(r, op))', 'op > r.head || !(sure || isDurableAt(r, op)))'),
+      vsr('if (isDurableAt(r, header.op)) {', 'if (isDurableAt(r, header.op) || bodyAt(r, header.op) !== null) {'),
+      vsr('return acknowledge(r, header.op);', 'return acknowledge(r, header.op, true);'),
+      vsr('export function acknowledge(r, op) {', 'export function acknowledge(r, op, sure = false) {'),
+      vsr('op > r.head || !isDurableAt(r, op))', 'op > r.head || !(sure || isDurableAt(r, op)))'),
     ],
     // Witness: the ack leaves while its prepare is being written.
     caughtBy: { kind: 'persistence' },
@@ -30,7 +26,6 @@ export const model: readonly Canary[] = [
     name: 'recovery stops at the first hole',
     patches: [
       vsr(
-        'recovery',
         'const { slots, head } = r.recovered;',
         "const found = r.recovered;\n    const hole = found.slots.find((slot) => slot.state !== 'durable' && slot.op > r.durable.commit);\n    const head = hole === undefined ? found.head : hole.op - 1;\n    const slots = found.slots.slice(0, head);",
       ),
@@ -44,9 +39,8 @@ export const model: readonly Canary[] = [
     id: '48',
     name: 'a start_view clears the fault marks of the slots it names',
     patches: [
-      vsr('log-view', '{ dropEntry, idAt, setEntry }', '{ dropEntry, idAt, setEntry, slotAt }'),
+      vsr('{ dropEntry, idAt, setEntry }', '{ dropEntry, idAt, setEntry, slotAt }'),
       vsr(
-        'log-view',
         'for (const { op, id, header } of suffix) {\n        if (op <= r.commit)',
         'for (const { op, id, header } of suffix) {\n        r.slots.set(op, { ...slotAt(r, op), faulty: false });\n        if (op <= r.commit)',
       ),
@@ -58,9 +52,7 @@ export const model: readonly Canary[] = [
     ...plain,
     id: '49',
     name: 'a start_view of the current view is installed, also a delayed one',
-    patches: [
-      vsr('start-view', "f.sameView && !f.longer, action: 'ignore'", "f.sameView && !f.longer, action: 'install'"),
-    ],
+    patches: [vsr("f.sameView && !f.longer, action: 'ignore'", "f.sameView && !f.longer, action: 'install'")],
     caughtBy: { kind: 'agreement' },
     world: ploy(lateStartView),
   },
@@ -68,9 +60,7 @@ export const model: readonly Canary[] = [
     ...plain,
     id: '51',
     name: 'any one do_view_change of the highest log view is taken, not their union',
-    patches: [
-      vsr('select', 'dvcs.filter((d) => d.logView === logView)', 'dvcs.filter((d) => d.logView === logView).slice(-1)'),
-    ],
+    patches: [vsr('dvcs.filter((d) => d.logView === logView)', 'dvcs.filter((d) => d.logView === logView).slice(-1)')],
     caughtBy: { kind: 'agreement' },
     world: ploy(hole('split')),
   },
@@ -79,8 +69,8 @@ export const model: readonly Canary[] = [
     id: '52.1',
     name: 'after a restart the head is the highest intact prepare on the disk, of whatever view',
     patches: [
-      log('recovery', "header.header.view === logView ? 'current' : 'other'", "'current'"),
-      log('recovery', 'header?.view === wanted.logView ? header.id : null', 'header !== null ? header.id : null'),
+      log("header.header.view === logView ? 'current' : 'other'", "'current'"),
+      log('header?.view === wanted.logView ? header.id : null', 'header !== null ? header.id : null'),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(ghostTail),
@@ -91,7 +81,6 @@ export const model: readonly Canary[] = [
     name: 'prepare_ok counts for every op below it too',
     patches: [
       vsr(
-        'normal',
         'countAck(r, m.op, m.from);',
         'for (let op = r.commit + 1; op <= m.op; op++)\n            countAck(r, op, m.from);',
       ),
@@ -106,12 +95,10 @@ export const model: readonly Canary[] = [
     name: 'a commit number of a newer view is applied to the log of this one',
     patches: [
       vsr(
-        'normal',
         "    if (m.view > r.view || r.status !== 'normal')\n        return askForStartView(r, m.view);",
         "    if (m.view > r.view || r.status !== 'normal') {\n        commitByMessage(r, m.commit);\n        return askForStartView(r, m.view);\n    }",
       ),
       vsr(
-        'normal',
         '        if (m.view === r.view)\n            stash(r, m);',
         '        commitByMessage(r, m.commit);\n        if (m.view === r.view)\n            stash(r, m);',
       ),
@@ -125,7 +112,6 @@ export const model: readonly Canary[] = [
     name: 'a prepare that is sent again in a later view is encoded anew, with that view in it',
     patches: [
       vsr(
-        'pipeline',
         '    round: r.startedRound,\n    prepare,',
         '    round: r.startedRound,\n    prepare: prepare.header.view === r.view ? prepare : makePrepare({ ...prepare.header, view: r.view, body: prepareBody(prepare) }, r.hasher),',
       ),

@@ -1,12 +1,15 @@
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from './repository.ts';
 
+/** A change to built code. It is located by its text, not by a path, so it survives a file move. */
 export interface Patch {
-  /** Below the repository, in the built output. */
-  readonly file: string;
+  /** The package's directory, relative to the repository. */
+  readonly directory: string;
   readonly find: string;
   readonly replace: string;
+  /** Other text in the same file, for when `find` occurs in several files of the package. */
+  readonly inFileWith?: string;
 }
 
 const bin = 'packages/cli/bin/kimberlite.js';
@@ -14,24 +17,47 @@ const bin = 'packages/cli/bin/kimberlite.js';
 /** The unpatched `kimberlite.js`. */
 export const shippedBin = (): string => join(repositoryRoot(), bin);
 
-/**
- * `text` with one patch applied. One that does not apply exactly once is an error: then the code has moved on, and
- * what is planted is no longer the bug it says.
- */
-export function applyPatch(text: string, { file, find, replace }: Patch): string {
-  const parts = text.split(find);
-  if (parts.length !== 2) throw new Error(`the patch of ${file} applies ${parts.length - 1} times: ${find}`);
-  return parts.join(replace);
+/** Built modules by package directory, then by path. */
+const builtPackages = new Map<string, ReadonlyMap<string, string>>();
+
+/** Lists modules from `src`, because the compiler leaves the output of a moved file behind in `dist`. */
+function builtModules(directory: string): ReadonlyMap<string, string> {
+  const known = builtPackages.get(directory);
+  if (known !== undefined) return known;
+  const root = repositoryRoot();
+  const files = readdirSync(join(root, directory, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => join(directory, 'dist', name.replace(/\.ts$/, '.js')));
+  const modules = new Map(files.map((file) => [file, readFileSync(join(root, file), 'utf8')]));
+  builtPackages.set(directory, modules);
+  return modules;
 }
 
-/** Patched texts by file, without writing anything. Patches of one file apply one after the other. */
+/**
+ * Returns the one module that the patch changes, with its new text. A patch must match exactly once: otherwise the
+ * code has changed, and the patch may no longer inject the bug it describes.
+ */
+export function applyPatch(modules: ReadonlyMap<string, string>, patch: Patch): readonly [file: string, text: string] {
+  const { directory, find, replace, inFileWith = '' } = patch;
+  const matches = [...modules]
+    .filter(([, text]) => text.includes(find) && text.includes(inFileWith))
+    .map(([file, text]) => ({ file, parts: text.split(find) }));
+  const count = matches.reduce((sum, { parts }) => sum + parts.length - 1, 0);
+  const [match] = matches;
+  if (match !== undefined && count === 1) return [match.file, match.parts.join(replace)];
+  const where = matches.map(({ file }) => file).join(', ') || directory;
+  throw new Error(`the patch applies ${count} times in ${where}: ${find}`);
+}
+
+/** Applies the patches in order, without writing anything. Returns the changed texts by path. */
 export function patchTexts(patches: readonly Patch[]): ReadonlyMap<string, string> {
-  const texts = new Map<string, string>();
+  const changed = new Map<string, string>();
   for (const patch of patches) {
-    const text = texts.get(patch.file) ?? readFileSync(join(repositoryRoot(), patch.file), 'utf8');
-    texts.set(patch.file, applyPatch(text, patch));
+    const modules = new Map(builtModules(patch.directory));
+    for (const [file, text] of changed) if (modules.has(file)) modules.set(file, text);
+    changed.set(...applyPatch(modules, patch));
   }
-  return texts;
+  return changed;
 }
 
 /**
@@ -42,8 +68,8 @@ export function patchedCopy(directory: string, patches: readonly Patch[]): strin
   const repository = repositoryRoot();
   const texts = patchTexts(patches);
   mkdirSync(directory, { recursive: true });
-  for (const room of ['packages', 'sim']) {
-    cpSync(join(repository, room), join(directory, room), {
+  for (const folder of ['packages', 'sim']) {
+    cpSync(join(repository, folder), join(directory, folder), {
       recursive: true,
       verbatimSymlinks: true,
       // Sources, tests and what only tools read.

@@ -11,12 +11,10 @@ export const published: readonly Canary[] = [
     name: 'a replica that asks for the log of a newer view first cuts its own back to its commit number',
     patches: [
       vsr(
-        'request-start-view',
         "import { isMember, primaryOf } from './role.js';",
         "import { dropEntry } from './log-entries.js';\nimport { isMember, primaryOf } from './role.js';",
       ),
       vsr(
-        'request-start-view',
         '    r.askingView = view;',
         '    for (let op = r.commit + 1; op <= r.head; op++) {\n        dropEntry(r, op);\n        r.slots.delete(op);\n    }\n    r.head = Math.min(r.head, r.commit);\n    r.suffix = r.suffix.filter(({ op }) => op <= r.commit);\n    r.askingView = view;',
       ),
@@ -29,11 +27,7 @@ export const published: readonly Canary[] = [
     id: '2',
     name: 'a view counts as log view once it is left, whether its log was ever installed or not',
     patches: [
-      vsr(
-        'view-change',
-        '    leaveView(r);\n    r.view = view;',
-        '    leaveView(r);\n    r.logView = r.view;\n    r.view = view;',
-      ),
+      vsr('    leaveView(r);\n    r.view = view;', '    leaveView(r);\n    r.logView = r.view;\n    r.view = view;'),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(viewWithoutLog),
@@ -42,7 +36,7 @@ export const published: readonly Canary[] = [
     ...plain,
     id: '3a',
     name: 'the commit number follows every message, also a stale one',
-    patches: [vsr('commit', 'if (known <= r.commit)', 'if (known === r.commit)')],
+    patches: [vsr('if (known <= r.commit)', 'if (known === r.commit)')],
     caughtBy: { kind: 'never-back' },
     world: faults('reordering', 'replay'),
     fast: true,
@@ -53,7 +47,6 @@ export const published: readonly Canary[] = [
     name: 'a start_view of an older view is installed',
     patches: [
       vsr(
-        'start-view',
         'if (m.view < r.view || m.from !== primaryOf(r, m.view) || m.from === r.self)',
         'if (m.from !== primaryOf(r, m.view) || m.from === r.self)',
       ),
@@ -67,7 +60,6 @@ export const published: readonly Canary[] = [
     name: 'the view is kept in memory alone: superblock writes end without having been made',
     patches: [
       vsr(
-        'superblock',
         "r.out.push({ type: 'flush-to-disk', sequence: r.flushSequence, state });",
         'onSuperblockWritten(r, r.flushSequence);',
       ),
@@ -80,9 +72,7 @@ export const published: readonly Canary[] = [
     ...plain,
     id: '5',
     name: 'whoever restarts waits for a running primary to tell it the log',
-    patches: [
-      vsr('recovery', "if (action === 'recovering-head')", 'if (r.group.voters.length > 1 && r.recovered.head > 0)'),
-    ],
+    patches: [vsr("if (action === 'recovering-head')", 'if (r.group.voters.length > 1 && r.recovered.head > 0)')],
     caughtBy: { kind: 'liveness' },
     world: faults('crash-all'),
     fast: true,
@@ -92,12 +82,8 @@ export const published: readonly Canary[] = [
     id: '7a',
     name: 'a client that crashed comes back under its old name and counts its requests from one',
     patches: [
-      sim(
-        'sdk-client',
-        'scheduler.random(`sdk client ${index} boot ${this.boots}`)',
-        'scheduler.random(`sdk client ${index}`)',
-      ),
-      vsr('sessions', "outcome.checksum === request.checksum ? 'same' : 'other'", "'same'"),
+      sim('scheduler.random(`sdk client ${index} boot ${this.boots}`)', 'scheduler.random(`sdk client ${index}`)'),
+      vsr("outcome.checksum === request.checksum ? 'same' : 'other'", "'same'"),
     ],
     caughtBy: { kind: 'nothing-lost' },
     world: { ...faults('client-crash'), plan: { clients: ['sdk', 'sdk', 'sdk'] } },

@@ -22,9 +22,9 @@ export const storage: readonly Canary[] = [
     name: 'prepare_ok leaves when the write is handed over, not when it is synced',
     patches: [
       vsr(
-        'log-writes',
         "r.out.push({ type: 'write-to-log', prepare });",
         "r.out.push({ type: 'write-to-log', prepare });\n    onLogWritten(r, op, prepare.header.id);",
+        'function writeBody(',
       ),
     ],
     // Witness: an ack is out and its prepare is not synced: that is the bug in its own words. Only a crash makes it a
@@ -36,7 +36,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '20b.1',
     name: 'the header record is synced, the prepare is not',
-    patches: [log('group-commit', bodyWrite, 'disk.write(file, first.place.offset, bytes, (written) => {')],
+    patches: [log(bodyWrite, 'disk.write(file, first.place.offset, bytes, (written) => {')],
     caughtBy: { kind: 'persistence' },
     world: ploy(powerCutAfterAnswer),
   },
@@ -46,7 +46,6 @@ export const storage: readonly Canary[] = [
     name: 'a sync that began before the write counts for it',
     patches: [
       log(
-        'group-commit',
         bodyWrite,
         `((done) => {
             let early = null;
@@ -67,9 +66,8 @@ export const storage: readonly Canary[] = [
     id: '21.1',
     name: 'do_view_change leaves before the view is in the superblock',
     patches: [
-      vsr('view-change', "r.phase !== 'collecting' || r.durable.view !== r.view)", "r.phase !== 'collecting')"),
+      vsr("r.phase !== 'collecting' || r.durable.view !== r.view)", "r.phase !== 'collecting')"),
       vsr(
-        'view-change',
         '    flush(r);\n    armViewChangeTimer(r);\n    r.viewChangeAttempts++;',
         '    flush(r);\n    armViewChangeTimer(r);\n    sendDoViewChange(r);\n    r.viewChangeAttempts++;',
       ),
@@ -84,7 +82,6 @@ export const storage: readonly Canary[] = [
     name: 'start_view leaves before the log view is in the superblock',
     patches: [
       vsr(
-        'view-change',
         '    r.timestamp = Math.max(r.timestamp, selection.timestamp);',
         '    r.timestamp = Math.max(r.timestamp, selection.timestamp);\n    beginFetching(r);',
       ),
@@ -98,7 +95,6 @@ export const storage: readonly Canary[] = [
     name: 'what does not match its checksum is taken for a torn tail, and the log ends before it',
     patches: [
       log(
-        'recovery',
         "if (verdict === 'durable' || verdict === 'faulty')",
         "if (verdict === 'faulty' || verdict === 'undecidable')\n            break;\n        if (verdict === 'durable')",
       ),
@@ -111,7 +107,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '23',
     name: 'a slot that holds a prepare of that op counts as holding this one',
-    patches: [log('group-commit', 'index.holds(op, id) ? index.place(op) : null', 'index.place(op)')],
+    patches: [log('index.holds(op, id) ? index.place(op) : null', 'index.place(op)', 'class GroupCommit ')],
     // Witness: the ack is for a prepare that is not on the disk, since another one lies in that slot.
     caughtBy: { kind: 'persistence' },
     world: ploy(slotTakenTwice),
@@ -120,9 +116,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '24',
     name: 'the log is trimmed to the own newest checkpoint, whoever else has it',
-    patches: [
-      vsr('checkpoint', 'lowestKept(r.durable.checkpoints, r.durable.stable);', 'r.durable.checkpoints[0].header.op;'),
-    ],
+    patches: [vsr('lowestKept(r.durable.checkpoints, r.durable.stable);', 'r.durable.checkpoints[0].header.op;')],
     caughtBy: { kind: 'log-trim' },
     world: { ...faults('slow-disk', 'crash', 'isolate'), plan: { checkpointInterval: 16 } },
   },
@@ -131,18 +125,12 @@ export const storage: readonly Canary[] = [
     id: '25',
     name: 'an empty directory is formatted at once, and its replica takes part',
     patches: [
+      host("import { openLog } from '@kimberlite/log';", "import { formatLog, openLog } from '@kimberlite/log';"),
       host(
-        'host',
-        "import { openLog } from '@kimberlite/log';",
-        "import { formatLog, openLog } from '@kimberlite/log';",
-      ),
-      host(
-        'host',
         'decodeDurableState, foundingGroup',
         'decodeDurableState, encodeDurableState, foundingGroup, initialDurableState',
       ),
       host(
-        'host',
         '            if (!result.ok)\n                return this.fail(new Error(result.error.message));\n            this.boot(',
         "            if (!result.ok && result.error.kind === 'not-formatted') {\n                this.phase = 'new';\n                const superblock = encodeDurableState(initialDurableState());\n                const geometry = { segmentBytes: 1_228_800, headerSlots: 64 };\n                return formatLog({ disk, hasher, crc32, cluster, replica, superblock, geometry }, () => this.start(opened));\n            }\n            if (!result.ok)\n                return this.fail(new Error(result.error.message));\n            this.boot(",
       ),
@@ -156,7 +144,6 @@ export const storage: readonly Canary[] = [
     name: 'a header record in the slot of another op counts as none',
     patches: [
       log(
-        'header-record',
         'if (reader.u64() !== op || reader.failed)\n        return bad;',
         'if (reader.u64() !== op || reader.failed)\n        return none;',
       ),
@@ -172,9 +159,9 @@ export const storage: readonly Canary[] = [
     name: 'after a sync that failed there is another one, which is believed',
     patches: [
       log(
-        'group-commit',
         '        this.options = options;',
         '        const { disk } = options;\n        const writeDurable = (file, offset, bytes, done) => disk.writeDurable(file, offset, bytes, (first) => (first.ok ? done(first) : disk.sync(file, done)));\n        this.options = { ...options, disk: { ...disk, writeDurable } };',
+        'class GroupCommit ',
       ),
     ],
     caughtBy: { kind: 'persistence' },
@@ -184,7 +171,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '27b',
     name: 'a file gets its name without the directory being synced',
-    patches: [log('preallocation', '        (next) => disk.syncDirectory(next),\n', '')],
+    patches: [log('        (next) => disk.syncDirectory(next),\n', '', 'function createNumberedFile(')],
     caughtBy: { kind: 'fatal', message: 'is missing' },
     assertions: 'on',
     world: faults('crash-all', 'crash'),
@@ -194,8 +181,8 @@ export const storage: readonly Canary[] = [
     id: '46',
     name: 'two writes to one slot are in flight at once',
     patches: [
-      vsr('log-writes', 'if (slot.writing !== null || !slotsOpen(r))', 'if (!slotsOpen(r))'),
-      log('group-commit', 'if (ops.has(prepare.header.op))', 'if (false)'),
+      vsr('if (slot.writing !== null || !slotsOpen(r))', 'if (!slotsOpen(r))'),
+      log('if (ops.has(prepare.header.op))', 'if (false)'),
     ],
     // Witness: the rule itself, one write to a slot at a time. Which of the two lands last is chance, and the log finds
     // the newer prepare by itself unless that is damaged too.
@@ -206,7 +193,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '50a',
     name: 'the superblock has the new log view before it has its suffix',
-    patches: [vsr('superblock', 'suffix: r.suffix,', 'suffix: r.durable.suffix,')],
+    patches: [vsr('suffix: r.suffix,', 'suffix: r.durable.suffix,')],
     // Witness: the superblock of the new log view has not the suffix that its owner tells of in that log view.
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash', 'crash-all'),
@@ -216,9 +203,9 @@ export const storage: readonly Canary[] = [
     id: '50b',
     name: 'slots change before the superblock has the log view that wants it',
     patches: [
-      vsr('log-writes', 'r.durable.logView === r.logView', 'true'),
-      vsr('repair', "(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
-      vsr('log-view', "    r.phase = 'installing';", "    r.phase = 'installing';\n    startRepair(r);"),
+      vsr('r.durable.logView === r.logView', 'true'),
+      vsr("(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
+      vsr("    r.phase = 'installing';", "    r.phase = 'installing';\n    startRepair(r);"),
     ],
     caughtBy: { kind: 'nacks' },
     world: ploy(toldOfNewLog),
@@ -229,12 +216,10 @@ export const storage: readonly Canary[] = [
     name: 'the newest copy of the superblock is believed at once, and not written again',
     patches: [
       log(
-        'open',
         'withDisk((next) => disk.sync(superblockFile, next))((synced) => {',
         '((next) => next(ok(undefined)))((synced) => {',
       ),
       log(
-        'open',
         'rewriteStaleCopies(disk, hasher, copies.value, chosen.value, (result) => opened(result.ok ? chosen : result, bad));',
         'opened(chosen, bad);',
       ),
@@ -249,11 +234,10 @@ export const storage: readonly Canary[] = [
     name: 'the header record is written along with the prepare',
     patches: [
       log(
-        'group-commit',
         bodyWrite,
         `this.headers.push(...group);\n        if (!this.headersBusy)\n            this.writeHeaders();\n        ${bodyWrite}`,
       ),
-      log('group-commit', '            this.headers.push({ prepare, place });\n', ''),
+      log('            this.headers.push({ prepare, place });\n', ''),
     ],
     caughtBy: { kind: 'persistence' },
     world: ploy(powerCutInWrite),

@@ -11,11 +11,7 @@ export const viewChange: readonly Canary[] = [
     id: '8a',
     name: 'the longest log wins, whatever its log view',
     patches: [
-      vsr(
-        'select',
-        'dvcs.filter((d) => d.logView === logView)',
-        '[...dvcs].sort((a, b) => b.head - a.head).slice(0, 1)',
-      ),
+      vsr('dvcs.filter((d) => d.logView === logView)', '[...dvcs].sort((a, b) => b.head - a.head).slice(0, 1)'),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(oldTailReturns, busy),
@@ -25,13 +21,12 @@ export const viewChange: readonly Canary[] = [
     id: '8b',
     name: 'logs are merged slot by slot, the prepare of the highest view in each',
     patches: [
-      vsr('select', 'dvcs.filter((d) => d.logView === logView)', 'dvcs'),
+      vsr('dvcs.filter((d) => d.logView === logView)', 'dvcs'),
       vsr(
-        'select',
         'if (mark === null || mark.id === null)',
         'if (mark === null || mark.id === null || (header?.view ?? -1) > (mark.header?.view ?? -1))',
       ),
-      vsr('select', 'header ??= mark.header', 'header = mark.header'),
+      vsr('header ??= mark.header', 'header = mark.header'),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(loneLogView('heard')),
@@ -40,7 +35,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '9a',
     name: 'an op that none of the replicas heard has intact is truncated without proof',
-    patches: [vsr('select', 'nacks >= quorums.nack', '!dvcs.some((d) => heldBy(d, entry))')],
+    patches: [vsr('nacks >= quorums.nack', '!dvcs.some((d) => heldBy(d, entry))')],
     caughtBy: { kind: 'agreement' },
     world: ploy(lastCopy(rots)),
   },
@@ -48,7 +43,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '9b',
     name: 'one nack is enough to truncate',
-    patches: [vsr('select', 'nacks >= quorums.nack', 'nacks >= 1')],
+    patches: [vsr('nacks >= quorums.nack', 'nacks >= 1')],
     caughtBy: { kind: 'agreement' },
     world: faults('isolate', 'crash', 'partition'),
   },
@@ -57,8 +52,8 @@ export const viewChange: readonly Canary[] = [
     id: '10',
     name: 'ids of prepares are never set, so any two are equal',
     patches: [
-      base('prepare', 'const id = hasher(bytes.subarray(idBytes, prepareHeaderBytes));', "const id = '0'.repeat(32);"),
-      base('prepare', 'hasher(bytes.subarray(idBytes, prepareHeaderBytes)) !== id', "id !== '0'.repeat(32)"),
+      base('const id = hasher(bytes.subarray(idBytes, prepareHeaderBytes));', "const id = '0'.repeat(32);"),
+      base('hasher(bytes.subarray(idBytes, prepareHeaderBytes)) !== id', "id !== '0'.repeat(32)"),
     ],
     // Witness: the rule that is broken: an id is the checksum of what it names. What follows from equal ids comes
     // later.
@@ -69,13 +64,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '11',
     name: 'the new primary sends its do_view_change to itself, where it is dropped',
-    patches: [
-      vsr(
-        'view-change',
-        '    if (isPrimary(r))\n        onDoViewChange(r, message);\n    else\n        send(',
-        '    send(',
-      ),
-    ],
+    patches: [vsr('    if (isPrimary(r))\n        onDoViewChange(r, message);\n    else\n        send(', '    send(')],
     caughtBy: { kind: 'liveness' },
     world: faults('crash'),
     fast: true,
@@ -86,7 +75,6 @@ export const viewChange: readonly Canary[] = [
     name: 'a prepare_ok counts whatever view it was sent in',
     patches: [
       vsr(
-        'normal',
         'if (!hearBackup(r, m.from, m.view))\n        return;\n    if (idAt',
         'if (!isNormalPrimary(r))\n        return;\n    if (idAt',
       ),
@@ -101,8 +89,8 @@ export const viewChange: readonly Canary[] = [
     id: '12c',
     name: 'do_view_changes of an older view count in this one',
     patches: [
-      vsr('view-change', '    r.dvcs.clear();\n    r.stash', '    r.stash'),
-      vsr('log-view', '    r.viewChangeAttempts = 0;\n    r.dvcs.clear();', '    r.viewChangeAttempts = 0;'),
+      vsr('    r.dvcs.clear();\n    r.stash', '    r.stash'),
+      vsr('    r.viewChangeAttempts = 0;\n    r.dvcs.clear();', '    r.viewChangeAttempts = 0;'),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(backInTurn),
@@ -111,7 +99,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '13b',
     name: 'the end of a write is acknowledged in whatever view and status it finds',
-    patches: [vsr('log-writes', "r.status !== 'normal' || r.syncing", 'r.syncing')],
+    patches: [vsr("r.status !== 'normal' || r.syncing", 'r.syncing')],
     caughtBy: { kind: 'persistence' },
     world: ploy(writeOutlivesView),
   },
@@ -120,13 +108,8 @@ export const viewChange: readonly Canary[] = [
     id: '14',
     name: 'prepare_ok goes to the primary that made the prepare, in its view',
     patches: [
+      vsr('send(r, primaryOf(r, r.view), {', 'send(r, primaryOf(r, r.log.get(op)?.header?.view ?? r.view), {'),
       vsr(
-        'log-writes',
-        'send(r, primaryOf(r, r.view), {',
-        'send(r, primaryOf(r, r.log.get(op)?.header?.view ?? r.view), {',
-      ),
-      vsr(
-        'log-writes',
         'view: toView(r.view),\n        op: toOp(op)',
         'view: toView(r.log.get(op)?.header?.view ?? r.view),\n        op: toOp(op)',
       ),
@@ -140,7 +123,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '15',
     name: 'a new primary takes the tail it inherits for committed',
-    patches: [vsr('view-change', '    r.inherited = r.head;', '    r.inherited = r.head;\n    r.commit = r.head;')],
+    patches: [vsr('    r.inherited = r.head;', '    r.inherited = r.head;\n    r.commit = r.head;')],
     // Witness: the new primary claims a commit that no acks and disks of its view bear out.
     caughtBy: { kind: 'commit-quorum' },
     world: ploy(loneLogView('unheard')),
@@ -151,17 +134,15 @@ export const viewChange: readonly Canary[] = [
     name: 'a primary that restarts goes on in its view',
     patches: [
       vsr(
-        'recovery',
         "import { extendLinks } from './repair.js';",
         "import { extendLinks, startRepair } from './repair.js';\nimport { setTimer } from './send.js';",
+        'function onStart(',
       ),
       vsr(
-        'recovery',
         "r.mark('restarted-as-primary');",
         "r.mark('restarted-as-primary');\n            becomeNormal(r);\n            for (let op = r.commit + 1; op <= r.head; op++) r.acks.set(op, 1 << r.self);\n            setTimer(r, 'heartbeat', r.timing.heartbeatMs);\n            return startRepair(r);",
       ),
       vsr(
-        'pipeline',
         'assert(prepare !== undefined, () => `the primary serves without op ${op}`);',
         'if (prepare === undefined)\n            return;',
       ),
@@ -174,7 +155,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '17a',
     name: 'a new primary looks at the timestamps of its own log only, not at those it was told of',
-    patches: [vsr('view-change', '    r.timestamp = Math.max(r.timestamp, selection.timestamp);\n', '')],
+    patches: [vsr('    r.timestamp = Math.max(r.timestamp, selection.timestamp);\n', '')],
     caughtBy: { kind: 'timestamps' },
     world: ploy(slowClockLeads, busy),
   },
@@ -182,7 +163,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '17b',
     name: 'a timestamp is what the clock says, not more than the one before',
-    patches: [vsr('clock', 'Math.max(clockUs, extrapolatedUs(r), r.timestamp + 1)', 'clockUs')],
+    patches: [vsr('Math.max(clockUs, extrapolatedUs(r), r.timestamp + 1)', 'clockUs')],
     caughtBy: { kind: 'timestamps' },
     world: faults('skew', 'crash', 'isolate'),
     fast: true,
@@ -192,8 +173,8 @@ export const viewChange: readonly Canary[] = [
     id: '18',
     name: 'repair takes any prepare for the op it wants, during view changes too',
     patches: [
-      vsr('repair', 'header.op > r.head || idAt(r, header.op) !== header.id)', 'header.op > r.head)'),
-      vsr('repair', "(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
+      vsr('header.op > r.head || idAt(r, header.op) !== header.id)', 'header.op > r.head)'),
+      vsr("(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(lateRepair),
@@ -204,7 +185,6 @@ export const viewChange: readonly Canary[] = [
     name: 'a prepare that is known is thrown away, so that a lost prepare_ok is not sent again',
     patches: [
       vsr(
-        'normal',
         '    if (header.op <= r.head)\n        onKnownPrepare(r, m);',
         '    if (header.op <= r.head)\n        return;',
       ),

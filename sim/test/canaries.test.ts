@@ -26,6 +26,9 @@ const pitfalls = (): readonly string[] => {
   return [...text.matchAll(/^- \*\*(\d+[a-z]?)\*\*/gm)].map((match) => match[1] ?? '');
 };
 
+const applyTo = (files, inFileWith = '') =>
+  applyPatch(new Map(Object.entries(files)), { directory: 'some', find: 'a', replace: 'b', inFileWith });
+
 describe('the list', () => {
   test('every pitfall has a canary or a reason why not, and every canary a pitfall', () => {
     const known = pitfalls();
@@ -81,10 +84,15 @@ describe('the list', () => {
   });
 
   test('a patch that applies twice, or not at all, is an error', () => {
-    const patch = { file: 'some.js', find: 'a', replace: 'b' };
-    expect(applyPatch('cat', patch)).toBe('cbt');
-    expect(() => applyPatch('data', patch)).toThrow('applies 2 times');
-    expect(() => applyPatch('dot', patch)).toThrow('applies 0 times');
+    expect(() => applyTo({ 'one.js': 'data' })).toThrow('applies 2 times');
+    expect(() => applyTo({ 'one.js': 'cat', 'two.js': 'hat' })).toThrow('applies 2 times in one.js, two.js');
+    expect(() => applyTo({ 'one.js': 'dot' })).toThrow('applies 0 times');
+  });
+
+  test('a patch follows its text into another file', () => {
+    expect(applyTo({ 'one.js': 'cat', 'two.js': 'dot' })).toEqual(['one.js', 'cbt']);
+    expect(applyTo({ 'one.js': 'dot', 'moved/two.js': 'cat' })).toEqual(['moved/two.js', 'cbt']);
+    expect(applyTo({ 'one.js': 'cat', 'two.js': 'hat' }, 'h')).toEqual(['two.js', 'hbt']);
   });
 });
 

@@ -11,7 +11,7 @@ import type { WorldReport } from '../src/explorer/report.ts';
 /** A prepare is acknowledged as soon as its write has begun (pitfall 20). */
 const ackBeforeDurable: readonly Patch[] = [
   {
-    file: 'packages/vsr/dist/log-writes.js',
+    directory: 'packages/vsr',
     find: "r.out.push({ type: 'write-to-log', prepare });",
     replace: "r.out.push({ type: 'write-to-log', prepare }); onLogWritten(r, op, prepare.header.id);",
   },
@@ -20,17 +20,17 @@ const ackBeforeDurable: readonly Patch[] = [
 /** The longest log wins a view change, whichever view it is of (pitfall 8). */
 const longestLogWins: readonly Patch[] = [
   {
-    file: 'packages/vsr/dist/select.js',
+    directory: 'packages/vsr',
     find: 'const logView = Math.max(...dvcs.map((d) => d.logView));',
     replace: 'const longest = dvcs.reduce((best, d) => (d.head >= best.head ? d : best)); const { logView } = longest;',
   },
-  { file: 'packages/vsr/dist/select.js', find: 'dvcs.filter((d) => d.logView === logView)', replace: '[longest]' },
+  { directory: 'packages/vsr', find: 'dvcs.filter((d) => d.logView === logView)', replace: '[longest]' },
 ];
 
 /** What a new primary has inherited is never committed, so nothing after it is either. */
 const inheritedForEver: readonly Patch[] = [
   {
-    file: 'packages/vsr/dist/commit.js',
+    directory: 'packages/vsr',
     find: 'if (op <= r.commit || op > r.head)',
     replace: 'if (op <= r.commit || op > r.head || op <= r.inherited)',
   },

@@ -15,7 +15,6 @@ export const shippedBin: string = findShippedBin();
 export const readsAtOnce: readonly Patch[] = [
   ...readsWithoutRound,
   host(
-    'client-intake',
     'this.asked.push(queryOf(client, message.query));\n                return this.scheduleTurn();',
     'this.asked.push(queryOf(client, message.query));\n                return this.endTurn();',
   ),

@@ -1,8 +1,6 @@
 import { ownVersions } from '@kimberlite/base';
 import { type Patch, patchedCopy } from '../../sim/canaries/patched-copy.ts';
 
-const file = 'packages/base/dist/limits.js';
-
 /**
  * A build of this repository that speaks other versions of the protocol, in a directory of its own; gives its
  * `kimberlite.js`. It is what a later release will be: the shipped code has no switch for it.
@@ -12,7 +10,7 @@ export function otherRelease(
   versions: { readonly oldest: number; readonly newest: number },
 ): string {
   const constant = (name: string, end: 'oldest' | 'newest'): Patch => ({
-    file,
+    directory: 'packages/base',
     find: `export const ${name} = ${ownVersions[end]};`,
     replace: `export const ${name} = ${versions[end]};`,
   });
