@@ -4,8 +4,8 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
 import { decodeCommands, encodeCommands } from '../../wire/dist/index.js';
 import { decode, encode, idempotencyWindowMax, query, stateHash } from '../dist/index.js';
-import { intKey } from '../dist/key.js';
-import { newEdit, OrderedMap } from '../dist/ordered-map.js';
+import { intKey } from '../dist/values/key.js';
+import { newEdit, OrderedMap } from '../dist/collections/ordered-map.js';
 import {
   Driver,
   inBatches,

@@ -1,5 +1,5 @@
-import type { Aggregates, Query, Where } from './query-types.ts';
-import type { Column, ColumnInput, Row } from './value.ts';
+import type { Aggregates, Query, Where } from './query/query-types.ts';
+import type { Column, ColumnInput, Row } from './values/value.ts';
 
 // Commands as they look after `validate`: normalised, so that one meaning has one form. All of it is plain
 // data that survives JSON and MessagePack, and `validate` accepts its own output unchanged.

@@ -1,5 +1,5 @@
 import type { Outcome } from './outcome.ts';
-import type { Column, StoredRow } from './value.ts';
+import type { Column, StoredRow } from './values/value.ts';
 
 // Effects are data. The kernel says what is to be done; the node does it. Which node, and whether again when
 // the log is replayed (pitfall 40), is written beside each.

@@ -1,4 +1,4 @@
-import type { Row } from './value.ts';
+import type { Row } from './values/value.ts';
 
 interface Rejection<Code extends string> {
   readonly code: Code;

@@ -1,17 +1,23 @@
-export { type Applied, type AppliedBatch, applyBatch, applyCommitted, type CommittedCommand } from './apply.ts';
-export { Auditor, type AuditStep } from './audit.ts';
-export { changesOf } from './change-log.ts';
-export { beginRestore, finishRestore } from './restore.ts';
-export { refounded } from './refounded.ts';
-export { showCell, showRow, toJson } from './cell.ts';
+export {
+  type Applied,
+  type AppliedBatch,
+  applyBatch,
+  applyCommitted,
+  type CommittedCommand,
+} from './commands/apply.ts';
+export { Auditor, type AuditStep } from './state/memory-audit.ts';
+export { changesOf } from './changes/change-log.ts';
+export { beginRestore, finishRestore } from './restore/restore.ts';
+export { refounded } from './restore/restore-version-1.ts';
+export { showCell, showRow, toJson } from './values/cell.ts';
 export type * from './command.ts';
 export type * from './effect.ts';
 export type * from './error.ts';
-export { nextExpiry } from './expiry.ts';
-export { pendingHeapBytes } from './heap-estimate.ts';
-export { heapGrowthBytes, keepsSize } from './heap-growth.ts';
-export { outcomesOf } from './idempotency-window.ts';
-export { readInternal } from './internal.ts';
+export { nextExpiry } from './state/expiry.ts';
+export { pendingHeapBytes } from './memory/heap-estimate.ts';
+export { heapGrowthBytes, keepsSize } from './memory/heap-growth.ts';
+export { outcomesOf } from './state/idempotency-window.ts';
+export { readInternal } from './commands/internal-commands.ts';
 export {
   type Change,
   type ChangeFilter,
@@ -19,18 +25,18 @@ export {
   ChangeReading,
   type ChangesRead,
   validateChangeFilter,
-} from './read-changes.ts';
-export { namedKey } from './key.ts';
+} from './changes/read-changes.ts';
+export { namedKey } from './values/key.ts';
 export * from './limits.ts';
 export type * from './outcome.ts';
-export { answerColumns } from './group-rows.ts';
-export type { QueryState } from './prepare-query.ts';
-export { query } from './query.ts';
-export type * from './query-types.ts';
-export { decode, decoder, type StateDecoder } from './state-decoder.ts';
-export { encode, encodeChunks, recomputeStateHash, stateHash } from './encode.ts';
-export { branchOf, type KernelState, initialState, spentIn } from './state.ts';
-export { invalidInLog, opQueryLimitReached, replyTooLarge } from './reject.ts';
+export { answerColumns } from './query/group-by.ts';
+export type { QueryState } from './query/prepare-query.ts';
+export { query } from './query/query.ts';
+export type * from './query/query-types.ts';
+export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
+export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
+export { branchOf, type KernelState, initialState, spentIn } from './state/state.ts';
+export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject.ts';
 export {
   isStoredRejection,
   restoreOutcome,
@@ -38,7 +44,7 @@ export {
   storedRejectionsVersion,
   storeOutcome,
   withoutKey,
-} from './stored-rejection.ts';
-export { commandTypes, validate } from './validate.ts';
-export { validateQuery } from './validate-query.ts';
-export type * from './value.ts';
+} from './rejections/stored-rejection.ts';
+export { commandTypes, validate } from './validation/validate.ts';
+export { validateQuery } from './validation/validate-query.ts';
+export type * from './values/value.ts';

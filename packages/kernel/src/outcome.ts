@@ -1,5 +1,5 @@
 import type { KernelError } from './error.ts';
-import type { QueryAnswer } from './query-types.ts';
+import type { QueryAnswer } from './query/query-types.ts';
 
 /** What a command gives back beyond having happened. */
 export type CommandResult =

@@ -16,8 +16,8 @@ import {
   workRowsPerOp,
 } from '../src/index.ts';
 import type { RowCommandInput } from '../src/command.ts';
-import { includes } from '../src/derived.ts';
-import { indexEntryKey } from '../src/index-entry.ts';
+import { includes } from '../src/derived/background-build.ts';
+import { indexEntryKey } from '../src/derived/index-entry.ts';
 import { accept, committed } from './arbitrary.ts';
 import { Kernel } from './kernel.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { encode } from '../src/index.ts';
-import { pack } from '../src/packed.ts';
+import { pack } from '../src/codec/packed.ts';
 import { Kernel } from './kernel.ts';
 
 // What one command may make of the state, and what that may cost whoever reads it.

@@ -18,11 +18,11 @@ import {
   stateHash,
   outcomesOf,
 } from '../src/index.ts';
-import type { OrderedMap } from '../src/ordered-map.ts';
-import type { StoredRow } from '../src/value.ts';
+import type { OrderedMap } from '../src/collections/ordered-map.ts';
+import type { StoredRow } from '../src/values/value.ts';
 import { accept, commands, committed } from './arbitrary.ts';
 import { goldenCommands, goldenHash, goldenState } from './golden-state.ts';
-import { intKey, namedKey } from '../src/key.ts';
+import { intKey, namedKey } from '../src/values/key.ts';
 
 const whole = (state: KernelState): Uint8Array => concatBytes(encode(state));
 const after = (list: readonly LoggedCommand[], from = initialState()): KernelState =>

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copyWindow } from '../src/copies.ts';
+import { copyWindow } from '../src/state/mutable-copies.ts';
 import {
   addOutcome,
   emptyWindow,
@@ -8,10 +8,10 @@ import {
   forgetOldest,
   type IdempotencyWindow,
   outcomesOf,
-} from '../src/idempotency-window.ts';
+} from '../src/state/idempotency-window.ts';
 import { idempotencyAgeMaxUs, idempotencyEvictionsPerCommand } from '../src/limits.ts';
-import { newEdit } from '../src/ordered-map.ts';
-import type { RememberedOutcome } from '../src/state.ts';
+import { newEdit } from '../src/collections/ordered-map.ts';
+import type { RememberedOutcome } from '../src/state/state.ts';
 import { Kernel } from './kernel.ts';
 
 const ids = ['a', 'b', 'ab', '日本', '本日', 'é'];

@@ -18,9 +18,9 @@ import {
   stateHash,
   validate,
 } from '../src/index.ts';
-import { expiryKey } from '../src/expiry.ts';
-import { indexEntryKey } from '../src/index-entry.ts';
-import { namedKey } from '../src/key.ts';
+import { expiryKey } from '../src/state/expiry.ts';
+import { indexEntryKey } from '../src/derived/index-entry.ts';
+import { namedKey } from '../src/values/key.ts';
 import { commands, committed, crowdedCommand, crowdedState, rawCommand, seeding } from './arbitrary.ts';
 import { rejections } from './rejections.ts';
 

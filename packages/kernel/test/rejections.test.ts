@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { asReadBack } from '../src/idempotency.ts';
+import { asReadBack } from '../src/state/idempotency.ts';
 import { type CommandInput, storeOutcome, validate } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 import { before, rejections } from './rejections.ts';

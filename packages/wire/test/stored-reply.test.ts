@@ -12,7 +12,7 @@ import {
 import type { CommandInput } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
-import { duplicateKey } from '../../kernel/src/reject.ts';
+import { duplicateKey } from '../../kernel/src/rejections/reject.ts';
 import { before, rejections } from '../../kernel/test/rejections.ts';
 import { createKernelStateMachine, decodeOutcomes, encodeCommands } from '../src/index.ts';
 import { pack, unpack } from '../src/msgpack.ts';
@@ -82,14 +82,14 @@ test.each(cases)('$name reads the same in both versions, also when repeated', ({
 });
 
 afterEach(() => {
-  vi.doUnmock('../../kernel/src/stored-rejection.ts');
+  vi.doUnmock('../../kernel/src/rejections/stored-rejection.ts');
   vi.doUnmock('msgpackr/pack');
 });
 
 const otherBuilds = {
   'rewords every error': () =>
-    vi.doMock('../../kernel/src/stored-rejection.ts', async (load) => {
-      const real = await load<typeof import('../../kernel/src/stored-rejection.ts')>();
+    vi.doMock('../../kernel/src/rejections/stored-rejection.ts', async (load) => {
+      const real = await load<typeof import('../../kernel/src/rejections/stored-rejection.ts')>();
       const defineRejection: typeof real.defineRejection = (kind, build) =>
         real.defineRejection(kind, (...args) => ({ ...build(...args), message: 'reworded' }));
       return { ...real, defineRejection };

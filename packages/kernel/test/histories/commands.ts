@@ -1,5 +1,5 @@
 import type { ColumnInput, ColumnType, CommandInput, InternalCommand, KernelState } from '../../src/index.ts';
-import type { TableState } from '../../src/state.ts';
+import type { TableState } from '../../src/state/state.ts';
 import type { Draw } from './draw.ts';
 import { someAggregates, someWhere } from './questions.ts';
 import { someRowCommand } from './row-commands.ts';

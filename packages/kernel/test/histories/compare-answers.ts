@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { KernelState, Query, Where } from '../../src/index.ts';
-import type { ProjectionState } from '../../src/projection.ts';
-import type { TableState } from '../../src/state.ts';
+import type { ProjectionState } from '../../src/derived/projection.ts';
+import type { TableState } from '../../src/state/state.ts';
 import { allRows, ask, pageMaxFor, rowsInPages, told, wholeAnswer } from './answers.ts';
 import type { AnyCommand } from './commands.ts';
 import type { Draw } from './draw.ts';

@@ -1,6 +1,6 @@
 import { type Column, type KernelState, namedKey } from '../../src/index.ts';
-import { isDropped } from '../../src/columns.ts';
-import type { TableState } from '../../src/state.ts';
+import { isDropped } from '../../src/values/columns.ts';
+import type { TableState } from '../../src/state/state.ts';
 
 // One tenant with two tables at most, whose columns have few names: what is dropped soon comes back as something else.
 

@@ -1,0 +1,29 @@
+import { bytesEqual, isNatural } from '@kimberlite/base';
+import { isRecord } from '../values/canonical-json.ts';
+import { readProgress } from '../derived/background-build.ts';
+import { projectionPlain } from '../state/entry-digest.ts';
+import { namedKey } from '../values/key.ts';
+import type { OrderedMap } from '../collections/ordered-map.ts';
+import { type Plain, pack } from './packed.ts';
+import { makeProjection, type ProjectionState } from '../derived/projection.ts';
+import type { TableState } from '../state/state.ts';
+import { checkDefinition } from '../validation/validate-projection.ts';
+import { checkMembers, isName } from '../validation/validate-value.ts';
+
+const members = ['tenantId', 'name', 'table', 'where', 'groupBy', 'aggregates', 'created', 'filled', 'problem'];
+
+/** A projection without groups, from what is encoded of it; undefined where no table can have it. */
+export function readProjection(tables: OrderedMap<TableState>, key: string, value: Plain): ProjectionState | undefined {
+  if (!isRecord(value) || !checkMembers(value, '', members).ok) return undefined;
+  const { tenantId, name, table: tableName, created } = value;
+  if (!isNatural(tenantId) || !isName(name) || !isName(tableName) || !isNatural(created)) return undefined;
+  const table = tables.get(namedKey(tenantId, tableName));
+  const definition = checkDefinition(value);
+  if (table === undefined || !definition.ok || key !== namedKey(tenantId, name) || tables.has(key)) return undefined;
+  const { filled = null, problem = null } = readProgress(value);
+  const { where, groupBy, aggregates } = definition.value;
+  const derived = { kind: 'projection', key, tenantId, table: tableName, created, filled, problem } as const;
+  const made = makeProjection(table, { name, where, groupBy, aggregates }, derived);
+  // Nothing that would be written in another way: an equal state has equal bytes.
+  return made.ok && bytesEqual(pack(projectionPlain(made.value)), pack(value)) ? made.value : undefined;
+}

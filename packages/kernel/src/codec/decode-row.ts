@@ -1,0 +1,153 @@
+import { assert } from '@kimberlite/base';
+import { addToIndex } from '../commands/apply-index.ts';
+import { canonicalJson, isJsonValue, parseCanonicalJson } from '../values/canonical-json.ts';
+import { toCell } from '../values/cell.ts';
+import { includes } from '../derived/background-build.ts';
+import { makePackedRow, makeRow } from '../state/entry-digest.ts';
+import { moveExpiry } from '../state/expiry.ts';
+import { rowKey } from '../derived/index-entry.ts';
+import { IndexRuns } from '../derived/index-runs.ts';
+import { tenantKey } from '../values/key.ts';
+import { PackedReader } from './packed.ts';
+import { changeGroup } from '../derived/projection.ts';
+import type { Cell, Column } from '../values/value.ts';
+import type { IndexState } from '../state/state.ts';
+import { type Building, type CurrentTable, malformed } from './partial-state.ts';
+
+/** Of the row that is read, as far as keys need them. */
+const keyCells: Cell[] = [];
+
+/** Whether a stored cell is what its column's type would have made of it. */
+function isCanonicalCell(column: Column, cell: Cell): boolean {
+  if (cell === null) return column.nullable;
+  switch (column.type) {
+    case 'int':
+    case 'timestamp':
+      return typeof cell === 'bigint' || Number.isSafeInteger(cell);
+    case 'json': {
+      if (typeof cell !== 'string') return false;
+      try {
+        const value = parseCanonicalJson(cell);
+        return isJsonValue(value) && canonicalJson(value) === cell;
+      } catch {
+        return false;
+      }
+    }
+    case 'text':
+      return typeof cell === 'string';
+    case 'bytes':
+      return cell instanceof Uint8Array;
+    default:
+      return typeof cell !== 'string' && toCell(column.type, cell) === cell;
+  }
+}
+
+/** The table whose rows come next, by the key of the first of them. */
+function enterTable(into: Building, key: string): CurrentTable | undefined {
+  const at = into.tables.descend(`${key}\u00ff`);
+  if (at.key === undefined || !key.startsWith(at.key)) return undefined;
+  const { current } = into;
+  if (current !== undefined && at.key <= current.table.key) return undefined;
+  const table = at.value;
+  const tenant = into.tenants.get(tenantKey(table.tenantId));
+  assert(tenant !== undefined, 'a table was read with its tenant');
+  const indexes = table.indexes.map((indexKey) => into.indexes.get(indexKey));
+  assert(
+    indexes.every((index) => index !== undefined),
+    'indexes were read before rows',
+  );
+  const inKeys = table.inKey.map((is, place) => is || indexes.some((index) => index.places.includes(place)));
+  const projections = table.projections.map((each) => into.projections.get(each));
+  assert(
+    projections.every((projection) => projection !== undefined),
+    'projections were read before rows',
+  );
+  // A unique index has to say at once which row contradicts it.
+  const runs = indexes.map((index) => (index.unique ? undefined : new IndexRuns(index)));
+  for (const each of runs) if (each !== undefined) into.unsettled.push(each);
+  into.current = { table, tenant, indexes, runs, inKeys, projections };
+  into.lastKey = undefined;
+  return into.current;
+}
+
+/**
+ * Reads the cells of a row up to `end`, as its table's columns have them; undefined where they cannot be. A row has
+ * fewer cells than there are columns when some were added since, which are not in the primary key and have a default.
+ */
+function readCells({ table, inKeys }: CurrentTable, reader: PackedReader, end: number): readonly Cell[] | undefined {
+  const { columns, defaults, inKey } = table;
+  let i = 0;
+  for (; i < columns.length && reader.at !== end; i++) {
+    const column = columns[i] as Column;
+    if (inKeys[i] !== true && reader.pass(column.type)) {
+      keyCells[i] = null;
+      continue;
+    }
+    const cell = reader.cell();
+    if (reader.failed || !isCanonicalCell(column, cell)) return undefined;
+    keyCells[i] = cell;
+  }
+  if (i < columns.length && (inKey.includes(true, i) || defaults.includes(undefined, i))) return undefined;
+  if (keyCells.length !== i) keyCells.length = i;
+  return keyCells;
+}
+
+/**
+ * Reads a row. Its key follows from its cells, and is only compared with what is there: that costs less than reading
+ * it. Keys of tables end themselves, so rows are in order when their tables are and, in each, their own keys.
+ */
+export function readRow(into: Building, reader: PackedReader): string | undefined {
+  const keyAt = reader.at + 4;
+  const inTable = into.current !== undefined && reader.matches(keyAt, into.current.table.key);
+  const keyLength = inTable ? reader.u32() : 0;
+  const current = inTable ? into.current : enterTable(into, reader.byteString());
+  if (current === undefined) return 'belongs to no table, or is out of order';
+  if (inTable) reader.at += keyLength;
+  const { table, tenant, indexes, runs, projections } = current;
+  const keyEnd = reader.at;
+  const end = reader.u32() + reader.at;
+  const first = reader.i64();
+  const version = Math.abs(first);
+  const expiresAt = first < 0 ? reader.i64() : undefined;
+  const cellsAt = reader.at;
+  const cells = readCells(current, reader, end);
+  if (cells === undefined || reader.failed || reader.at !== end || version < 1 || version > into.position)
+    return malformed;
+  if (expiresAt !== undefined && expiresAt < 0) return malformed;
+  const own = rowKey(table, cells);
+  const ownAt = keyAt + table.key.length;
+  if (ownAt + own.length !== keyEnd || !reader.matches(ownAt, own)) return malformed;
+  if (into.lastKey !== undefined && own <= into.lastKey) return 'is out of order';
+  into.lastKey = own;
+  const row =
+    expiresAt === undefined
+      ? makePackedRow(table.seed, version, { reader, keyAt: ownAt, cellsAt, end })
+      : makeRow(table.seed, own, version, reader.cells(cellsAt, end), expiresAt);
+  table.rows = table.rows.append(own, row, into.edit);
+  table.rowBytes += row.bytes;
+  table.digest.add(row);
+  into.digest.add(row);
+  moveExpiry(into, table, own, { from: undefined, to: expiresAt });
+  let { bytes } = row;
+  for (let i = 0; i < indexes.length; i++) {
+    const index = indexes[i] as IndexState;
+    if (!includes(index, own, version)) continue;
+    const before = index.entryBytes;
+    const later = runs[i];
+    const failure =
+      later === undefined ? addToIndex(table, index, own, cells, into.edit) : later.add(table, own, cells);
+    if (failure !== undefined) return `contradicts index "${index.name}": ${failure.message}`;
+    bytes += index.entryBytes - before;
+  }
+  for (const projection of projections) {
+    if (!includes(projection, own, version)) continue;
+    const before = projection.groupBytes;
+    changeGroup(projection, table, row, 1, into.edit);
+    bytes += projection.groupBytes - before;
+  }
+  into.entries += 1 + indexes.length + projections.length;
+  into.usedBytes += bytes;
+  tenant.usedBytes += bytes;
+  tenant.rows += 1;
+  return undefined;
+}

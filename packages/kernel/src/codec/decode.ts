@@ -1,0 +1,287 @@
+import { assert, isHex128, isNatural } from '@kimberlite/base';
+import { makeTable } from '../state/make-table.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { ChangeReader } from '../changes/change-codec.ts';
+import { readColumns } from './decode-columns.ts';
+import { readProjection } from './decode-projection.ts';
+import { isDropped } from '../values/columns.ts';
+import { noteProgress, readProgress } from '../derived/background-build.ts';
+import { Digest } from '../state/digest.ts';
+import {
+  changeLogPlain,
+  digestEntity,
+  indexPlain,
+  type Part,
+  part,
+  projectionPlain,
+  tablePlain,
+  tenantPlain,
+} from '../state/entry-digest.ts';
+import { digestOutcome, hashedOutcome } from '../state/idempotency.ts';
+import { addOutcome, emptyWindow, findOutcome } from '../state/idempotency-window.ts';
+import { namedKey, tenantKey } from '../values/key.ts';
+import { OrderedMap } from '../collections/ordered-map.ts';
+import type { Outcome } from '../outcome.ts';
+import { PackedReader, type Plain } from './packed.ts';
+import { readRestored } from '../restore/restore.ts';
+import { type IndexState, makeTenant, type Rate } from '../state/state.ts';
+import { checkPrimaryKey } from '../validation/validate-schema.ts';
+import { checkTitle, isName } from '../validation/validate-value.ts';
+import type { Column } from '../values/value.ts';
+import { type Building, malformed } from './partial-state.ts';
+import { readRow } from './decode-row.ts';
+
+// The inverse of `encode`, record by record. The bytes come from a disk or another replica: everything is checked,
+// nothing throws, and what is accepted encodes to the same bytes again. A record costs what it is itself: whatever the
+// encoding leaves out (index entries, counts, sums) is brought up to date with every one, so nothing is left to do at
+// the end.
+
+type Members = Readonly<Record<string, Plain | undefined>>;
+
+const one = new Digest();
+
+/** What is no row is read in general, which takes as long as several rows. */
+const entriesOfEntity = 4;
+
+const isWhole = (value: Plain | undefined): value is number => isNatural(value);
+const isList = (value: Plain | undefined): value is readonly Plain[] => Array.isArray(value);
+
+function members(value: Plain, names: readonly string[]): Members | undefined {
+  if (!isRecord(value)) return undefined;
+  const keys = Object.keys(value);
+  return keys.length === names.length && names.every((name) => Object.hasOwn(value, name))
+    ? (value as Members)
+    : undefined;
+}
+
+/** Counts and hashes an entity. */
+function admit(into: Building, which: Part, key: string, value: Plain, tenantId: number): void {
+  const bytes = digestEntity(one, which, key, value);
+  into.digest.add(one);
+  into.usedBytes += bytes;
+  const tenant = tenantId === 0 ? undefined : into.tenants.get(tenantKey(tenantId));
+  assert(tenantId === 0 || tenant !== undefined, 'the tenant was read before what it has');
+  if (tenant !== undefined) tenant.usedBytes += bytes;
+}
+
+function readHeader(into: Building, key: string, value: Plain): boolean {
+  const names = ['position', 'op', 'timestamp', 'budgetBytes'];
+  const header = members(value, names) ?? members(value, [...names, 'restored']);
+  if (header === undefined || key !== '') return false;
+  const { position, op, timestamp, budgetBytes } = header;
+  if (!isWhole(position) || !isWhole(op) || !isWhole(timestamp)) return false;
+  if (!isWhole(budgetBytes)) return false;
+  const restored = Object.hasOwn(header, 'restored') ? readRestored(header['restored'], position) : null;
+  if (restored === undefined) return false;
+  Object.assign(into, { position, op, timestamp, budgetBytes, restored });
+  return true;
+}
+
+/** The tenant id an 8-byte key stands for. */
+function tenantOfKey(key: string): number {
+  let value = key.charCodeAt(0) - 128;
+  for (let i = 1; i < 8; i++) value = value * 256 + key.charCodeAt(i);
+  return value;
+}
+
+function readRate(value: Plain | undefined): Rate | undefined {
+  if (!isList(value) || value.length !== 4) return undefined;
+  const [commandsPerSecond, second, commands, toldSecond] = value;
+  if (!isWhole(commandsPerSecond) || commandsPerSecond === 0 || !isWhole(second)) return undefined;
+  return isWhole(commands) && isWhole(toldSecond) ? { commandsPerSecond, second, commands, toldSecond } : undefined;
+}
+
+/** Null where none is written, undefined where it is none. */
+const readQuota = (value: Plain | undefined): number | null | undefined =>
+  value === undefined ? null : isWhole(value) ? value : undefined;
+
+function readTenant(into: Building, key: string, value: Plain): boolean {
+  if (!isRecord(value)) return false;
+  // Written only where they are set.
+  const given = ['quotaRows', 'quotaTables', 'rate'].filter((name) => Object.hasOwn(value, name));
+  const tenant = members(value, ['name', 'quotaBytes', 'created', ...given]);
+  if (tenant === undefined || key.length !== 8) return false;
+  const { name, quotaBytes, created } = tenant;
+  const tenantId = tenantOfKey(key);
+  if (!isWhole(tenantId) || tenantId === 0 || !checkTitle(name, '').ok || typeof name !== 'string') return false;
+  if (!isWhole(created) || !(quotaBytes === null || isWhole(quotaBytes))) return false;
+  const quotaRows = readQuota(tenant['quotaRows']);
+  const quotaTables = readQuota(tenant['quotaTables']);
+  const rate = given.includes('rate') ? readRate(tenant['rate']) : null;
+  if (quotaRows === undefined || quotaTables === undefined || rate === undefined) return false;
+  const read = makeTenant({ tenantId, name, quotaBytes, quotaRows, quotaTables, rate, created }, into.edit);
+  into.tenants = into.tenants.set(key, read, into.edit);
+  admit(into, part.tenant, key, tenantPlain(read), 0);
+  return true;
+}
+
+function readPlaces(value: Plain | undefined, count: number): readonly number[] | undefined {
+  if (!isList(value) || value.length === 0) return undefined;
+  const places: number[] = [];
+  for (const place of value) {
+    if (!isWhole(place) || place >= count || places.includes(place)) return undefined;
+    places.push(place);
+  }
+  return places;
+}
+
+function readTable(into: Building, key: string, value: Plain): boolean {
+  const table = members(value, ['tenantId', 'name', 'columns', 'key', 'created']);
+  if (table === undefined) return false;
+  const { tenantId, name, created } = table;
+  if (!isWhole(tenantId) || !isName(name) || !isWhole(created)) return false;
+  const tenant = into.tenants.get(tenantKey(tenantId));
+  const columns = readColumns(table['columns']);
+  if (tenant === undefined || columns === undefined || key !== namedKey(tenantId, name)) return false;
+  const keyPlaces = readPlaces(table['key'], columns.length);
+  if (keyPlaces === undefined) return false;
+  const keyNames = keyPlaces.map((place) => (columns[place] as Column).name);
+  if (!checkPrimaryKey(columns, keyNames).ok) return false;
+  const read = makeTable({ tenantId, name, columns, keyPlaces, created });
+  read.edit = into.edit;
+  into.tables = into.tables.set(key, read, into.edit);
+  tenant.tables += 1;
+  admit(into, part.table, key, tablePlain(read), tenantId);
+  return true;
+}
+
+function readIndex(into: Building, key: string, value: Plain): boolean {
+  const progress = readProgress(value);
+  const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...Object.keys(progress)]);
+  if (index === undefined) return false;
+  const { tenantId, name, table: tableName, unique, created } = index;
+  if (!isWhole(tenantId) || !isName(name) || !isName(tableName)) return false;
+  if (typeof unique !== 'boolean' || !isWhole(created) || key !== namedKey(tenantId, name)) return false;
+  const table = into.tables.get(namedKey(tenantId, tableName));
+  const places = table === undefined ? undefined : readPlaces(index['places'], table.columns.length);
+  const isOrdered = (place: number): boolean => {
+    const column = table?.columns[place];
+    return column !== undefined && column.type !== 'json' && !isDropped(column);
+  };
+  if (table === undefined || places?.every(isOrdered) !== true) return false;
+  const read: IndexState = {
+    edit: into.edit,
+    kind: 'index',
+    key,
+    tenantId,
+    name,
+    table: tableName,
+    places,
+    unique,
+    created,
+    filled: progress.filled ?? null,
+    problem: progress.problem ?? null,
+    entries: OrderedMap.empty(),
+    entryBytes: 0,
+  };
+  into.indexes = into.indexes.set(key, read, into.edit);
+  table.indexes = [...table.indexes, key];
+  noteProgress(into, read);
+  admit(into, part.index, key, indexPlain(read), tenantId);
+  return true;
+}
+
+function readNewProjection(into: Building, key: string, value: Plain): boolean {
+  const read = readProjection(into.tables, key, value);
+  const table = read && into.tables.get(namedKey(read.tenantId, read.table));
+  if (read === undefined || table === undefined) return false;
+  read.edit = into.edit;
+  into.projections = into.projections.set(key, read, into.edit);
+  table.projections = [...table.projections, key];
+  noteProgress(into, read);
+  admit(into, part.projection, key, projectionPlain(read), read.tenantId);
+  return true;
+}
+
+function readOutcome(into: Building, key: string, value: Plain): boolean {
+  const parts = members(value, ['idempotencyId', 'timestamp', 'commandHash', 'outcome']);
+  if (parts === undefined || key.length !== 16) return false;
+  const { idempotencyId, timestamp, commandHash, outcome } = parts;
+  const tenantId = tenantOfKey(key);
+  const position = tenantOfKey(key.slice(8));
+  if (!isWhole(tenantId) || !isWhole(position) || position > into.position) return false;
+  if (typeof idempotencyId !== 'string' || !isHex128(commandHash) || !isWhole(timestamp)) return false;
+  if (timestamp > into.timestamp || !isRecord(outcome) || typeof outcome['ok'] !== 'boolean') return false;
+  if (tenantId !== 0 && into.tenants.get(tenantKey(tenantId)) === undefined) return false;
+  const windowKey = tenantKey(tenantId);
+  const window = into.idempotency.get(windowKey) ?? emptyWindow(tenantId, into.edit);
+  if (position <= window.newest || findOutcome(window, idempotencyId) !== undefined) return false;
+  // An outcome only ever comes from this kernel; that its `ok` is a boolean is all that is read without care.
+  const told = { idempotencyId, position, timestamp, commandHash, outcome: outcome as unknown as Outcome };
+  const remembered = hashedOutcome(told, digestOutcome(one, tenantId, told), one);
+  addOutcome(window, remembered);
+  into.digest.add(one);
+  into.usedBytes += remembered.bytes;
+  into.idempotency = into.idempotency.set(windowKey, window, into.edit);
+  return true;
+}
+
+/** The beginning of a change log, or the next of its changes. */
+function readChanges(into: Building, key: string, value: Plain): boolean {
+  const logKey = key.slice(0, 8);
+  const tenantId = tenantOfKey(logKey);
+  if (key.length === 8) {
+    const reading = into.tenants.has(logKey) ? ChangeReader.begin(tenantId, value, into.edit) : undefined;
+    if (reading === undefined || reading.log.floor > into.position) return false;
+    into.reading = reading;
+    into.changes = into.changes.set(key, reading.log, into.edit);
+    digestEntity(one, part.changes, key, changeLogPlain(reading.log));
+    into.digest.add(one);
+    into.digest.add(reading.log.link);
+    return true;
+  }
+  const { reading } = into;
+  if (reading === undefined || reading.log.tenantId !== tenantId) return false;
+  const { log } = reading;
+  const { usedBytes } = log;
+  into.digest.subtract(log.link);
+  const isRead = reading.read(key.slice(8), value);
+  into.digest.add(log.link);
+  into.changeBytes += log.usedBytes - usedBytes;
+  return isRead;
+}
+
+function readEntity(into: Building, which: number, key: string, value: Plain): boolean {
+  switch (which) {
+    case part.header:
+      return readHeader(into, key, value);
+    case part.tenant:
+      return readTenant(into, key, value);
+    case part.table:
+      return readTable(into, key, value);
+    case part.index:
+      return readIndex(into, key, value);
+    case part.projection:
+      return readNewProjection(into, key, value);
+    case part.outcome:
+      return readOutcome(into, key, value);
+    case part.changes:
+      return readChanges(into, key, value);
+    default:
+      return false;
+  }
+}
+
+/** Reads an entry that is not a row. */
+function readKeyed(into: Building, which: number, reader: PackedReader): string | undefined {
+  const key = reader.byteString();
+  const end = reader.u32() + reader.at;
+  if (into.lastKey !== undefined && key <= into.lastKey) return 'is out of order';
+  into.lastKey = key;
+  const read = readEntity(into, which, key, reader.plain());
+  into.entries += entriesOfEntity;
+  return read && !reader.failed && reader.at === end ? undefined : malformed;
+}
+
+/**
+ * Reads one record, which is all there from the reader's place on. Gives what is wrong with it; what was built is of
+ * no use any more then.
+ */
+export function readRecord(into: Building, reader: PackedReader): string | undefined {
+  const which = reader.u8();
+  const { lastPart } = into;
+  if (lastPart < 0 ? which !== part.header : which < lastPart) return 'is out of order';
+  if (which > lastPart) into.lastKey = undefined;
+  into.lastPart = which;
+  return which === part.row ? readRow(into, reader) : readKeyed(into, which, reader);
+}

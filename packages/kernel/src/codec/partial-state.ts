@@ -1,0 +1,114 @@
+import { assert } from '@kimberlite/base';
+import type { ChangeReader } from '../changes/change-codec.ts';
+import type { ChangeLog } from '../changes/change-log.ts';
+import type { Unfinished } from '../derived/background-build.ts';
+import { Digest } from '../state/digest.ts';
+import type { IdempotencyWindow } from '../state/idempotency-window.ts';
+import type { IndexRuns } from '../derived/index-runs.ts';
+import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
+import type { ProjectionState } from '../derived/projection.ts';
+import { type IndexState, initialState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
+
+// What a decoder has read so far.
+
+/** The table the rows read last belong to, with what a row of it touches. */
+export interface CurrentTable {
+  readonly table: TableState;
+  readonly tenant: TenantState;
+  readonly indexes: readonly IndexState[];
+  /** Of those that take their entries later; undefined: at once. */
+  readonly runs: readonly (IndexRuns | undefined)[];
+  /** True for each place whose cell is in a key. Texts and bytes of the others stay packed. */
+  readonly inKeys: readonly boolean[];
+  readonly projections: readonly ProjectionState[];
+}
+
+/** A state under construction. */
+export interface Building {
+  readonly edit: Edit;
+  position: number;
+  op: number;
+  timestamp: number;
+  budgetBytes: number;
+  restored: KernelState['restored'];
+  usedBytes: number;
+  tenants: OrderedMap<TenantState>;
+  tables: OrderedMap<TableState>;
+  indexes: OrderedMap<IndexState>;
+  timers: OrderedMap<string>;
+  idempotency: OrderedMap<IdempotencyWindow>;
+  changes: OrderedMap<ChangeLog>;
+  changeBytes: number;
+  projections: OrderedMap<ProjectionState>;
+  work: OrderedMap<Unfinished>;
+  readonly digest: Digest;
+  /** Rows come table by table. */
+  current: CurrentTable | undefined;
+  /** The change log that is being read. */
+  reading: ChangeReader | undefined;
+  /** Of the indexes whose entries are still to come into order. */
+  readonly unsettled: IndexRuns[];
+  /** Entries made so far, of rows and of whatever is made of them. */
+  entries: number;
+  /** Part of the record read last, -1 before the first. Records ascend by part, then strictly by key. */
+  lastPart: number;
+  /** Its key (of a row, the one within its table); undefined where a part or table begins. */
+  lastKey: string | undefined;
+}
+
+export const newBuilding = (): Building => ({
+  edit: newEdit(),
+  current: undefined,
+  reading: undefined,
+  entries: 0,
+  unsettled: [],
+  lastPart: -1,
+  lastKey: undefined,
+  ...initialState(),
+  digest: new Digest(),
+});
+
+/** Finishes indexes, up to so many entries. True: all are whole. */
+export function settle({ unsettled, edit }: Building, entriesMax: number): boolean {
+  let left = entriesMax;
+  while (left > 0) {
+    const runs = unsettled[unsettled.length - 1];
+    if (runs === undefined) return true;
+    const merged = runs.merge(edit, left);
+    if (merged < left) unsettled.pop();
+    left -= merged;
+  }
+  return unsettled.length === 0;
+}
+
+/** The state built. Its edit token must not be used afterwards. */
+export function builtState(built: Building): KernelState {
+  assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a state has a header, and whole indexes');
+  const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
+  const { timers, changes, changeBytes, projections, work, digest, restored } = built;
+  const { metrics, spent, branch } = initialState();
+  return {
+    position,
+    op,
+    timestamp,
+    budgetBytes,
+    restored,
+    usedBytes,
+    tenants,
+    tables,
+    indexes,
+    timers,
+    idempotency,
+    changes,
+    changeBytes,
+    projections,
+    work,
+    digest,
+    metrics,
+    spent,
+    branch,
+  };
+}
+
+/** What is wrong with a record that says nothing else of itself. */
+export const malformed = 'is malformed';

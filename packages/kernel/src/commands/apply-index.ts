@@ -1,0 +1,135 @@
+import { assert } from '@kimberlite/base';
+import { columnNames, wholeCells } from '../values/columns.ts';
+import type { CreateIndex, DropIndex } from '../command.ts';
+import { fill, fillOn, forgetWork, newlyDerived, noteProgress, rowsAtOnce } from '../derived/background-build.ts';
+import { Digest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
+import type { KernelError } from '../error.ts';
+import { entryProblem, indexPartsKey } from '../derived/index-entry.ts';
+import { namedKey } from '../values/key.ts';
+import { indexEntryOverheadBytes, indexesPerTableMax } from '../limits.ts';
+import { OrderedMap } from '../collections/ordered-map.ts';
+import * as reject from '../rejections/reject.ts';
+import type { IndexState, TableState } from '../state/state.ts';
+import type { Cell, StoredRow } from '../values/value.ts';
+
+type Failure = KernelError | undefined;
+
+const entity = new Digest();
+
+/** The places of the indexed columns, or why there can be no such index. */
+function indexPlaces(table: TableState, columns: readonly string[]): readonly number[] | KernelError {
+  const places: number[] = [];
+  for (const name of columns) {
+    const place = table.places.get(name);
+    if (place === undefined) return reject.columnNotFound(table, name, columnNames(table));
+    if (table.columns[place]?.type === 'json') {
+      return reject.jsonHasNoOrder(table, name, 'index');
+    }
+    places.push(place);
+  }
+  assert(places.length > 0, 'an index has columns');
+  return places;
+}
+
+function isPlaces(value: readonly number[] | KernelError): value is readonly number[] {
+  return Array.isArray(value);
+}
+
+/** Puts a row into an index. Gives the rejection when it cannot be in it, and then changes nothing. */
+export function addToIndex(
+  table: TableState,
+  index: IndexState,
+  key: string,
+  stored: readonly Cell[],
+  edit: TableState['edit'],
+): Failure {
+  const cells = wholeCells(table, stored);
+  const parts = indexPartsKey(table, index.places, cells);
+  const problem = entryProblem(table, index, parts, key, cells);
+  if (problem !== undefined) return problem;
+  index.entries = index.entries.set(parts + key, key, edit);
+  index.entryBytes += parts.length + key.length + indexEntryOverheadBytes;
+  return undefined;
+}
+
+export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
+  const { tenantId, index: name, unique } = command;
+  const table = draft.table(tenantId, command.table);
+  if (table === undefined) return draft.missingTable(tenantId, command.table);
+  const key = namedKey(tenantId, name);
+  if (draft.indexes.has(key)) return reject.indexAlreadyExists(tenantId, name);
+  if (table.indexes.length >= indexesPerTableMax) {
+    return reject.tooManyIndexes(table.name, indexesPerTableMax);
+  }
+  const places = indexPlaces(table, command.columns);
+  if (!isPlaces(places)) return places;
+  const index: IndexState = {
+    edit: draft.edit,
+    kind: 'index',
+    key,
+    tenantId,
+    name,
+    table: table.name,
+    places,
+    unique,
+    created: draft.position,
+    ...newlyDerived,
+    entries: OrderedMap.empty(),
+    entryBytes: 0,
+  };
+  const take = (rowKey: string, row: StoredRow): Failure => addToIndex(table, index, rowKey, row.cells, draft.edit);
+  const failure = fill(table, index, rowsAtOnce(draft, table), take);
+  if (failure !== undefined) return failure;
+  const bytes = usedBytes(entity, index);
+  const full = draft.growthProblem(tenantId, bytes);
+  if (full !== undefined) return full;
+  draft.indexes = draft.indexes.set(key, index, draft.edit);
+  draft.digest.add(entity);
+  draft.count(tenantId, bytes);
+  draft.ownTable(table).indexes = [...table.indexes, key].sort();
+  noteProgress(draft, index);
+  draft.result = { indexedRows: index.entries.size, state: index.filled === null ? 'ready' : 'building' };
+  return undefined;
+}
+
+const usedBytes = (out: Digest, index: IndexState): number =>
+  digestEntity(out, part.index, index.key, indexPlain(index)) + index.entryBytes;
+
+/** Takes the next rows into an index that is being built. */
+export function continueIndex(draft: Draft, found: IndexState, rowsMax: number): void {
+  const index = draft.ownIndex(found);
+  const table = draft.table(index.tenantId, index.table);
+  assert(table !== undefined, 'an index has a table');
+  fillOn(draft, index, rowsMax, {
+    digest: (out) => usedBytes(out, index),
+    take: (key, row) => addToIndex(table, index, key, row.cells, draft.edit),
+    empty: () => {
+      index.entries = OrderedMap.empty();
+      index.entryBytes = 0;
+    },
+  });
+  assert(index.filled !== null || index.entries.size === table.rows.size, 'a finished index has every row');
+}
+
+export function removeIndex(draft: Draft, index: IndexState): void {
+  const bytes = usedBytes(entity, index);
+  draft.indexes = draft.indexes.delete(index.key, draft.edit);
+  draft.digest.subtract(entity);
+  draft.count(index.tenantId, -bytes);
+  forgetWork(draft, index);
+  assert(draft.indexes.get(index.key) === undefined, 'a removed index is gone');
+}
+
+export function applyDropIndex(draft: Draft, command: DropIndex): Failure {
+  const { tenantId, index: name } = command;
+  if (draft.tenant(tenantId) === undefined) return reject.tenantNotFound(tenantId);
+  const index = draft.indexes.get(namedKey(tenantId, name));
+  if (index === undefined) return reject.indexNotFound(tenantId, name);
+  const table = draft.table(tenantId, index.table);
+  assert(table !== undefined, 'an index has a table');
+  removeIndex(draft, index);
+  draft.ownTable(table).indexes = table.indexes.filter((key) => key !== index.key);
+  return undefined;
+}

@@ -1,0 +1,108 @@
+import { assert } from '@kimberlite/base';
+import type { CreateProjection, DropProjection } from '../command.ts';
+import { fill, fillOn, forgetWork, newlyDerived, noteProgress, rowsAtOnce } from '../derived/background-build.ts';
+import { Digest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { digestEntity, part, projectionPlain } from '../state/entry-digest.ts';
+import type { KernelError } from '../error.ts';
+import { namedKey } from '../values/key.ts';
+import { projectionsPerTableMax } from '../limits.ts';
+import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import { changeGroup, groupGrowth, makeProjection, type ProjectionState } from '../derived/projection.ts';
+import { type Plain, Prepacked } from '../codec/packed.ts';
+import type { Where } from '../query/query-types.ts';
+import * as reject from '../rejections/reject.ts';
+import type { TableState } from '../state/state.ts';
+import type { StoredRow } from '../values/value.ts';
+
+type Failure = KernelError | undefined;
+
+const entity = new Digest();
+
+const usedBytes = (out: Digest, projection: ProjectionState): number =>
+  digestEntity(out, part.projection, projection.key, projectionPlain(projection)) + projection.groupBytes;
+
+/** Conditions as they come out of a checkpoint, where one number has one form. */
+const asReadBack = (where: Where | undefined): Where | undefined =>
+  // Conditions are plain data by their definition; only their interfaces do not say so to the compiler.
+  where && (new Prepacked(where as Plain).value() as Where);
+
+/** Takes a row that was there before the projection. Gives why it cannot be in it. */
+function takeRow(projection: ProjectionState, table: TableState, row: StoredRow, edit: Edit): Failure {
+  const growth = groupGrowth(projection, table, row);
+  if (typeof growth !== 'number') return growth;
+  changeGroup(projection, table, row, 1, edit);
+  return undefined;
+}
+
+export function applyCreateProjection(draft: Draft, command: CreateProjection): Failure {
+  const { tenantId, projection: name, where, groupBy, aggregates } = command;
+  const table = draft.table(tenantId, command.table);
+  if (table === undefined) return draft.missingTable(tenantId, command.table);
+  const key = namedKey(tenantId, name);
+  if (draft.tables.has(key) || draft.projections.has(key)) return reject.tableAlreadyExists(tenantId, name);
+  if (table.projections.length >= projectionsPerTableMax) {
+    return reject.tooManyProjections(table.name, projectionsPerTableMax);
+  }
+  const derived = {
+    kind: 'projection',
+    key,
+    tenantId,
+    table: table.name,
+    created: draft.position,
+    ...newlyDerived,
+  } as const;
+  const made = makeProjection(table, { name, where: asReadBack(where), groupBy, aggregates }, derived);
+  if (!made.ok) return made.error;
+  const projection = made.value;
+  projection.edit = draft.edit;
+  const rowsMax = rowsAtOnce(draft, table);
+  const failure = fill(table, projection, rowsMax, (_, row) => takeRow(projection, table, row, draft.edit));
+  if (failure !== undefined) return failure;
+  const bytes = usedBytes(entity, projection);
+  const full = draft.growthProblem(tenantId, bytes);
+  if (full !== undefined) return full;
+  draft.projections = draft.projections.set(key, projection, draft.edit);
+  draft.digest.add(entity);
+  draft.count(tenantId, bytes);
+  draft.ownTable(table).projections = [...table.projections, key].sort();
+  noteProgress(draft, projection);
+  draft.result = { groups: projection.view.rows.size, state: projection.filled === null ? 'ready' : 'building' };
+  return undefined;
+}
+
+/** Takes the next rows into a projection that is being built. */
+export function continueProjection(draft: Draft, found: ProjectionState, rowsMax: number): void {
+  const projection = draft.ownProjection(found);
+  const table = draft.table(projection.tenantId, projection.table);
+  assert(table !== undefined, 'a projection has a table');
+  fillOn(draft, projection, rowsMax, {
+    digest: (out) => usedBytes(out, projection),
+    take: (_, row) => takeRow(projection, table, row, draft.edit),
+    empty: () => {
+      projection.view.rows = OrderedMap.empty();
+      projection.groupBytes = 0;
+    },
+  });
+}
+
+export function removeProjection(draft: Draft, projection: ProjectionState): void {
+  const bytes = usedBytes(entity, projection);
+  draft.projections = draft.projections.delete(projection.key, draft.edit);
+  draft.digest.subtract(entity);
+  draft.count(projection.tenantId, -bytes);
+  forgetWork(draft, projection);
+  assert(draft.projections.get(projection.key) === undefined, 'a removed projection is gone');
+}
+
+export function applyDropProjection(draft: Draft, command: DropProjection): Failure {
+  const { tenantId, projection: name } = command;
+  if (draft.tenant(tenantId) === undefined) return reject.tenantNotFound(tenantId);
+  const projection = draft.projections.get(namedKey(tenantId, name));
+  if (projection === undefined) return reject.projectionNotFound(tenantId, name);
+  const table = draft.table(tenantId, projection.table);
+  assert(table !== undefined, 'a projection has a table');
+  removeProjection(draft, projection);
+  draft.ownTable(table).projections = table.projections.filter((key) => key !== projection.key);
+  return undefined;
+}

@@ -1,0 +1,162 @@
+import { assert } from '@kimberlite/base';
+import { removeIndex } from './apply-index.ts';
+import { removeProjection } from './apply-projection.ts';
+import { dropChangeLog, recordChange, setRetention } from '../changes/change-log.ts';
+import type { CreateTable, CreateTenant, DeleteTenant, DropTable, SetQuota, SetRetention } from '../command.ts';
+import { Digest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { digestEntity, part, tablePlain, tenantPlain } from '../state/entry-digest.ts';
+import type { KernelError } from '../error.ts';
+import { forgetTimer } from '../state/expiry.ts';
+import { namedKey, tenantKey } from '../values/key.ts';
+import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
+import { makeTable } from '../state/make-table.ts';
+import * as reject from '../rejections/reject.ts';
+import { makeTenant, type Rate, type TableState } from '../state/state.ts';
+
+type Failure = KernelError | undefined;
+
+const entity = new Digest();
+const renewed = new Digest();
+
+const newRate = (commandsPerSecond: number): Rate => ({ commandsPerSecond, second: 0, commands: 0, toldSecond: 0 });
+
+export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure {
+  const { tenantId, name } = command;
+  assert(tenantId !== 0, 'a tenant id is from 1');
+  const found = draft.tenant(tenantId);
+  if (found !== undefined) return reject.tenantAlreadyExists(tenantId, found.name);
+  if (draft.tenants.size >= tenantsMax) {
+    return reject.tooManyTenants(tenantsMax);
+  }
+  const { quotaBytes = null, quotaRows = null, quotaTables = null, quotaCommandsPerSecond } = command;
+  const rate = quotaCommandsPerSecond === undefined ? null : newRate(quotaCommandsPerSecond);
+  const parts = { tenantId, name, quotaBytes, quotaRows, quotaTables, rate, created: draft.position };
+  const tenant = makeTenant(parts, draft.edit);
+  const key = tenantKey(tenantId);
+  const bytes = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
+  const full = draft.growthProblem(0, bytes);
+  if (full !== undefined) return full;
+  draft.tenants = draft.tenants.set(key, tenant, draft.edit);
+  draft.digest.add(entity);
+  draft.count(0, bytes);
+  return undefined;
+}
+
+/** Everything of the tenant goes: its tables, its indexes and its remembered outcomes. */
+export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure {
+  const { tenantId } = command;
+  assert(tenantId !== 0, 'a tenant id is from 1');
+  const tenant = draft.tenant(tenantId);
+  if (tenant === undefined) return reject.tenantNotFound(tenantId);
+  const key = tenantKey(tenantId);
+  const doomed: TableState[] = [];
+  for (const at = draft.tables.ascend(key); at.key?.startsWith(key) === true; at.next()) doomed.push(at.value);
+  assert(doomed.length <= tablesPerTenantMax, 'a tenant has a bounded number of tables');
+  for (const table of doomed) removeTable(draft, table);
+  const window = draft.idempotency.get(key);
+  if (window !== undefined) {
+    draft.digest.subtract(window.digest);
+    draft.count(0, -window.usedBytes);
+    draft.idempotency = draft.idempotency.delete(key, draft.edit);
+  }
+  dropChangeLog(draft, tenantId);
+  assert(draft.tenant(tenantId)?.usedBytes === 0, 'a tenant without tables uses nothing');
+  const bytes = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
+  draft.tenants = draft.tenants.delete(key, draft.edit);
+  draft.digest.subtract(entity);
+  draft.count(0, -bytes);
+  draft.forget();
+  // Its change log went with it, so nothing else says that there is nothing left to watch.
+  draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
+  return undefined;
+}
+
+/**
+ * The quotas are part of what is hashed of the tenant, which may take a few bytes more with them. There need be no room for
+ * those: whoever finds the cluster full may want to bound the tenant that filled it.
+ */
+export function applySetQuota(draft: Draft, command: SetQuota): Failure {
+  const { tenantId, quotaCommandsPerSecond: limit } = command;
+  const before = draft.tenant(tenantId);
+  if (before === undefined) return reject.tenantNotFound(tenantId);
+  const { quotaBytes = before.quotaBytes, quotaRows = before.quotaRows, quotaTables = before.quotaTables } = command;
+  const rate =
+    limit === undefined
+      ? before.rate
+      : limit === null
+        ? null
+        : { ...(before.rate ?? newRate(limit)), commandsPerSecond: limit };
+  const key = tenantKey(tenantId);
+  const after = { ...before, quotaBytes, quotaRows, quotaTables, rate };
+  const bytesBefore = digestEntity(entity, part.tenant, key, tenantPlain(before));
+  const bytes = digestEntity(renewed, part.tenant, key, tenantPlain(after)) - bytesBefore;
+  draft.digest.subtract(entity);
+  draft.digest.add(renewed);
+  draft.count(0, bytes);
+  const own = draft.ownTenant(tenantId);
+  own.quotaBytes = quotaBytes;
+  own.quotaRows = quotaRows;
+  own.quotaTables = quotaTables;
+  own.rate = rate;
+  return undefined;
+}
+
+export function applySetRetention(draft: Draft, command: SetRetention): Failure {
+  if (draft.tenant(command.tenantId) === undefined) return reject.tenantNotFound(command.tenantId);
+  setRetention(draft, command.tenantId, command);
+  return undefined;
+}
+
+export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
+  const { tenantId, table: name, columns, primaryKey } = command;
+  const tenant = draft.tenant(tenantId);
+  if (tenant === undefined) return reject.tenantNotFound(tenantId);
+  if (draft.table(tenantId, name) !== undefined || draft.projections.has(namedKey(tenantId, name))) {
+    return reject.tableAlreadyExists(tenantId, name);
+  }
+  if (tenant.tables >= tablesPerTenantMax) {
+    return reject.tooManyTables(tenantId, tablesPerTenantMax);
+  }
+  if (tenant.quotaTables !== null && tenant.tables >= tenant.quotaTables) {
+    return reject.tooMany('tables', tenant.tables, tenant.quotaTables);
+  }
+  const keyPlaces = primaryKey.map((wanted) => columns.findIndex((column) => column.name === wanted));
+  assert(!keyPlaces.includes(-1), 'validation saw every primary key column');
+  const table = makeTable({ tenantId, name, columns, keyPlaces, created: draft.position });
+  table.edit = draft.edit;
+  const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
+  const full = draft.growthProblem(tenantId, bytes);
+  if (full !== undefined) return full;
+  draft.tables = draft.tables.set(table.key, table, draft.edit);
+  draft.digest.add(entity);
+  draft.count(tenantId, bytes);
+  draft.ownTenant(tenantId).tables += 1;
+  return undefined;
+}
+
+export function applyDropTable(draft: Draft, command: DropTable): Failure {
+  assert(command.tenantId !== 0, 'a tenant id is from 1');
+  const table = draft.table(command.tenantId, command.table);
+  if (table === undefined) return draft.missingTable(command.tenantId, command.table);
+  recordChange(draft, table, '', null, null);
+  removeTable(draft, table);
+  assert(draft.table(command.tenantId, command.table) === undefined, 'a dropped table is gone');
+  return undefined;
+}
+
+/** The sum of the hashes of its rows makes this cost nothing for each row. */
+function removeTable(draft: Draft, table: TableState): void {
+  for (const indexKey of table.indexes) removeIndex(draft, draft.indexOf(indexKey));
+  for (const key of table.projections) removeProjection(draft, draft.projectionOf(key));
+  const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
+  draft.tables = draft.tables.delete(table.key, draft.edit);
+  forgetTimer(draft, table);
+  draft.digest.subtract(entity);
+  draft.digest.subtract(table.digest);
+  draft.forget();
+  draft.count(table.tenantId, -bytes - table.rowBytes, -table.rows.size);
+  const tenant = draft.ownTenant(table.tenantId);
+  tenant.tables -= 1;
+  assert(tenant.tables >= 0 && tenant.rows >= 0 && tenant.usedBytes >= 0, 'a tenant never has less than nothing');
+}

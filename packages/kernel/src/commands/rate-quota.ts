@@ -1,0 +1,59 @@
+import { assert } from '@kimberlite/base';
+import { tellOfQuota } from './quota-alerts.ts';
+import type { Command, LoggedCommand } from '../command.ts';
+import { Digest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { digestEntity, part, tenantPlain } from '../state/entry-digest.ts';
+import type { KernelError } from '../error.ts';
+import { windowTenant } from '../state/idempotency.ts';
+import { isInternal } from './internal-commands.ts';
+import { tenantKey } from '../values/key.ts';
+import { quotaMarkShare, rateTellSeconds } from '../limits.ts';
+import { rateExceeded } from '../rejections/reject.ts';
+import type { Rate } from '../state/state.ts';
+
+// How many commands a tenant may be given in a second. Seconds are those of the ops' timestamps, and what was counted is
+// state: every replica comes to the same, whenever it applies them.
+
+const second = (timestampUs: number): number => Math.floor(timestampUs / 1_000_000);
+
+/** Of the command's tenant; null: nothing bounds it. Reads change nothing, and are bounded by what each may look at. */
+function rateOf(draft: Draft, command: LoggedCommand): Rate | null {
+  if (isInternal(command) || command.type === 'Query') return null;
+  return draft.tenant(windowTenant(command))?.rate ?? null;
+}
+
+const countedNow = (rate: Rate, timestampUs: number): number =>
+  rate.second === second(timestampUs) ? rate.commands : 0;
+
+/** Why the command has to wait. One that begins within the quota may be a transaction that goes beyond it. */
+export function rateProblem(draft: Draft, command: LoggedCommand): KernelError | undefined {
+  const rate = rateOf(draft, command);
+  if (rate === null || countedNow(rate, draft.timestamp) < rate.commandsPerSecond) return undefined;
+  const leftUs = (second(draft.timestamp) + 1) * 1_000_000 - draft.timestamp;
+  return rateExceeded(rate.commandsPerSecond, Math.ceil(leftUs / 1_000));
+}
+
+const entity = new Digest();
+
+/** Counts a command that took effect. What was rejected has changed nothing, this included. */
+export function countCommand(draft: Draft, command: LoggedCommand): void {
+  const rate = rateOf(draft, command);
+  if (rate === null) return;
+  const tenant = draft.ownTenant(windowTenant(command as Command));
+  const before = countedNow(rate, draft.timestamp);
+  const commands = before + (command.type === 'Transaction' ? command.commands.length : 1);
+  const now = second(draft.timestamp);
+  const mark = rate.commandsPerSecond * quotaMarkShare;
+  const isNews = before < mark && commands >= mark && now - rate.toldSecond >= rateTellSeconds;
+  const key = tenantKey(tenant.tenantId);
+  const bytes = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
+  draft.digest.subtract(entity);
+  tenant.rate = { ...rate, second: now, commands, toldSecond: isNews ? now : rate.toldSecond };
+  const bytesNow = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
+  draft.digest.add(entity);
+  assert(bytes === bytesNow, 'counting takes no room');
+  if (!isNews) return;
+  const of = `${commands} of its ${rate.commandsPerSecond} commands a second`;
+  tellOfQuota(draft, draft.session, `tenant ${tenant.tenantId} has used ${of}; this is said at most once a minute`);
+}

@@ -1,0 +1,62 @@
+import { assert } from '@kimberlite/base';
+import { applyRowCommand, findRow, isError, shownKey } from './apply-row.ts';
+import { wholeRow } from '../values/columns.ts';
+import type { Precondition, RowCommand, Transaction } from '../command.ts';
+import type { Draft } from '../state/draft.ts';
+import type { KernelError } from '../error.ts';
+import { transactionPartsMax } from '../limits.ts';
+import type { CommandResult } from '../outcome.ts';
+import { compileWhere, Matcher } from '../query/where-operators.ts';
+import * as reject from '../rejections/reject.ts';
+
+// All or nothing: the commands run on a fork of the draft, which is taken over when all of them went through and dropped
+// at the first rejection. So whatever a command may change is undone without anybody having to know of it here.
+
+/** Why a precondition does not hold. */
+function objection(draft: Draft, tenantId: number, condition: Precondition): KernelError | undefined {
+  const found = findRow(draft, tenantId, condition.table, condition.key);
+  if (isError(found)) return found;
+  const { table, keyCells, row } = found;
+  const { exists, version, where } = condition;
+  const actual = row?.version ?? 0;
+  const expected = exists === false ? 0 : (version ?? null);
+  if (expected === null ? actual === 0 : actual !== expected) {
+    return reject.preconditionFailed(table, shownKey(table, keyCells), expected, actual);
+  }
+  if (where === undefined) return undefined;
+  const predicate = compileWhere(table, where);
+  if (!predicate.ok) return predicate.error;
+  assert(row !== undefined, 'validation takes no columns of a row that is not to exist');
+  if (new Matcher(predicate.value, table.columns).matches(wholeRow(table, row))) return undefined;
+  return reject.columnsDiffer(table, shownKey(table, keyCells), Object.keys(where), actual);
+}
+
+export function applyTransaction(draft: Draft, command: Transaction): KernelError | undefined {
+  const { tenantId, if: conditions, commands } = command;
+  assert(conditions.length <= transactionPartsMax, 'a transaction has a bounded number of preconditions');
+  assert(
+    commands.length > 0 && commands.length <= transactionPartsMax,
+    'a transaction has a bounded number of commands',
+  );
+  for (let i = 0; i < conditions.length; i++) {
+    const problem = objection(draft, tenantId, conditions[i] as Precondition);
+    if (problem !== undefined) return reject.within(`if[${i}]`, problem);
+  }
+  // What is rejected has changed nothing, so a command that is alone needs no fork.
+  const fork = commands.length === 1 ? draft : draft.fork();
+  const results: (CommandResult | null)[] = [];
+  for (let i = 0; i < commands.length; i++) {
+    const each = commands[i] as RowCommand;
+    assert(each.tenantId === tenantId, 'a transaction is about one tenant');
+    const problem = applyRowCommand(fork, each);
+    if (problem !== undefined) {
+      if (fork !== draft) fork.drop();
+      return reject.within(`commands[${i}]`, problem);
+    }
+    results.push(fork.result ?? null);
+    fork.result = undefined;
+  }
+  fork.result = { results };
+  if (fork !== draft) draft.become(fork);
+  return undefined;
+}

@@ -1,0 +1,84 @@
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import { columnNames } from '../values/columns.ts';
+import type { KernelError } from '../error.ts';
+import type { Readable } from '../query/where-operators.ts';
+import type { Aggregate, Aggregates } from '../query/query-types.ts';
+import * as reject from '../rejections/reject.ts';
+import type { Column, ColumnType } from '../values/value.ts';
+
+// `groupBy` and `aggregates` against a table: what comes out, and of which columns.
+
+export type AggregateKind = 'count' | 'sum' | 'avg' | 'min' | 'max';
+
+/** One aggregate of a table: what of which column. */
+export interface Fold {
+  readonly kind: AggregateKind;
+  /** Place of its column; -1 for `count`, which is of rows. */
+  readonly place: number;
+  readonly type: ColumnType;
+}
+
+/** `groupBy` and `aggregates` against a table. */
+export interface Grouping {
+  /** Places of the columns that rows of one group have in common. */
+  readonly by: readonly number[];
+  readonly folds: readonly Fold[];
+  /** Columns of the rows that come out: those of `by`, then one an aggregate. */
+  readonly columns: readonly Column[];
+}
+
+const kinds = ['sum', 'avg', 'min', 'max'] as const;
+
+/** What is asked for and, but for `count`, of which column. */
+export function partsOf(aggregate: Aggregate): readonly [AggregateKind, string | undefined] {
+  if (aggregate === 'count') return ['count', undefined];
+  const members: Readonly<Partial<Record<AggregateKind, string>>> = aggregate;
+  const kind = kinds.find((each) => members[each] !== undefined);
+  assert(kind !== undefined, 'validation saw what is asked for');
+  return [kind, members[kind]];
+}
+
+function findColumn(table: Readable, name: string, use: string): Result<readonly [number, Column], KernelError> {
+  const place = table.places.get(name);
+  const column = place === undefined ? undefined : table.columns[place];
+  if (place === undefined || column === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
+  if (column.type !== 'json') return ok([place, column]);
+  return err(reject.jsonHasNoOrder(table, name, use));
+}
+
+function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, KernelError> {
+  const [kind, name] = partsOf(aggregate);
+  if (name === undefined) return ok({ kind, place: -1, type: 'int' });
+  const found = findColumn(table, name, kind);
+  if (!found.ok) return found;
+  const [place, { type }] = found.value;
+  const isNumber = type === 'int' || type === 'float';
+  if (isNumber || kind === 'min' || kind === 'max') return ok({ kind, place, type });
+  return err(reject.notSummable(table, name, kind));
+}
+
+const resultType = ({ kind, type }: Fold): ColumnType => (kind === 'avg' ? 'float' : type);
+
+export function compileGrouping(
+  table: Readable,
+  groupBy: readonly string[],
+  aggregates: Aggregates,
+): Result<Grouping, KernelError> {
+  const by: number[] = [];
+  const columns: Column[] = [];
+  for (const name of groupBy) {
+    const found = findColumn(table, name, 'groupBy');
+    if (!found.ok) return found;
+    const [place, { type, nullable }] = found.value;
+    by.push(place);
+    columns.push({ name, type, nullable });
+  }
+  const folds: Fold[] = [];
+  for (const [name, aggregate] of Object.entries(aggregates)) {
+    const fold = compileFold(table, aggregate);
+    if (!fold.ok) return fold;
+    folds.push(fold.value);
+    columns.push({ name, type: resultType(fold.value), nullable: fold.value.kind !== 'count' });
+  }
+  return ok({ by, folds, columns });
+}

@@ -1,0 +1,163 @@
+import { assert } from '@kimberlite/base';
+import type { Fold, Grouping } from './aggregate.ts';
+import { ExactSum } from './exact-sum.ts';
+import { keyPart } from '../values/key.ts';
+import { groupOverheadBytes, indexEntryOverheadBytes, valuesOverheadBytes } from '../limits.ts';
+import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import { isInt64, normalInt } from '../values/text-forms.ts';
+import type { Cell, StoredRow } from '../values/value.ts';
+
+// A group of rows and what is reckoned of them. Every result follows from which rows are in it and not from the order in
+// which they came and went, so it is the same on a replica that has seen all of them and on one that read a checkpoint.
+
+type Given = Exclude<Cell, null>;
+
+/** Equal values and how many rows have them. */
+interface Counted {
+  readonly cell: Given;
+  readonly count: number;
+}
+
+/** The values of one column, nulls left out. The least and the greatest have to survive that they are taken away. */
+class Values {
+  private readonly fold: Fold;
+  private readonly edit: Edit | null;
+  private count: number;
+  private readonly sum: ExactSum | undefined;
+  private ordered: OrderedMap<Counted>;
+
+  constructor(fold: Fold, edit: Edit | null, from?: Values) {
+    this.fold = fold;
+    this.edit = edit;
+    this.count = from?.count ?? 0;
+    this.sum = fold.kind === 'sum' || fold.kind === 'avg' ? (from?.sum?.copy() ?? new ExactSum()) : undefined;
+    this.ordered = from?.ordered ?? OrderedMap.empty();
+  }
+
+  /** One row more or fewer has this value. Gives the bytes that came or, negative, went. */
+  change(cell: Given, by: 1 | -1): number {
+    this.count += by;
+    if (this.sum !== undefined) {
+      assert(typeof cell === 'number' || typeof cell === 'bigint', 'only numbers are added up');
+      this.sum.add(by === 1 ? cell : -cell);
+      return 0;
+    }
+    const key = keyPart(this.fold.type, false, cell);
+    const before = this.ordered.get(key)?.count ?? 0;
+    const count = before + by;
+    assert(count >= 0, 'only what was added is taken away');
+    this.ordered =
+      count === 0 ? this.ordered.delete(key, this.edit) : this.ordered.set(key, { cell, count }, this.edit);
+    return before === 0 || count === 0 ? by * (key.length + indexEntryOverheadBytes) : 0;
+  }
+
+  result(): Cell {
+    if (this.count === 0) return null;
+    if (this.sum !== undefined) return sumOrMean(this.sum, this.fold, this.count);
+    return (this.fold.kind === 'min' ? this.ordered.ascend() : this.ordered.descend()).value.cell;
+  }
+
+  /** Bytes that one more row with this value would add. */
+  growth(cell: Given): number {
+    if (this.sum !== undefined) return 0;
+    const key = keyPart(this.fold.type, false, cell);
+    return this.ordered.has(key) ? 0 : key.length + indexEntryOverheadBytes;
+  }
+}
+
+/** Null where the type of the result cannot hold it, though its terms were all of that type. */
+function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): Cell {
+  if (kind === 'sum' && type === 'int') {
+    const whole = sum.toInt();
+    return isInt64(whole) ? normalInt(whole) : null;
+  }
+  const rounded = kind === 'avg' ? sum.over(count) : sum.toFloat();
+  return Number.isFinite(rounded) ? rounded : null;
+}
+
+/** Rows that have the values of `by` in common. It reads like a row of its own: those values, then the aggregates. */
+export class Group implements StoredRow {
+  readonly edit: Edit | null;
+  /** Of what it belongs to: that of a row in it would be gone with the row. */
+  readonly version: number;
+  // The rows it is made of are hashed and counted, not the group.
+  readonly bytes = 0;
+  readonly a = 0;
+  readonly b = 0;
+  readonly c = 0;
+  readonly d = 0;
+  /** Rows in it. */
+  size: number;
+  private readonly grouping: Grouping;
+  private readonly common: readonly Cell[];
+  private readonly values: readonly Values[];
+  private shown: readonly Cell[] | null = null;
+
+  private constructor(grouping: Grouping, common: readonly Cell[], version: number, edit: Edit | null, from?: Group) {
+    this.edit = edit;
+    this.version = version;
+    this.size = from?.size ?? 0;
+    this.grouping = grouping;
+    this.common = common;
+    this.values = grouping.folds.map((fold, i) => new Values(fold, edit, from?.values[i]));
+  }
+
+  /** The group of a row, without it. */
+  static around(grouping: Grouping, row: readonly Cell[], version: number, edit: Edit | null): Group {
+    const common = grouping.by.map((place) => row[place] as Cell);
+    return new Group(grouping, common, version, edit);
+  }
+
+  /** The group as the holder of `edit` may change it. */
+  own(edit: Edit): Group {
+    return this.edit === edit ? this : new Group(this.grouping, this.common, this.version, edit, this);
+  }
+
+  /** A row with these cells comes or goes. Gives the bytes that came or, negative, went with it. */
+  change(row: readonly Cell[], by: 1 | -1): number {
+    this.size += by;
+    this.shown = null;
+    let bytes = 0;
+    for (const [i, { place }] of this.grouping.folds.entries()) {
+      const cell = place < 0 ? null : (row[place] as Cell);
+      if (cell !== null) bytes += (this.values[i] as Values).change(cell, by);
+    }
+    return bytes;
+  }
+
+  /** Bytes that one more row would add. */
+  growth(row: readonly Cell[]): number {
+    let bytes = 0;
+    for (const [i, { place }] of this.grouping.folds.entries()) {
+      const cell = place < 0 ? null : (row[place] as Cell);
+      if (cell !== null) bytes += (this.values[i] as Values).growth(cell);
+    }
+    return bytes;
+  }
+
+  /** Made when somebody looks: most groups change many times before. */
+  get cells(): readonly Cell[] {
+    const { grouping, values, common, size } = this;
+    this.shown ??= [
+      ...common,
+      ...grouping.folds.map(({ kind }, i) => (kind === 'count' ? size : (values[i] as Values).result())),
+    ];
+    return this.shown;
+  }
+}
+
+/** Bytes that a group counts for without its least and greatest values. */
+export const emptyGroupBytes = (grouping: Grouping, key: string): number =>
+  key.length + groupOverheadBytes + grouping.folds.length * valuesOverheadBytes;
+
+/** Characters of the longest key that a row would need in its group; it may be no longer than any other. */
+export function longestKey({ folds }: Grouping, row: readonly Cell[]): number {
+  let longest = 0;
+  for (const { kind, place, type } of folds) {
+    const cell = kind === 'min' || kind === 'max' ? (row[place] as Cell) : null;
+    if (typeof cell === 'string' || cell instanceof Uint8Array) {
+      longest = Math.max(longest, keyPart(type, false, cell).length);
+    }
+  }
+  return longest;
+}

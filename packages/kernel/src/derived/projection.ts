@@ -1,0 +1,167 @@
+import { assert, ok, type Result } from '@kimberlite/base';
+import { compileGrouping, type Grouping } from './aggregate.ts';
+import { makeTable } from '../state/make-table.ts';
+import { wholeRow } from '../values/columns.ts';
+import { type Derived, includes } from './background-build.ts';
+import type { Draft } from '../state/draft.ts';
+import type { KernelError } from '../error.ts';
+import { emptyGroupBytes, Group, longestKey } from './group.ts';
+import { indexPartsKey } from './index-entry.ts';
+import { keyBytesMax } from '../limits.ts';
+import type { Edit } from '../collections/ordered-map.ts';
+import { type Plain, Prepacked } from '../codec/packed.ts';
+import { compileWhere, Matcher, type Predicate } from '../query/where-operators.ts';
+import type { Aggregates, Where } from '../query/query-types.ts';
+import * as reject from '../rejections/reject.ts';
+import type { TableState } from '../state/state.ts';
+import type { Cell, StoredRow } from '../values/value.ts';
+
+// Projections: groups of a table's rows that are kept up with every write. Only the definition is encoded; the groups
+// are made of the rows, again while a state is read.
+
+/** What a projection is, as its command says it. */
+export interface ProjectionParts {
+  readonly name: string;
+  readonly where: Where | undefined;
+  readonly groupBy: readonly string[];
+  readonly aggregates: Aggregates;
+}
+
+/** A projection. Key: `namedKey(tenantId, name)`. */
+export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'> {
+  edit: Edit | null;
+  /**
+   * As it is encoded: an empty record takes a few bytes there and more than fifty as an object, and each command that takes the
+   * projection further hashes it anew.
+   */
+  readonly where: Prepacked | undefined;
+  readonly grouping: Grouping;
+  /** Places of the columns it names. */
+  readonly places: ReadonlySet<number>;
+  readonly predicate: Predicate;
+  /** Derived: its groups, as the table that queries see. */
+  view: TableState;
+  /** Derived: bytes of its groups. */
+  groupBytes: number;
+}
+
+function placesOf(grouping: Grouping, where: Predicate): ReadonlySet<number> {
+  const places = new Set([...grouping.by, ...grouping.folds.map(({ place }) => place)]);
+  const pending = [where];
+  for (let each = pending.pop(); each !== undefined; each = pending.pop()) {
+    if (each.kind === 'test' || each.kind === 'in') places.add(each.place);
+    else pending.push(...each.parts);
+  }
+  return places;
+}
+
+/** Groups, of which there are none yet, as a table that queries see. */
+export const groupTable = (
+  { by, columns }: Grouping,
+  named: Pick<TableState, 'tenantId' | 'name' | 'created'>,
+): TableState => {
+  const { tenantId, name, created } = named;
+  return makeTable({ tenantId, name, columns, keyPlaces: by.map((_, i) => i), created });
+};
+
+/** All rows together are a group also where there are none: their count is 0. */
+export function withGroupOfAll(groups: TableState, grouping: Grouping): TableState {
+  if (grouping.by.length > 0 || groups.rows.size > 0) return groups;
+  return { ...groups, rows: groups.rows.set('', Group.around(grouping, [], groups.created, null)) };
+}
+
+/** A projection without groups, or why the table cannot have it. */
+export function makeProjection(
+  table: TableState,
+  parts: ProjectionParts,
+  derived: Derived,
+): Result<ProjectionState, KernelError> {
+  const grouping = compileGrouping(table, parts.groupBy, parts.aggregates);
+  if (!grouping.ok) return grouping;
+  const predicate = compileWhere(table, parts.where ?? {});
+  if (!predicate.ok) return predicate;
+  const view = groupTable(grouping.value, { ...derived, name: parts.name });
+  return ok({
+    ...parts,
+    ...derived,
+    // Conditions are plain data by their definition; only their interfaces do not say so to the compiler.
+    where: parts.where && new Prepacked(parts.where as Plain),
+    edit: null,
+    grouping: grouping.value,
+    places: placesOf(grouping.value, predicate.value),
+    predicate: predicate.value,
+    view,
+    groupBytes: 0,
+  });
+}
+
+const isShown = ({ where, predicate }: ProjectionState, table: TableState, row: StoredRow): boolean =>
+  where === undefined || new Matcher(predicate, table.columns).matches(row);
+
+export const groupKey = (table: TableState, { by }: Grouping, row: readonly Cell[]): string =>
+  by.length === 0 ? '' : indexPartsKey(table, by, row);
+
+/** Puts a row into its group, or takes it out. The projection is the edit's own. */
+export function changeGroup(
+  projection: ProjectionState,
+  table: TableState,
+  stored: StoredRow,
+  by: 1 | -1,
+  edit: Edit,
+): void {
+  const row = wholeRow(table, stored);
+  if (!isShown(projection, table, row)) return;
+  const { grouping, view, created } = projection;
+  const key = groupKey(table, grouping, row.cells);
+  const found = view.rows.get(key);
+  assert(found === undefined || found instanceof Group, 'a projection has groups');
+  const group = found?.own(edit) ?? Group.around(grouping, row.cells, created, edit);
+  projection.groupBytes += group.change(row.cells, by);
+  if (found === undefined) projection.groupBytes += emptyGroupBytes(grouping, key);
+  if (group.size === 0) projection.groupBytes -= emptyGroupBytes(grouping, key);
+  assert(group.size >= 0 && projection.groupBytes >= 0, 'only what was added is taken away');
+  view.rows = group.size === 0 ? view.rows.delete(key, edit) : view.rows.set(key, group, edit);
+}
+
+/** Bytes that a row would add to a projection, or why it cannot be in it. Takes it out of no other group. */
+export function groupGrowth(projection: ProjectionState, table: TableState, stored: StoredRow): number | KernelError {
+  const row = wholeRow(table, stored);
+  if (!isShown(projection, table, row)) return 0;
+  const { grouping, view, name } = projection;
+  const key = groupKey(table, grouping, row.cells);
+  const longest = Math.max(key.length, longestKey(grouping, row.cells));
+  if (longest > keyBytesMax) return reject.rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
+  const found = view.rows.get(key);
+  if (found instanceof Group) return found.growth(row.cells);
+  const group = Group.around(grouping, row.cells, 0, null);
+  return emptyGroupBytes(grouping, key) + group.growth(row.cells);
+}
+
+/** Bytes that the projections of a table need for a row that is to be written, or why one cannot have it. */
+export function projectionsGrowth(draft: Draft, table: TableState, key: string, row: StoredRow): number | KernelError {
+  let bytes = 0;
+  for (const name of table.projections) {
+    const projection = draft.projectionOf(name);
+    const growth = includes(projection, key, row.version) ? groupGrowth(projection, table, row) : 0;
+    if (typeof growth !== 'number') return growth;
+    bytes += growth;
+  }
+  return bytes;
+}
+
+/** After a write: the row moves from its old group to its new one; null: it was not there, or is gone. */
+export function moveInProjections(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  old: StoredRow | null,
+  row: StoredRow | null,
+): void {
+  for (const name of table.projections) {
+    const projection = draft.ownProjection(draft.projectionOf(name));
+    const { groupBytes } = projection;
+    if (old !== null && includes(projection, key, old.version)) changeGroup(projection, table, old, -1, draft.edit);
+    if (row !== null && includes(projection, key, row.version)) changeGroup(projection, table, row, 1, draft.edit);
+    draft.count(table.tenantId, projection.groupBytes - groupBytes);
+  }
+}

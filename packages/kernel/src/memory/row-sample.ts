@@ -1,0 +1,36 @@
+import { assert, randomFloat, seedRandom } from '@kimberlite/base';
+import type { TableState } from '../state/state.ts';
+import type { StoredRow } from '../values/value.ts';
+
+/** Draws up to `count` different rows by key, roughly uniformly. The sample depends on the tree's shape: never replicate it. */
+export function sampleRows({ rows }: TableState, count: number): ReadonlyMap<string, StoredRow> {
+  const sample = new Map<string, StoredRow>();
+  if (rows.size <= count) {
+    for (const at = rows.ascend(); at.key !== undefined; at.next()) sample.set(at.key, at.value);
+    return sample;
+  }
+  const random = seedRandom(count);
+  const below = (length: number): number => Math.floor(randomFloat(random) * length);
+  for (let i = 0; i < count; i++) {
+    let node = rows.tree();
+    while (!node.leaf) {
+      const child = node.children[below(node.children.length)];
+      assert(child !== undefined, 'a branch has children');
+      node = child;
+    }
+    const at = below(node.keys.length);
+    const [key, row] = [node.keys[at], node.values[at]];
+    if (key !== undefined && row !== undefined) sample.set(key, row);
+  }
+  return sample;
+}
+
+/** Estimates the distinct values among `total` from a sample: the lower of the Good-Turing and the doubled Chao1 estimate. */
+export function estimateDistinct(sample: readonly string[], total: number): number {
+  const counts = new Map<string, number>();
+  for (const value of sample) counts.set(value, (counts.get(value) ?? 0) + 1);
+  const seen = (times: number): number => [...counts.values()].filter((count) => count === times).length;
+  const once = seen(1);
+  if (once === 0) return counts.size;
+  return counts.size + Math.min((once / sample.length) * (total - sample.length), once ** 2 / seen(2));
+}

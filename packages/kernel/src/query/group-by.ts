@@ -1,0 +1,79 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import { compileGrouping, type Grouping } from '../derived/aggregate.ts';
+import type { KernelError } from '../error.ts';
+import { Group } from '../derived/group.ts';
+import { newEdit } from '../collections/ordered-map.ts';
+import { planOf } from './plan.ts';
+import { Matcher } from './where-operators.ts';
+import { prepare, type QueryState } from './prepare-query.ts';
+import { groupKey, groupTable, withGroupOfAll } from '../derived/projection.ts';
+import type { Plan, Query } from './query-types.ts';
+import type { TableState } from '../state/state.ts';
+import type { Cell, Column } from '../values/value.ts';
+import { type Effort, exceeded, tooExpensive, walk } from './scan.ts';
+
+// `groupBy` and `aggregates` in a query: the same groups that a projection keeps, made for one answer.
+
+export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !== undefined || aggregates !== undefined;
+
+const groupingOf = (table: TableState, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
+  compileGrouping(table, groupBy, aggregates);
+
+/** Columns of what a query of this table answers, before `select`. */
+export function answerColumns(table: TableState, asked: Query): readonly Column[] {
+  if (!isGrouped(asked)) return table.columns;
+  const grouping = groupingOf(table, asked);
+  return grouping.ok ? grouping.value.columns : [];
+}
+
+/** What it costs to take one value into a group, and to make a place for one, as characters. */
+const valueWork = 32;
+const newValueWork = 96;
+
+function aggregatedCharacters({ folds }: Grouping, row: readonly Cell[]): number {
+  let characters = folds.length * valueWork;
+  for (const { place } of folds) {
+    const cell = place < 0 ? null : row[place];
+    if (typeof cell === 'string' || cell instanceof Uint8Array) characters += cell.length;
+  }
+  return characters;
+}
+
+interface Grouped {
+  readonly groups: TableState;
+  /** How their rows were found. */
+  readonly plan: Plan;
+}
+
+/** The groups that a query asks for, as a table of their own. */
+export function groupRows(state: QueryState, table: TableState, asked: Query): Result<Grouped, KernelError> {
+  const compiled = groupingOf(table, asked);
+  if (!compiled.ok) return compiled;
+  const grouping = compiled.value;
+  const prepared = prepare(state, table, { tenantId: asked.tenantId, table: asked.table }, asked.where);
+  if (!prepared.ok) return prepared;
+  const groups = groupTable(grouping, table);
+  const edit = newEdit();
+  const found = new Map<string, Group>();
+  const effort: Effort = { matcher: new Matcher(prepared.value.predicate, table.columns), examined: 0, sorted: 0 };
+  const around = (key: string, row: readonly Cell[]): Group => {
+    const group = Group.around(grouping, row, state.position, edit);
+    found.set(key, group);
+    effort.sorted += grouping.folds.length * newValueWork;
+    groups.rows = groups.rows.set(key, group, edit);
+    return group;
+  };
+  walk(prepared.value, (_, row) => {
+    effort.examined += 1;
+    if (exceeded(effort) !== undefined) return true;
+    if (!effort.matcher.matches(row)) return false;
+    const key = groupKey(table, grouping, row.cells);
+    effort.sorted += key.length + aggregatedCharacters(grouping, row.cells);
+    (found.get(key) ?? around(key, row.cells)).change(row.cells, 1);
+    return false;
+  });
+  state.compared?.(effort.matcher.work + effort.sorted);
+  const bound = exceeded(effort);
+  if (bound !== undefined) return err(tooExpensive(prepared.value, bound));
+  return ok({ groups: withGroupOfAll(groups, grouping), plan: planOf(prepared.value.path, effort.examined) });
+}

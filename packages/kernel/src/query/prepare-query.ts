@@ -1,0 +1,148 @@
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import { columnNames } from '../values/columns.ts';
+import { decodeCursor, type Place } from './cursor.ts';
+import type { KernelError } from '../error.ts';
+import { namedKey } from '../values/key.ts';
+import { queryLimitDefault } from '../limits.ts';
+import type { OrderedMap } from '../collections/ordered-map.ts';
+import { type Access, choosePath, type Order, type Path } from './plan.ts';
+import { compileWhere, type Predicate } from './where-operators.ts';
+import { withGroupOfAll } from '../derived/projection.ts';
+import type { Query, SessionInfo, Where } from './query-types.ts';
+import * as reject from '../rejections/reject.ts';
+import { findTenant, type KernelState, type TableState } from '../state/state.ts';
+import { sessionsTable, systemTable } from './system-tables.ts';
+import { isSystemTable } from '../validation/validate-query.ts';
+
+// A query brought together with its table: names become places, and a way to the rows is chosen.
+
+/** The part of a state that a query reads. */
+export interface QueryState
+  extends Pick<
+    KernelState,
+    'position' | 'timestamp' | 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'restored'
+  > {
+  /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
+  readonly version?: number;
+  /** Brought along by who has them: they are not the kernel's. */
+  readonly sessions?: Iterable<SessionInfo>;
+  /** Hears of the characters that were compared and sorted by, which take time as rows do. */
+  readonly compared?: (characters: number) => void;
+}
+
+/** A query against the table it is about. */
+export interface Prepared {
+  readonly query: Query;
+  readonly table: TableState;
+  readonly predicate: Predicate;
+  readonly order: readonly Order[];
+  readonly path: Path;
+  /** Index entries, where the path is an index. */
+  readonly entries: OrderedMap<string> | undefined;
+  readonly after: Place | undefined;
+  readonly limit: number;
+  /** Places to show; below 0 what a row has beside its cells. */
+  readonly shown: readonly number[];
+}
+
+export function findTable(state: QueryState, query: Query): Result<TableState, KernelError> {
+  const { tenantId, table: name } = query;
+  const system = isSystemTable(name) ? name : null;
+  if (system === '$sessions') {
+    return state.sessions === undefined ? err(reject.sessionsElsewhere()) : ok(sessionsTable(state.sessions));
+  }
+  const anyTenant = tenantId === 0 && name === '$tenants';
+  if (!anyTenant && findTenant(state, tenantId) === undefined) return err(reject.tenantNotFound(tenantId));
+  if (system !== null) return ok(systemTable(state, system, tenantId));
+  const key = namedKey(tenantId, name);
+  const table = state.tables.get(key);
+  if (table !== undefined) return ok(table);
+  const projection = state.projections.get(key);
+  if (projection === undefined) return err(reject.tableNotFound(tenantId, name));
+  const { filled, problem, view, grouping } = projection;
+  return filled === null ? ok(withGroupOfAll(view, grouping)) : err(reject.projectionNotReady(name, problem));
+}
+
+function prepareOrder(table: TableState, query: Query): Result<readonly Order[], KernelError> {
+  const order: Order[] = [];
+  for (const by of query.orderBy ?? []) {
+    const name = typeof by === 'string' ? by : by.column;
+    const place = table.places.get(name);
+    if (place === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
+    if (table.columns[place]?.type === 'json') {
+      return err(reject.jsonHasNoOrder(table, name, 'orderBy'));
+    }
+    order.push({ place, descending: typeof by !== 'string' && by.direction === 'desc' });
+  }
+  assert(order.length === (query.orderBy?.length ?? 0), 'every column of orderBy is found');
+  return ok(order);
+}
+
+const besideCells: ReadonlyMap<string, number> = new Map([
+  ['$version', -1],
+  ['$expiresAt', -2],
+]);
+
+function prepareShown(table: TableState, query: Query): Result<readonly number[], KernelError> {
+  if (query.select === undefined) return ok([...table.places.values()]);
+  const shown: number[] = [];
+  for (const name of query.select) {
+    const place = besideCells.get(name) ?? table.places.get(name);
+    if (place === undefined) {
+      return err(reject.columnNotFound(table, name, [...columnNames(table), ...besideCells.keys()]));
+    }
+    shown.push(place);
+  }
+  return ok(shown);
+}
+
+function accessesOf(state: QueryState, table: TableState): readonly Access[] {
+  const { keyPlaces } = table;
+  const accesses: Access[] = [{ kind: 'primary-key', name: '', places: keyPlaces, unique: keyPlaces.length }];
+  for (const key of table.indexes) {
+    const index = state.indexes.get(key);
+    assert(index !== undefined, 'an index named by its table exists');
+    if (index.filled !== null) continue;
+    const places = [...index.places, ...keyPlaces];
+    const unique = index.unique ? index.places.length : places.length;
+    accesses.push({ kind: 'index', name: index.name, places, unique });
+  }
+  return accesses;
+}
+
+/** What `query` asks of a table; `where` instead of its own. */
+export function prepare(
+  state: QueryState,
+  table: TableState,
+  query: Query,
+  where: Where | undefined,
+): Result<Prepared, KernelError> {
+  const order = prepareOrder(table, query);
+  if (!order.ok) return order;
+  const shown = prepareShown(table, query);
+  if (!shown.ok) return shown;
+  const predicate = compileWhere(table, where ?? {});
+  if (!predicate.ok) return predicate;
+  const { columns, keyPlaces, tenantId } = table;
+  const after =
+    query.cursor === undefined
+      ? undefined
+      : decodeCursor({ query, restored: state.restored }, query.cursor, order.value.length, keyPlaces.length);
+  if (query.cursor !== undefined && after === undefined) {
+    return err(state.restored === null ? reject.cursorOfOtherQuery() : reject.cursorOfOtherQueryOrCluster());
+  }
+  const path = choosePath(accessesOf(state, table), predicate.value, columns, order.value);
+  const entries =
+    path.access.kind === 'index' ? state.indexes.get(namedKey(tenantId, path.access.name))?.entries : undefined;
+  return ok({
+    query,
+    table,
+    predicate: predicate.value,
+    order: order.value,
+    path,
+    entries,
+    after,
+    limit: query.limit ?? queryLimitDefault,
+    shown: shown.value,
+  });
+}

@@ -1,0 +1,212 @@
+import { assert, err, ok, type Result, utf8Length } from '@kimberlite/base';
+import { showCell } from '../values/cell.ts';
+import { encodeCursor } from './cursor.ts';
+import type { KernelError } from '../error.ts';
+import { groupRows, isGrouped } from './group-by.ts';
+import { rowKey } from '../derived/index-entry.ts';
+import { queryReplyBytesMax } from '../limits.ts';
+import { newEdit } from '../collections/ordered-map.ts';
+import { pastTable } from './historical-table.ts';
+import { type Order, planOf } from './plan.ts';
+import { comparable, Matcher } from './where-operators.ts';
+import { findTable, type Prepared, prepare, type QueryState } from './prepare-query.ts';
+import type { Moment, Query, QueryAnswer, Where } from './query-types.ts';
+import * as reject from '../rejections/reject.ts';
+import { findTenant, type TableState } from '../state/state.ts';
+import { isSystemTable } from '../validation/validate-query.ts';
+import type { Cell, Column, Row, StoredRow, Value } from '../values/value.ts';
+import { type Effort, exceeded, tooExpensive, walk } from './scan.ts';
+
+// Reading. The same function answers a Query in the log and one on the fast path.
+
+interface Found {
+  readonly key: string;
+  readonly row: StoredRow;
+  readonly order: readonly string[];
+}
+
+function orderParts(prepared: Prepared, row: StoredRow): readonly string[] {
+  const { table, order } = prepared;
+  return order.map(({ place }) => comparable(table.columns[place] as Column, row.cells[place] as Cell));
+}
+
+/** Negative when the first place comes before the second in the asked order. Ties follow the last direction. */
+function comparePlaces(
+  order: readonly Order[],
+  a: readonly string[],
+  aKey: string,
+  b: readonly string[],
+  bKey: string,
+): number {
+  for (let i = 0; i < order.length; i++) {
+    const x = a[i] as string;
+    const y = b[i] as string;
+    if (x !== y) return x < y !== (order[i] as Order).descending ? -1 : 1;
+  }
+  if (aKey === bKey) return 0;
+  const descending = order.length > 0 && (order[order.length - 1] as Order).descending;
+  return aKey < bKey !== descending ? -1 : 1;
+}
+
+/** Rows found so far. `more` turns true when the search ends before its last row. */
+interface Search extends Effort {
+  readonly found: Found[];
+  more: boolean;
+}
+
+/** Looks at one row. True: enough was found. */
+function look(prepared: Prepared, search: Search, key: string, row: StoredRow, afterKey: string | undefined): boolean {
+  const { order, after, path, limit } = prepared;
+  if (path.ordered && search.found.length >= limit) {
+    search.more = true;
+    return true;
+  }
+  search.examined++;
+  if (exceeded(search) !== undefined) return true;
+  if (!search.matcher.matches(row)) return false;
+  const parts = orderParts(prepared, row);
+  for (const part of parts) search.sorted += part.length;
+  if (after !== undefined && comparePlaces(order, parts, key, after.order, afterKey ?? '') <= 0) return false;
+  search.found.push({ key, row, order: parts });
+  return false;
+}
+
+function search(prepared: Prepared): Search {
+  const { table, after } = prepared;
+  // A system table was built row by row to be looked at.
+  const examined = isSystemTable(table.name) ? table.rows.size : 0;
+  const matcher = new Matcher(prepared.predicate, table.columns);
+  const result: Search = { found: [], matcher, examined, sorted: 0, more: false };
+  const afterKey = after?.key.join('');
+  walk(prepared, (key, row) => look(prepared, result, key, row, afterKey));
+  return result;
+}
+
+const cellBytes = (cell: Cell): number =>
+  typeof cell === 'string' ? utf8Length(cell) + 5 : cell instanceof Uint8Array ? cell.length + 5 : 9;
+
+/** Builds the rows of the answer, as many as its bounds allow. */
+function show(prepared: Prepared, found: readonly Found[]): { readonly rows: Row[]; readonly cut: boolean } {
+  const { table, shown, limit } = prepared;
+  const rows: Row[] = [];
+  let bytes = 0;
+  for (let i = 0; i < found.length && i < limit; i++) {
+    const { row } = found[i] as Found;
+    const shape: Record<string, Value> = {};
+    for (const place of shown) {
+      if (place < 0) {
+        if (place === -1) shape['$version'] = row.version;
+        else shape['$expiresAt'] = row.expiresAt ?? null;
+        bytes += 20;
+        continue;
+      }
+      const { name, type } = table.columns[place] as Column;
+      const cell = row.cells[place] as Cell;
+      bytes += name.length + 1 + cellBytes(cell);
+      shape[name] = showCell(type, cell);
+    }
+    if (bytes > queryReplyBytesMax && rows.length > 0) return { rows, cut: true };
+    rows.push(shape);
+  }
+  return { rows, cut: rows.length < found.length };
+}
+
+function cursorAt({ restored }: QueryState, prepared: Prepared, last: Found): string {
+  const { table, query } = prepared;
+  const key = table.keyPlaces.map((place) => comparable(table.columns[place] as Column, last.row.cells[place] as Cell));
+  assert(key.join('') === rowKey(table, last.row.cells), 'the parts of a key make the key');
+  return encodeCursor({ query, restored }, { order: last.order, key });
+}
+
+interface PastState {
+  readonly past: QueryState;
+  /** Changes that were undone to get there. */
+  readonly examined: number;
+}
+
+/** The state as far as the asked table goes, as it was at that moment. */
+function pastState(state: QueryState, asked: Query, at: Moment): Result<PastState, KernelError> {
+  const table = findTable(state, asked);
+  if (!table.ok) return table;
+  if (state.projections.has(table.value.key)) {
+    return err(reject.projectionHasNoPast());
+  }
+  const created = findTenant(state, asked.tenantId)?.created;
+  assert(created !== undefined, 'the tenant of a table exists');
+  const past = pastTable(state, table.value, at, created);
+  if (!past.ok) return past;
+  const { position, timestamp, examined } = past.value;
+  const { tenants, indexes, projections, changes, restored, compared } = state;
+  const edit = newEdit();
+  const tables = state.tables.apart(edit).set(table.value.key, past.value.table, edit);
+  const seen = { position, timestamp, tenants, tables, indexes, projections, changes, restored };
+  return ok({ past: compared === undefined ? seen : { ...seen, compared }, examined });
+}
+
+/** Answers a query from one table, with `where` instead of its own. */
+function answer(
+  state: QueryState,
+  table: TableState,
+  asked: Query,
+  where: Where | undefined,
+): Result<QueryAnswer, KernelError> {
+  const prepared = prepare(state, table, asked, where);
+  if (!prepared.ok) return prepared;
+  const { path, order } = prepared.value;
+  const result = search(prepared.value);
+  state.compared?.(result.matcher.work + result.sorted);
+  const bound = exceeded(result);
+  if (bound !== undefined) return err(tooExpensive(prepared.value, bound));
+  const { found } = result;
+  if (!path.ordered) found.sort((a, b) => comparePlaces(order, a.order, a.key, b.order, b.key));
+  const { rows, cut } = show(prepared.value, found);
+  assert(rows.length <= prepared.value.limit, 'an answer is within its limit');
+  const last = found[rows.length - 1];
+  const cursor = (cut || result.more) && last !== undefined ? cursorAt(state, prepared.value, last) : undefined;
+  return ok({
+    rows,
+    ...(cursor === undefined ? {} : { cursor }),
+    position: state.position,
+    timestamp: state.timestamp,
+    ...(asked.explain === true ? { plan: planOf(path, result.examined) } : {}),
+  });
+}
+
+/** Makes the groups, then answers from them as from any other table. */
+function answerGroups(state: QueryState, table: TableState, asked: Query): Result<QueryAnswer, KernelError> {
+  const grouped = groupRows(state, table, asked);
+  if (!grouped.ok) return grouped;
+  const answered = answer(state, grouped.value.groups, asked, undefined);
+  if (!answered.ok || answered.value.plan === undefined) return answered;
+  const { sorted, examined } = answered.value.plan;
+  const { plan } = grouped.value;
+  return ok({ ...answered.value, plan: { ...plan, sorted, examined: plan.examined + examined } });
+}
+
+function queryNow(state: QueryState, asked: Query): Result<QueryAnswer, KernelError> {
+  const table = findTable(state, asked);
+  if (!table.ok) return table;
+  return isGrouped(asked) ? answerGroups(state, table.value, asked) : answer(state, table.value, asked, asked.where);
+}
+
+/**
+ * Answers a validated query from one state; reads only. Errors: TenantNotFound, TableNotFound, ColumnNotFound,
+ * TypeMismatch, InvalidCommand (a foreign cursor), QueryTooExpensive, PositionUnavailable. `latestUs`: the latest that it
+ * can be now. A query in the log leaves it out: its op has the time, which is the same on every replica.
+ */
+export function query(
+  state: QueryState,
+  asked: Query,
+  latestUs: number = state.timestamp,
+): Result<QueryAnswer, KernelError> {
+  if (asked.at === undefined) return queryNow(state, asked);
+  if ('timestamp' in asked.at && asked.at.timestamp > Math.max(latestUs, state.timestamp)) {
+    return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
+  }
+  const past = pastState(state, asked, asked.at);
+  if (!past.ok) return past;
+  const answered = queryNow(past.value.past, asked);
+  if (!answered.ok || answered.value.plan === undefined) return answered;
+  const { plan } = answered.value;
+  return ok({ ...answered.value, plan: { ...plan, examined: plan.examined + past.value.examined } });
+}

@@ -1,0 +1,78 @@
+import { assert } from '@kimberlite/base';
+import { wholeRow } from '../values/columns.ts';
+import type { Place } from './cursor.ts';
+import type { KernelError } from '../error.ts';
+import { afterPrefix } from '../values/key.ts';
+import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
+import type { OrderedMap } from '../collections/ordered-map.ts';
+import { type KeyRange, suggestIndex } from './plan.ts';
+import type { Matcher } from './where-operators.ts';
+import type { Prepared } from './prepare-query.ts';
+import * as reject from '../rejections/reject.ts';
+import type { StoredRow } from '../values/value.ts';
+
+// Going along the path of a query, within the bounds of what one may cost.
+
+/** The path's key of the cursor's row, as far as the cursor tells; an ordered path can start there. */
+function seekPrefix({ path, table, order }: Prepared, after: Place): string {
+  // What is fixed is the same in every row, so the cursor need not tell it. Without it each page would begin at the first.
+  let prefix = path.fixedParts;
+  for (const place of path.access.places.slice(path.fixed)) {
+    const asked = order.findIndex((by) => by.place === place);
+    const inKey = table.keyPlaces.indexOf(place);
+    const part = asked >= 0 ? after.order[asked] : inKey >= 0 ? after.key[inKey] : undefined;
+    if (part === undefined) return prefix;
+    prefix += part;
+  }
+  return prefix;
+}
+
+/** Cuts a range down to what can come behind the cursor. */
+function seek(range: KeyRange, prefix: string | undefined, descending: boolean): KeyRange {
+  if (prefix === undefined) return range;
+  if (!descending) return prefix > range.low ? { low: prefix, high: range.high } : range;
+  const end = afterPrefix(prefix);
+  return end !== undefined && (range.high === undefined || end < range.high) ? { low: range.low, high: end } : range;
+}
+
+/** Shows `visit` the rows of a query's path, in its order, from behind the cursor on, until it says that it has enough. */
+export function walk(prepared: Prepared, visit: (key: string, row: StoredRow) => boolean): void {
+  const { path, table, entries, after } = prepared;
+  const { descending } = path.ordered ? path : { descending: false };
+  const prefix = path.ordered && after !== undefined ? seekPrefix(prepared, after) : undefined;
+  const ranges = descending ? [...path.ranges].reverse() : path.ranges;
+  for (const whole of ranges) {
+    const { low, high } = seek(whole, prefix, descending);
+    const map: OrderedMap<StoredRow | string> = entries ?? table.rows;
+    const at = descending ? map.descend(high) : map.ascend(low);
+    for (; at.key !== undefined; at.next()) {
+      if (descending ? at.key < low : high !== undefined && at.key >= high) break;
+      const { value } = at;
+      const key = typeof value === 'string' ? value : at.key;
+      const row = typeof value === 'string' ? table.rows.get(value) : value;
+      assert(row !== undefined, 'an index entry leads to a row');
+      if (visit(key, wholeRow(table, row))) return;
+    }
+  }
+}
+
+/** What a query has cost so far. */
+export interface Effort {
+  readonly matcher: Matcher;
+  /** Rows looked at. */
+  examined: number;
+  /** Characters of the keys made for sorting and grouping. */
+  sorted: number;
+}
+
+/** The bound that an effort has gone beyond, if any. */
+export function exceeded({ examined, matcher, sorted }: Effort): reject.QueryBound | undefined {
+  if (examined > rowsExaminedMax) return { bound: 'rowsExaminedMax', limit: rowsExaminedMax };
+  return matcher.work + sorted > charactersExaminedMax
+    ? { bound: 'charactersExaminedMax', limit: charactersExaminedMax }
+    : undefined;
+}
+
+export function tooExpensive({ table, path, predicate, order }: Prepared, bound: reject.QueryBound): KernelError {
+  return reject.queryTooExpensive(table, bound, suggestIndex(path, predicate, table.columns, order));
+}

@@ -1,0 +1,257 @@
+import { assert } from '@kimberlite/base';
+import { makeTable } from '../state/make-table.ts';
+import { toJson } from '../values/cell.ts';
+import type { ChangeLog } from '../changes/change-log.ts';
+import { canonicalJson } from '../values/canonical-json.ts';
+import { isDropped } from '../values/columns.ts';
+import type { Derived } from '../derived/background-build.ts';
+import { rowKey } from '../derived/index-entry.ts';
+import { tenantKey } from '../values/key.ts';
+import { newEdit } from '../collections/ordered-map.ts';
+import type { ProjectionState } from '../derived/projection.ts';
+import type { JsonValue, SessionInfo } from './query-types.ts';
+import type { IndexState, KernelState, TableState, TenantState } from '../state/state.ts';
+import type { SystemTable } from '../validation/validate-query.ts';
+import { toBase64 } from '../values/text-forms.ts';
+import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value.ts';
+
+// `$tenants`, `$tables` and the like: built when asked for, as tables of their own, so that they are
+// queried like any other. Their sizes are bounded (tenantsMax, tablesPerTenantMax, indexesPerTableMax, base's sessionsMax).
+
+/** What the kernel's own state says. */
+type Catalogued = Exclude<SystemTable, '$sessions'>;
+export type Catalogue = Pick<KernelState, 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes'>;
+
+const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
+
+const schemas: Readonly<Record<SystemTable, readonly Column[]>> = {
+  $tenants: [
+    column('tenantId', 'int'),
+    column('name', 'text'),
+    column('tables', 'int'),
+    column('rows', 'int'),
+    column('usedBytes', 'int'),
+    column('quotaBytes', 'int', true),
+    column('quotaRows', 'int', true),
+    column('quotaTables', 'int', true),
+    column('quotaCommandsPerSecond', 'int', true),
+    column('retainBytes', 'int', true),
+    column('retainSeconds', 'int', true),
+    column('created', 'int'),
+  ],
+  $tables: [
+    column('table', 'text'),
+    column('columns', 'json'),
+    column('primaryKey', 'json'),
+    column('indexes', 'json'),
+    column('rows', 'int'),
+    column('rowBytes', 'int'),
+    column('created', 'int'),
+  ],
+  $indexes: [
+    column('index', 'text'),
+    column('table', 'text'),
+    column('columns', 'json'),
+    column('unique', 'bool'),
+    column('state', 'text'),
+    column('problem', 'text', true),
+    column('entries', 'int'),
+    column('entryBytes', 'int'),
+    column('created', 'int'),
+  ],
+  $projections: [
+    column('projection', 'text'),
+    column('table', 'text'),
+    column('where', 'json', true),
+    column('groupBy', 'json'),
+    column('aggregates', 'json'),
+    column('state', 'text'),
+    column('problem', 'text', true),
+    column('groups', 'int'),
+    column('groupBytes', 'int'),
+    column('created', 'int'),
+  ],
+  $sessions: [
+    column('session', 'int'),
+    column('client', 'text'),
+    column('requestNumber', 'int'),
+    column('lastOp', 'int'),
+    column('lastAt', 'timestamp', true),
+    column('outcomes', 'int'),
+    column('outcomeBytes', 'int'),
+  ],
+};
+
+const tenantCells = (tenant: TenantState, changes: ChangeLog | undefined): Cell[] => [
+  tenant.tenantId,
+  tenant.name,
+  tenant.tables,
+  tenant.rows,
+  tenant.usedBytes,
+  tenant.quotaBytes,
+  tenant.quotaRows,
+  tenant.quotaTables,
+  tenant.rate?.commandsPerSecond ?? null,
+  changes?.retainBytes ?? null,
+  changes?.retainSeconds ?? null,
+  tenant.created,
+];
+
+const nameAt = (table: TableState, place: number): string => (table.columns[place] as Column).name;
+
+/** A default as the catalogue shows it: bytes, large ints and nested JSON as text, so that depth stays bounded. */
+function showDefault(given: Value): JsonValue {
+  if (typeof given === 'bigint') return given.toString();
+  if (given instanceof Uint8Array) return toBase64(given);
+  return typeof given === 'object' && given !== null ? canonicalJson(given) : given;
+}
+
+const showColumn = ({ name, type, nullable, default: given }: Column): JsonValue => ({
+  name,
+  type: nullable ? `${type}?` : type,
+  ...(given === undefined ? {} : { default: showDefault(given) }),
+});
+
+function tableCells(state: Catalogue, table: TableState): Cell[] {
+  const indexes = table.indexes.map((key) => state.indexes.get(key)?.name ?? '');
+  return [
+    table.name,
+    canonicalJson(table.columns.filter((each) => !isDropped(each)).map(showColumn)),
+    canonicalJson(table.keyPlaces.map((place) => nameAt(table, place))),
+    canonicalJson(indexes),
+    table.rows.size,
+    table.rowBytes,
+    table.created,
+  ];
+}
+
+const progressOf = ({ filled, problem }: Derived): string =>
+  problem !== null ? 'failed' : filled === null ? 'ready' : 'building';
+
+const projectionCells = (projection: ProjectionState): Cell[] => [
+  projection.name,
+  projection.table,
+  projection.where === undefined ? null : canonicalJson(toJson(projection.where.value())),
+  canonicalJson(projection.groupBy),
+  canonicalJson(toJson(projection.aggregates)),
+  progressOf(projection),
+  projection.problem,
+  projection.view.rows.size,
+  projection.groupBytes,
+  projection.created,
+];
+
+function indexCells(table: TableState, index: IndexState): Cell[] {
+  const columns = index.places.map((place) => nameAt(table, place));
+  return [
+    index.name,
+    index.table,
+    canonicalJson(columns),
+    index.unique,
+    progressOf(index),
+    index.problem,
+    index.entries.size,
+    index.entryBytes,
+    index.created,
+  ];
+}
+
+/** The row of a table that was looked at last, and its cells. */
+interface Latest {
+  row: SystemRow | undefined;
+  cells: readonly Cell[];
+}
+
+/**
+ * A row whose cells are made when somebody looks: a table's schema may be a megabyte, and several as text, and those of all tables
+ * together are more than the heap has room for. Nothing is ever hashed or counted of it.
+ */
+class SystemRow implements StoredRow {
+  readonly version: number;
+  readonly bytes = 0;
+  readonly a = 0;
+  readonly b = 0;
+  readonly c = 0;
+  readonly d = 0;
+  private readonly make: () => readonly Cell[];
+  private readonly latest: Latest;
+
+  constructor(version: number, make: () => readonly Cell[], latest: Latest) {
+    this.version = version;
+    this.make = make;
+    this.latest = latest;
+  }
+
+  get cells(): readonly Cell[] {
+    const { latest } = this;
+    if (latest.row !== this) {
+      latest.cells = this.make();
+      latest.row = this;
+    }
+    return latest.cells;
+  }
+}
+
+/** A row to be: the cells of its key, its version, and all of its cells. */
+type RowToBe = readonly [key: readonly Cell[], version: number, make: () => readonly Cell[]];
+
+function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generator<RowToBe> {
+  if (name === '$tenants') {
+    for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
+      const { key, value: tenant } = at;
+      if (tenantId !== 0 && tenant.tenantId !== tenantId) continue;
+      yield [[tenant.tenantId], tenant.created, () => tenantCells(tenant, state.changes.get(key))];
+    }
+    return;
+  }
+  const prefix = tenantKey(tenantId);
+  for (const at = state.tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) {
+    const table = at.value;
+    if (name === '$tables') {
+      yield [[table.name], table.created, () => tableCells(state, table)];
+      continue;
+    }
+    if (name === '$projections') {
+      for (const key of table.projections) {
+        const projection = state.projections.get(key);
+        assert(projection !== undefined, 'a projection named by its table exists');
+        yield [[projection.name], projection.created, () => projectionCells(projection)];
+      }
+      continue;
+    }
+    for (const key of table.indexes) {
+      const index = state.indexes.get(key);
+      assert(index !== undefined, 'an index named by its table exists');
+      yield [[index.name], index.created, () => indexCells(table, index)];
+    }
+  }
+}
+
+/** One of the system tables as a table; tenant 0 stands for all tenants, in `$tenants` only. */
+export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): TableState {
+  assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
+  const table = makeTable({ tenantId, name, columns: schemas[name], keyPlaces: [0], created: 0 });
+  return fill(table, rowsOf(state, name, tenantId));
+}
+
+const sessionRow = (of: SessionInfo): RowToBe => {
+  const { session, client, requestNumber, lastOp, lastAt, outcomes, outcomeBytes } = of;
+  const cells = [session, client, requestNumber, lastOp, lastAt, outcomes, outcomeBytes];
+  return [cells, 0, () => cells];
+};
+
+/** `$sessions`, which belongs to no tenant. */
+export function sessionsTable(sessions: Iterable<SessionInfo>): TableState {
+  const columns = schemas.$sessions;
+  const table = makeTable({ tenantId: 0, name: '$sessions', columns, keyPlaces: [0, 1], created: 0 });
+  return fill(table, Array.from(sessions, sessionRow));
+}
+
+function fill(table: TableState, rows: Iterable<RowToBe>): TableState {
+  const edit = newEdit();
+  const latest: Latest = { row: undefined, cells: [] };
+  for (const [key, version, make] of rows) {
+    table.rows = table.rows.set(rowKey(table, key), new SystemRow(version, make, latest), edit);
+  }
+  return table;
+}

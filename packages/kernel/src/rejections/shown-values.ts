@@ -1,0 +1,20 @@
+import type { Row } from '../values/value.ts';
+
+// Stored rejections and build problems hold the output of these functions: changing it needs a protocol version.
+
+const clippedLength = 77;
+
+/** Just enough of a value or name for a message: long ones are cut, and no character in half. */
+export function clip(text: string): string {
+  if (text.length <= clippedLength + 3) return text;
+  const last = text.charCodeAt(clippedLength - 1);
+  const isHalf = last >= 0xd800 && last <= 0xdbff;
+  return `${text.slice(0, isHalf ? clippedLength - 1 : clippedLength)}...`;
+}
+
+export const showKey = (key: Row): string =>
+  clip(
+    Object.entries(key)
+      .map(([name, value]) => `${name}=${value instanceof Uint8Array ? `${value.length} bytes` : String(value)}`)
+      .join(', '),
+  ) || '(key omitted)';

@@ -1,0 +1,131 @@
+import { assert } from '@kimberlite/base';
+import type { Lanes } from '../values/value.ts';
+
+// The state hash is a sum modulo 2^128 of one 128-bit hash per (part, key, value), so adding or removing an
+// entry costs that entry alone and the order of changes does not matter. The hash of an entry is
+// MurmurHash3 x86_128 (Appleby, public domain) with four seeds: it only has to find accidents and bugs, since
+// replicas trust each other; prepares are protected by SHA-256.
+
+/** The digits of a hash as code units: text put together digit by digit is a tree of pieces, many times its own size. */
+const hexUnits = new Array<number>(32).fill(0);
+
+/** A sum of hashes. Mutable; copy before sharing. */
+export class Digest implements Lanes {
+  a: number;
+  b: number;
+  c: number;
+  d: number;
+
+  constructor(a = 0, b = 0, c = 0, d = 0) {
+    this.a = a | 0;
+    this.b = b | 0;
+    this.c = c | 0;
+    this.d = d | 0;
+  }
+
+  copy(): Digest {
+    return new Digest(this.a, this.b, this.c, this.d);
+  }
+
+  /** this := this + other (mod 2^128). */
+  add(other: Lanes): void {
+    const a = (this.a >>> 0) + (other.a >>> 0);
+    const b = (this.b >>> 0) + (other.b >>> 0) + (a > 0xffffffff ? 1 : 0);
+    const c = (this.c >>> 0) + (other.c >>> 0) + (b > 0xffffffff ? 1 : 0);
+    this.d = (this.d + other.d + (c > 0xffffffff ? 1 : 0)) | 0;
+    this.a = a | 0;
+    this.b = b | 0;
+    this.c = c | 0;
+  }
+
+  /** this := this - other (mod 2^128). */
+  subtract(other: Lanes): void {
+    const a = (this.a >>> 0) - (other.a >>> 0);
+    const b = (this.b >>> 0) - (other.b >>> 0) - (a < 0 ? 1 : 0);
+    const c = (this.c >>> 0) - (other.c >>> 0) - (b < 0 ? 1 : 0);
+    this.d = (this.d - other.d - (c < 0 ? 1 : 0)) | 0;
+    this.a = a | 0;
+    this.b = b | 0;
+    this.c = c | 0;
+  }
+
+  /** 32 lower-case hex digits, most significant first. */
+  hex(): string {
+    let at = 0;
+    for (const lane of [this.d, this.c, this.b, this.a]) {
+      for (let shift = 28; shift >= 0; shift -= 4) {
+        const digit = (lane >>> shift) & 15;
+        hexUnits[at++] = digit < 10 ? 48 + digit : 87 + digit;
+      }
+    }
+    assert(at === hexUnits.length, '128 bits are 32 hex digits');
+    return Reflect.apply(String.fromCharCode, null, hexUnits);
+  }
+}
+
+const rotl = (x: number, r: number): number => (x << r) | (x >>> (32 - r));
+
+function finalMix(x: number): number {
+  let h = x;
+  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
+  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
+  return h ^ (h >>> 16);
+}
+
+const c1 = 0x239b961b;
+const c2 = 0xab0e9789;
+const c3 = 0x38b34ae5;
+const c4 = 0xa1e38b93;
+
+/** The little-endian i32 at `at`, of which the first `left` bytes count. */
+function readPartly(data: DataView, at: number, left: number): number {
+  if (left <= 0) return 0;
+  const value = data.getInt32(at, true);
+  return left >= 4 ? value : value & ((1 << (left * 8)) - 1);
+}
+
+/** Readable bytes there have to be behind what is hashed; what they are does not matter. */
+export const hashSlackBytes = 15;
+
+/** Hashes the bytes from `from` to `to` into `out`, seeded with `seed`. Bytes of the last block that are missing count as 0. */
+export function hashInto(out: Digest, seed: Digest, data: DataView, from: number, to: number): void {
+  assert(from <= to && to + hashSlackBytes <= data.byteLength, 'the last block can be read');
+  let h1 = seed.a;
+  let h2 = seed.b;
+  let h3 = seed.c;
+  let h4 = seed.d;
+  for (let i = from; i < to; i += 16) {
+    const left = to - i;
+    const isWhole = left >= 16;
+    const k1 = isWhole ? data.getInt32(i, true) : readPartly(data, i, left);
+    const k2 = isWhole ? data.getInt32(i + 4, true) : readPartly(data, i + 4, left - 4);
+    const k3 = isWhole ? data.getInt32(i + 8, true) : readPartly(data, i + 8, left - 8);
+    const k4 = isWhole ? data.getInt32(i + 12, true) : readPartly(data, i + 12, left - 12);
+    h1 ^= Math.imul(rotl(Math.imul(k1, c1), 15), c2);
+    h1 = (Math.imul((rotl(h1, 19) + h2) | 0, 5) + 0x561ccd1b) | 0;
+    h2 ^= Math.imul(rotl(Math.imul(k2, c2), 16), c3);
+    h2 = (Math.imul((rotl(h2, 17) + h3) | 0, 5) + 0x0bcaa747) | 0;
+    h3 ^= Math.imul(rotl(Math.imul(k3, c3), 17), c4);
+    h3 = (Math.imul((rotl(h3, 15) + h4) | 0, 5) + 0x96cd1c35) | 0;
+    h4 ^= Math.imul(rotl(Math.imul(k4, c4), 18), c1);
+    h4 = (Math.imul((rotl(h4, 13) + h1) | 0, 5) + 0x32ac3b17) | 0;
+  }
+  const length = to - from;
+  h1 ^= length;
+  h2 ^= length;
+  h3 ^= length;
+  h4 ^= length;
+  h1 = (h1 + h2 + h3 + h4) | 0;
+  h2 = (h2 + h1) | 0;
+  h3 = (h3 + h1) | 0;
+  h4 = (h4 + h1) | 0;
+  h1 = finalMix(h1);
+  h2 = finalMix(h2);
+  h3 = finalMix(h3);
+  h4 = finalMix(h4);
+  h1 = (h1 + h2 + h3 + h4) | 0;
+  out.a = h1;
+  out.b = (h2 + h1) | 0;
+  out.c = (h3 + h1) | 0;
+  out.d = (h4 + h1) | 0;
+}

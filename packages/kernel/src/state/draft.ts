@@ -1,0 +1,297 @@
+import { assert } from '@kimberlite/base';
+import type { ChangeLog } from '../changes/change-log.ts';
+import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
+import type { Unfinished } from '../derived/background-build.ts';
+import type { Digest } from './digest.ts';
+import type { Effect } from '../effect.ts';
+import type { KernelError } from '../error.ts';
+import { emptyWindow, type IdempotencyWindow } from './idempotency-window.ts';
+import { namedKey, tenantKey } from '../values/key.ts';
+import { changeBytesMax } from '../limits.ts';
+import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../collections/ordered-map.ts';
+import type { CommandResult } from '../outcome.ts';
+import type { ProjectionState } from '../derived/projection.ts';
+import { isProjection, quotaExceeded, tableNotFound, tenantNotFound, tooMany } from '../rejections/reject.ts';
+import type { IndexState, KernelState, Metrics, Spent, TableState, TenantState } from './state.ts';
+
+/**
+ * The state a batch is building. Commands check first and change afterwards, so a rejected one leaves no trace.
+ * Records and tree nodes are copied once a batch, the first time they are to change (their `edit` is not this
+ * draft's), and changed in place from then on: nobody else has seen them yet.
+ */
+export class Draft {
+  readonly edit: Edit;
+  position: number;
+  op: number;
+  timestamp: number;
+  budgetBytes: number;
+  readonly restored: KernelState['restored'];
+  /** The protocol version in force for the command being applied. */
+  version: number;
+  usedBytes: number;
+  tenants: OrderedMap<TenantState>;
+  tables: OrderedMap<TableState>;
+  indexes: OrderedMap<IndexState>;
+  timers: OrderedMap<string>;
+  /** The command being applied has changed which row of some table expires first. */
+  timerMoved: boolean;
+  projections: OrderedMap<ProjectionState>;
+  idempotency: OrderedMap<IdempotencyWindow>;
+  changes: OrderedMap<ChangeLog>;
+  changeBytes: number;
+  work: OrderedMap<Unfinished>;
+  readonly digest: Digest;
+  applied: number;
+  rejected: number;
+  replayed: number;
+  spent: Spent;
+  /** Session that asked for the command being applied. */
+  session: number;
+  /** What the command being applied gives back; undefined: nothing but that it happened. */
+  result: CommandResult | undefined;
+  /** The table and tenant touched last: batches mostly stay with one. */
+  private lastTable: TableState | undefined;
+  private lastTenant: TenantState | undefined;
+  /** The change log that was written last. */
+  lastLog: ChangeLog | undefined;
+  /** Effects of the command being applied. Nearly all have at most one, which needs no list of its own. */
+  private firstEffect: Effect | undefined;
+  private moreEffects: Effect[] | undefined;
+
+  constructor(state: KernelState) {
+    this.edit = newEdit(state.branch);
+    this.position = state.position;
+    this.op = state.op;
+    this.timestamp = state.timestamp;
+    this.budgetBytes = state.budgetBytes;
+    this.restored = state.restored;
+    this.version = 1;
+    this.usedBytes = state.usedBytes;
+    this.tenants = state.tenants;
+    this.tables = state.tables;
+    this.indexes = state.indexes;
+    this.timers = state.timers;
+    this.timerMoved = false;
+    this.projections = state.projections;
+    this.idempotency = state.idempotency;
+    this.changes = state.changes;
+    this.changeBytes = state.changeBytes;
+    this.work = state.work;
+    this.digest = state.digest.copy();
+    this.applied = state.metrics.applied;
+    this.rejected = state.metrics.rejected;
+    this.replayed = state.metrics.replayed;
+    this.spent = state.spent;
+    this.session = 0;
+    this.result = undefined;
+    this.lastTable = undefined;
+    this.lastTenant = undefined;
+    this.lastLog = undefined;
+    this.firstEffect = undefined;
+    this.moreEffects = undefined;
+  }
+
+  /** Adds an effect of the command being applied. */
+  emit(effect: Effect): void {
+    if (this.firstEffect === undefined) this.firstEffect = effect;
+    else if (this.moreEffects === undefined) this.moreEffects = [effect];
+    else this.moreEffects.push(effect);
+  }
+
+  /** Whether the command being applied has had effects. */
+  get emitted(): boolean {
+    return this.firstEffect !== undefined;
+  }
+
+  /** The effects of the command just applied, closed by the notification of its client. */
+  takeEffects(notification: Effect): readonly Effect[] {
+    const { firstEffect: first, moreEffects: more } = this;
+    if (first === undefined) return [notification];
+    this.firstEffect = undefined;
+    if (more === undefined) return [first, notification];
+    this.moreEffects = undefined;
+    return [first, ...more, notification];
+  }
+
+  /** The finished state. The draft, and with it the edit token, must not be used afterwards. */
+  finish(): KernelState {
+    endEdit(this.edit);
+    return this.soFar();
+  }
+
+  private soFar(): KernelState {
+    assert(this.usedBytes >= 0, 'the bytes of state are never negative');
+    const metrics: Metrics = { applied: this.applied, rejected: this.rejected, replayed: this.replayed };
+    return {
+      position: this.position,
+      op: this.op,
+      timestamp: this.timestamp,
+      budgetBytes: this.budgetBytes,
+      restored: this.restored,
+      usedBytes: this.usedBytes,
+      tenants: this.tenants,
+      tables: this.tables,
+      indexes: this.indexes,
+      timers: this.timers,
+      projections: this.projections,
+      idempotency: this.idempotency,
+      changes: this.changes,
+      changeBytes: this.changeBytes,
+      work: this.work,
+      digest: this.digest,
+      metrics,
+      spent: this.spent,
+      branch: this.edit.branch,
+    };
+  }
+
+  table(tenantId: number, name: string): TableState | undefined {
+    const last = this.lastTable;
+    if (last !== undefined && last.tenantId === tenantId && last.name === name) return last;
+    const found = this.tables.get(namedKey(tenantId, name));
+    if (found !== undefined) this.lastTable = found;
+    return found;
+  }
+
+  tenant(tenantId: number): TenantState | undefined {
+    const last = this.lastTenant;
+    if (last !== undefined && last.tenantId === tenantId) return last;
+    const found = this.tenants.get(tenantKey(tenantId));
+    if (found !== undefined) this.lastTenant = found;
+    return found;
+  }
+
+  /**
+   * A draft that goes on from here. Both have tokens of their own, so it changes nothing that this one made: it is either
+   * taken over with `become`, or ended with `drop`, and then nothing of it remains.
+   */
+  fork(): Draft {
+    assert(!this.emitted, 'what has effects already can no longer be undone');
+    const fork = new Draft(this.soFar());
+    fork.version = this.version;
+    fork.session = this.session;
+    return fork;
+  }
+
+  /** Takes over a fork, its effects and its result. The fork must not be used afterwards. */
+  become(fork: Draft): void {
+    assert(fork.position === this.position, 'a fork is of the same command');
+    endEdit(this.edit);
+    Object.assign(this, fork);
+  }
+
+  /** Ends a fork that is not taken over. */
+  drop(): void {
+    dropEdit(this.edit);
+  }
+
+  /** The table as this draft may change it. */
+  ownTable(table: TableState): TableState {
+    if (table.edit === this.edit) return table;
+    const own = copyTable(table, this.edit);
+    this.tables = this.tables.set(table.key, own, this.edit);
+    this.lastTable = own;
+    return own;
+  }
+
+  ownTenant(tenantId: number): TenantState {
+    const tenant = this.tenant(tenantId);
+    assert(tenant !== undefined, 'what belongs to a tenant exists only while the tenant does');
+    if (tenant.edit === this.edit) return tenant;
+    const own = copyTenant(tenant, this.edit);
+    this.tenants = this.tenants.set(tenantKey(tenantId), own, this.edit);
+    this.lastTenant = own;
+    return own;
+  }
+
+  ownIndex(index: IndexState): IndexState {
+    if (index.edit === this.edit) return index;
+    const own = copyIndex(index, this.edit);
+    this.indexes = this.indexes.set(index.key, own, this.edit);
+    return own;
+  }
+
+  /** The projection as this draft may change it, and its groups with it. */
+  ownProjection(projection: ProjectionState): ProjectionState {
+    if (projection.edit === this.edit) return projection;
+    const own: ProjectionState = { ...projection, edit: this.edit, view: { ...projection.view } };
+    this.projections = this.projections.set(projection.key, own, this.edit);
+    return own;
+  }
+
+  ownWindow(tenantId: number): IdempotencyWindow {
+    const key = tenantKey(tenantId);
+    const found = this.idempotency.get(key);
+    if (found !== undefined && found.edit === this.edit) return found;
+    const own = found === undefined ? emptyWindow(tenantId, this.edit) : copyWindow(found, this.edit);
+    this.idempotency = this.idempotency.set(key, own, this.edit);
+    return own;
+  }
+
+  /** After a table or tenant went away. */
+  forget(): void {
+    this.lastTable = undefined;
+    this.lastTenant = undefined;
+  }
+
+  /** The index with this key, which a table names. */
+  indexOf(key: string): IndexState {
+    const index = this.indexes.get(key);
+    assert(index !== undefined, 'an index named by its table exists');
+    assert(index.key === key, 'an index is kept under its own key');
+    return index;
+  }
+
+  /** The projection with this key, which a table names. */
+  projectionOf(key: string): ProjectionState {
+    const projection = this.projections.get(key);
+    assert(projection !== undefined, 'a projection named by its table exists');
+    return projection;
+  }
+
+  /** Why `bytes` more do not fit, for the cluster or for the tenant they belong to (0: none). */
+  growthProblem(tenantId: number, bytes: number): KernelError | undefined {
+    if (bytes <= 0) return undefined;
+    // Change logs have a bound of their own; what idle tenants keep beyond it takes up the room of rows.
+    const inUse = this.usedBytes + Math.max(0, this.changeBytes - changeBytesMax);
+    if (inUse + bytes > this.budgetBytes) {
+      return quotaExceeded({
+        scope: 'cluster',
+        usedBytes: inUse,
+        neededBytes: bytes,
+        limitBytes: this.budgetBytes,
+      });
+    }
+    if (tenantId === 0) return undefined;
+    const tenant = this.tenant(tenantId);
+    assert(tenant !== undefined, 'what belongs to a tenant exists only while the tenant does');
+    const { usedBytes, quotaBytes } = tenant;
+    if (quotaBytes === null || usedBytes + bytes <= quotaBytes) return undefined;
+    return quotaExceeded({ scope: 'tenant', usedBytes, neededBytes: bytes, limitBytes: quotaBytes });
+  }
+
+  /** Why there is no such table to write to. */
+  missingTable(tenantId: number, table: string): KernelError {
+    if (this.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+    const projection = this.projections.get(namedKey(tenantId, table));
+    return projection === undefined ? tableNotFound(tenantId, table) : isProjection(table, projection.table);
+  }
+
+  /** Why the tenant can have no further row. */
+  rowsProblem(tenantId: number): KernelError | undefined {
+    const tenant = this.tenant(tenantId);
+    assert(tenant !== undefined, 'what belongs to a tenant exists only while the tenant does');
+    const { rows, quotaRows } = tenant;
+    return quotaRows === null || rows < quotaRows ? undefined : tooMany('rows', rows, quotaRows);
+  }
+
+  /** Counts bytes, and rows, that came (or, negative, went) with something of a tenant (0: of none). */
+  count(tenantId: number, bytes: number, rows = 0): void {
+    assert(Number.isSafeInteger(bytes), 'bytes are counted exactly');
+    this.usedBytes += bytes;
+    if (tenantId === 0) return;
+    const tenant = this.ownTenant(tenantId);
+    tenant.usedBytes += bytes;
+    tenant.rows += rows;
+  }
+}

@@ -1,0 +1,210 @@
+import { assert } from '@kimberlite/base';
+import type { ChangeLog } from '../changes/change-log.ts';
+import { progressPlain } from '../derived/background-build.ts';
+import { Digest } from './digest.ts';
+import { namedKey } from '../values/key.ts';
+import { entityOverheadBytes, indexEntryOverheadBytes, rowOverheadBytes } from '../limits.ts';
+import { type PackedReader, PackedWriter, type Plain, scratch } from '../codec/packed.ts';
+import { PackedRow, writeRowValue, writeStoredRow } from '../values/stored-row.ts';
+import type { ProjectionState } from '../derived/projection.ts';
+import { restoredPlain } from '../restore/restore.ts';
+import type { IndexState, KernelState, Rate, TableState, TenantState, ToldOutcome } from './state.ts';
+import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
+
+// What state consists of, entry by entry: the same (part, key, value) is encoded, hashed and counted.
+
+/** Parts of the encoded state, in order. */
+export const part = {
+  header: 0,
+  tenant: 1,
+  table: 2,
+  index: 3,
+  projection: 4,
+  row: 5,
+  outcome: 6,
+  changes: 7,
+} as const;
+export type Part = (typeof part)[keyof typeof part];
+
+export const headerPlain = (state: KernelState): Plain => ({
+  position: state.position,
+  op: state.op,
+  timestamp: state.timestamp,
+  budgetBytes: state.budgetBytes,
+  ...(state.restored !== null && { restored: restoredPlain(state.restored) }),
+});
+
+const ratePlain = ({ commandsPerSecond, second, commands, toldSecond }: Rate): Plain => [
+  commandsPerSecond,
+  second,
+  commands,
+  toldSecond,
+];
+
+export const tenantPlain = (tenant: TenantState): Plain => ({
+  name: tenant.name,
+  quotaBytes: tenant.quotaBytes,
+  created: tenant.created,
+  ...(tenant.quotaRows !== null && { quotaRows: tenant.quotaRows }),
+  ...(tenant.quotaTables !== null && { quotaTables: tenant.quotaTables }),
+  ...(tenant.rate && { rate: ratePlain(tenant.rate) }),
+});
+
+const columnPlain = (column: Column): Plain => ({
+  name: column.name,
+  type: column.type,
+  nullable: column.nullable,
+  default: column.default,
+});
+
+export const tablePlain = (table: TableState): Plain => ({
+  tenantId: table.tenantId,
+  name: table.name,
+  columns: columnsPlain(table.columns),
+  key: table.keyPlaces,
+  created: table.created,
+});
+
+export const indexPlain = (index: IndexState): Plain => ({
+  tenantId: index.tenantId,
+  name: index.name,
+  table: index.table,
+  places: index.places,
+  unique: index.unique,
+  created: index.created,
+  ...progressPlain(index),
+});
+
+export const projectionPlain = (projection: ProjectionState): Plain => ({
+  tenantId: projection.tenantId,
+  name: projection.name,
+  table: projection.table,
+  where: projection.where,
+  groupBy: projection.groupBy,
+  aggregates: projection.aggregates,
+  created: projection.created,
+  ...progressPlain(projection),
+});
+
+export const outcomePlain = (remembered: Omit<ToldOutcome, 'position'>): Plain => ({
+  idempotencyId: remembered.idempotencyId,
+  timestamp: remembered.timestamp,
+  commandHash: remembered.commandHash,
+  // An outcome is plain data by its definition; only its interfaces do not say so to the compiler.
+  outcome: remembered.outcome as unknown as Plain,
+});
+
+export const changeLogPlain = (log: ChangeLog): Plain => ({
+  floor: log.floor,
+  link: new Digest(log.floorLink.a, log.floorLink.b, log.floorLink.c, log.floorLink.d).hex(),
+  retainBytes: log.retainBytes,
+  retainSeconds: log.retainSeconds,
+});
+
+/** Columns as a change brings them along. */
+export const columnsPlain = (columns: readonly Column[]): Plain => columns.map(columnPlain);
+
+interface ColumnsHash extends Lanes {
+  /** Of their packed form. */
+  readonly bytes: number;
+}
+
+const hashesOfColumns = new WeakMap<readonly Column[], ColumnsHash>();
+
+/** The hash of a table's columns, made once: they never change, and every change of a row names them. */
+export function columnsHash(columns: readonly Column[]): ColumnsHash {
+  const known = hashesOfColumns.get(columns);
+  if (known !== undefined) return known;
+  const sum = new Digest();
+  const writer = new PackedWriter(1_024);
+  writer.plain(columnsPlain(columns));
+  writer.hash(sum, seeds[part.changes] as Digest);
+  const { a, b, c, d } = sum;
+  const hash = { a, b, c, d, bytes: writer.length };
+  hashesOfColumns.set(columns, hash);
+  return hash;
+}
+
+const seeds: readonly Digest[] = Object.values(part).map((number) => new Digest(number + 1, 0x6b65726e, 0x656c, 1));
+
+/** Hashes one entry that is not a row into `out`. Gives the bytes it counts for. */
+export function digestEntity(out: Digest, which: Part, key: string, value: Plain): number {
+  assert(which !== part.row, 'rows are hashed with the seed of their table');
+  scratch.reset().byteString(key);
+  scratch.plain(value);
+  scratch.hash(out, seeds[which] as Digest);
+  return scratch.length + entityOverheadBytes;
+}
+
+/** The seed of the hashes of a table's rows: stands for (part, table key) in each of them. */
+export function rowSeed(tenantId: number, table: string): Digest {
+  const out = new Digest();
+  scratch.reset().byteString(namedKey(tenantId, table));
+  scratch.hash(out, seeds[part.row] as Digest);
+  return out;
+}
+
+// What stands for a row in the hash of its table is what the encoding has of it: its own key, the length of its value, the
+// value. So a row that is read is hashed where it lies.
+
+/** Begins with the key of a row, its value is to follow. */
+function beginRow(key: string): number {
+  scratch.reset().codeUnits(key);
+  return scratch.beginLength();
+}
+
+/** Hashes the row that was written into `out`. */
+function endRow(out: Digest, seed: Digest, begun: number): void {
+  scratch.endLength(begun);
+  scratch.hash(out, seed);
+}
+
+/** Of the row in `scratch`. One that expires has a place among those of its table as well. */
+const countedBytes = (key: string, expiresAt: number | undefined): number =>
+  scratch.length + rowOverheadBytes + (expiresAt === undefined ? 0 : key.length + indexEntryOverheadBytes);
+
+/** Hashes one row that is there into `out`. Gives the bytes it counts for. */
+export function digestRow(out: Digest, seed: Digest, key: string, row: StoredRow): number {
+  const begun = beginRow(key);
+  writeStoredRow(scratch, row);
+  endRow(out, seed, begun);
+  return countedBytes(key, row.expiresAt);
+}
+
+const rowHash = new Digest();
+
+/** Makes a row of its cells, hashes it and counts its bytes. */
+export function makeRow(
+  seed: Digest,
+  key: string,
+  version: number,
+  cells: readonly Cell[],
+  expiresAt?: number,
+): StoredRow {
+  const begun = beginRow(key);
+  writeRowValue(scratch, version, cells, expiresAt);
+  endRow(rowHash, seed, begun);
+  const bytes = countedBytes(key, expiresAt);
+  assert(bytes > rowOverheadBytes, 'a row counts for more than its overhead');
+  const { a, b, c, d } = rowHash;
+  // Hardly any row expires: the others have no room for it.
+  return expiresAt === undefined
+    ? { version, cells, bytes, a, b, c, d }
+    : { version, cells, expiresAt, bytes, a, b, c, d };
+}
+
+/** Where a row that does not expire lies in an encoded state. */
+export interface PackedPlace {
+  readonly reader: PackedReader;
+  /** Of its own key, of its cells, and the end of those. */
+  readonly keyAt: number;
+  readonly cellsAt: number;
+  readonly end: number;
+}
+
+/** Makes a row whose cells stay packed where they are. */
+export function makePackedRow(seed: Digest, version: number, place: PackedPlace): StoredRow {
+  const { reader, keyAt, cellsAt, end } = place;
+  reader.hash(rowHash, seed, keyAt, end);
+  return new PackedRow(version, end - keyAt + rowOverheadBytes, rowHash, reader, cellsAt);
+}

@@ -1,0 +1,82 @@
+import { assert } from '@kimberlite/base';
+import { showCell, toCell } from '../values/cell.ts';
+import { isDropped } from '../values/columns.ts';
+import { Digest } from './digest.ts';
+import { rowSeed } from './entry-digest.ts';
+import { namedKey } from '../values/key.ts';
+import { OrderedMap } from '../collections/ordered-map.ts';
+import type { TableState } from './state.ts';
+import type { Cell, Column } from '../values/value.ts';
+
+/** What a row gets that leaves the column out; undefined: it may not. */
+function defaultCell(column: Column): Cell | undefined {
+  const { default: given } = column;
+  if (given === undefined) return column.nullable ? null : undefined;
+  if (given === null) return null;
+  const cell = toCell(column.type, given);
+  assert(cell !== undefined, 'a default was checked against its type');
+  return cell;
+}
+
+/**
+ * The column as a table keeps it. A default of JSON may take a dozen times its part of the budget as objects: it is made of its
+ * text, which is there anyway, whenever somebody asks for it.
+ */
+function keptColumn(column: Column, cell: Cell | undefined): Column {
+  const { name, type, nullable } = column;
+  if (type !== 'json' || typeof cell !== 'string') return column;
+  return {
+    name,
+    type,
+    nullable,
+    get default() {
+      return showCell(type, cell);
+    },
+  };
+}
+
+/** What a table is read and written by, from its columns. */
+export function columnLayout(
+  columns: readonly Column[],
+  keyPlaces: readonly number[],
+): Pick<TableState, 'columns' | 'places' | 'defaults' | 'keyPlaces' | 'inKey'> {
+  const places = new Map<string, number>();
+  for (const [place, column] of columns.entries()) if (!isDropped(column)) places.set(column.name, place);
+  const defaults = columns.map(defaultCell);
+  return {
+    columns: columns.map((column, place) => keptColumn(column, defaults[place])),
+    places,
+    defaults,
+    keyPlaces,
+    inKey: columns.map((_, i) => keyPlaces.includes(i)),
+  };
+}
+
+export interface TableParts {
+  readonly tenantId: number;
+  readonly name: string;
+  readonly columns: readonly Column[];
+  readonly keyPlaces: readonly number[];
+  readonly created: number;
+}
+
+/** A table without rows, from what its schema says. */
+export function makeTable(parts: TableParts): TableState {
+  const { tenantId, name, columns, keyPlaces, created } = parts;
+  assert(columns.length > 0, 'a table has columns');
+  return {
+    edit: null,
+    key: namedKey(tenantId, name),
+    tenantId,
+    name,
+    ...columnLayout(columns, keyPlaces),
+    created,
+    indexes: [],
+    projections: [],
+    rows: OrderedMap.empty(),
+    expiries: OrderedMap.empty(),
+    rowBytes: 0,
+    seed: rowSeed(tenantId, name),
+    digest: new Digest(),
+  };
+}

@@ -1,0 +1,84 @@
+import type { ChangeLog } from '../changes/change-log.ts';
+import type { IdempotencyWindow } from './idempotency-window.ts';
+import type { Edit } from '../collections/ordered-map.ts';
+import type { IndexState, TableState, TenantState } from './state.ts';
+
+// The copies that a batch changes in place. They are made member by member: what a spread makes has another hidden class
+// than what a literal makes, and with a few of them about, an engine looks up each member by name (7 % of a write).
+
+export const copyTenant = (tenant: TenantState, edit: Edit): TenantState => ({
+  edit,
+  tenantId: tenant.tenantId,
+  name: tenant.name,
+  quotaBytes: tenant.quotaBytes,
+  quotaRows: tenant.quotaRows,
+  quotaTables: tenant.quotaTables,
+  rate: tenant.rate,
+  created: tenant.created,
+  tables: tenant.tables,
+  rows: tenant.rows,
+  usedBytes: tenant.usedBytes,
+});
+
+export const copyTable = (table: TableState, edit: Edit): TableState => ({
+  edit,
+  key: table.key,
+  tenantId: table.tenantId,
+  name: table.name,
+  columns: table.columns,
+  places: table.places,
+  defaults: table.defaults,
+  keyPlaces: table.keyPlaces,
+  inKey: table.inKey,
+  created: table.created,
+  indexes: table.indexes,
+  projections: table.projections,
+  rows: table.rows,
+  expiries: table.expiries,
+  rowBytes: table.rowBytes,
+  seed: table.seed,
+  digest: table.digest.copy(),
+});
+
+export const copyIndex = (index: IndexState, edit: Edit): IndexState => ({
+  edit,
+  kind: index.kind,
+  key: index.key,
+  tenantId: index.tenantId,
+  name: index.name,
+  table: index.table,
+  places: index.places,
+  unique: index.unique,
+  created: index.created,
+  filled: index.filled,
+  problem: index.problem,
+  entries: index.entries,
+  entryBytes: index.entryBytes,
+});
+
+export const copyWindow = (window: IdempotencyWindow, edit: Edit): IdempotencyWindow => ({
+  edit,
+  tenantId: window.tenantId,
+  runs: window.runs,
+  gone: window.gone,
+  newest: window.newest,
+  size: window.size,
+  replaced: window.replaced,
+  usedBytes: window.usedBytes,
+  digest: window.digest.copy(),
+});
+
+export const copyChangeLog = (log: ChangeLog, edit: Edit): ChangeLog => ({
+  edit,
+  tenantId: log.tenantId,
+  retainBytes: log.retainBytes,
+  retainSeconds: log.retainSeconds,
+  floor: log.floor,
+  floorLink: log.floorLink,
+  full: log.full,
+  open: log.open,
+  openLength: log.openLength,
+  openBytes: log.openBytes,
+  usedBytes: log.usedBytes,
+  link: log.link.copy(),
+});

@@ -1,0 +1,214 @@
+import type { ChangeLog } from '../changes/change-log.ts';
+import type { Derived, Unfinished } from '../derived/background-build.ts';
+import { Digest } from './digest.ts';
+import type { IdempotencyWindow } from './idempotency-window.ts';
+import { tenantKey } from '../values/key.ts';
+import { budgetBytesDefault } from '../limits.ts';
+import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import type { StoredOutcome } from '../rejections/stored-rejection.ts';
+import type { ProjectionState } from '../derived/projection.ts';
+import type { Restored } from '../restore/restore.ts';
+import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
+
+// State is a record of persistent maps. A value handed out is never changed again. Records with an `edit`
+// may be changed in place by the batch whose token they carry, and by nobody else.
+
+/** How many commands a tenant may be given in a second, and has been. */
+export interface Rate {
+  readonly commandsPerSecond: number;
+  /** The second of the last one that was counted, since 1970 by op timestamps. */
+  readonly second: number;
+  /** Counted in that second. */
+  readonly commands: number;
+  /** The second in which somebody was told last that it was nearly used; 0: never. */
+  readonly toldSecond: number;
+}
+
+/** A tenant. Key: `tenantKey`. */
+export interface TenantState {
+  edit: Edit | null;
+  readonly tenantId: number;
+  readonly name: string;
+  quotaBytes: number | null;
+  quotaRows: number | null;
+  quotaTables: number | null;
+  rate: Rate | null;
+  /** Position of the command that made it. */
+  readonly created: number;
+  /** Derived: number of its tables. */
+  tables: number;
+  /** Derived: number of the rows in them. */
+  rows: number;
+  /** Derived: bytes of its tables, indexes and rows. */
+  usedBytes: number;
+}
+
+/** A table with its rows. Key: `namedKey(tenantId, name)`. */
+export interface TableState {
+  edit: Edit | null;
+  readonly key: string;
+  readonly tenantId: number;
+  readonly name: string;
+  /** In the order of a row's cells; what was dropped has kept its place (see `columns.ts`). */
+  readonly columns: readonly Column[];
+  /** Name to place in `columns`. */
+  readonly places: ReadonlyMap<string, number>;
+  /** Cells a row gets that leaves a column out: the default, null, or undefined where one must be given. */
+  readonly defaults: readonly (Cell | undefined)[];
+  /** Places of the primary key's columns, in key order. */
+  readonly keyPlaces: readonly number[];
+  /** True for each place that is in the primary key. */
+  readonly inKey: readonly boolean[];
+  readonly created: number;
+  /** Keys of its indexes in state, ascending. */
+  indexes: readonly string[];
+  /** Keys of its projections in state, ascending. */
+  projections: readonly string[];
+  rows: OrderedMap<StoredRow>;
+  /** Derived: keys of the rows that expire, by `expiryKey`. */
+  expiries: OrderedMap<string>;
+  /** Derived: bytes of its rows, index entries not included. */
+  rowBytes: number;
+  /** Seeds the hash of each row: the digest of (part, table key). */
+  readonly seed: Digest;
+  /** Sum of the hashes of its rows, so that dropping the table costs no walk. */
+  readonly digest: Digest;
+}
+
+/** A secondary index. Key: `namedKey(tenantId, name)`. */
+export interface IndexState extends Derived {
+  edit: Edit | null;
+  readonly name: string;
+  readonly places: readonly number[];
+  readonly unique: boolean;
+  /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
+  entries: OrderedMap<string>;
+  /** Derived: bytes of its entries. */
+  entryBytes: number;
+}
+
+/** What there is to say of one remembered outcome. */
+export interface ToldOutcome {
+  readonly idempotencyId: string;
+  /** Position of the command, by which the window is ordered: order of first use. */
+  readonly position: number;
+  /** Timestamp of its op, in microseconds, by which it ages. */
+  readonly timestamp: number;
+  /** Hash of the command's canonical form, 32 hex digits. */
+  readonly commandHash: string;
+  readonly outcome: StoredOutcome;
+}
+
+/** One remembered outcome, with its hash and the bytes it counts for. */
+export interface RememberedOutcome extends ToldOutcome, Lanes {
+  readonly bytes: number;
+}
+
+/** Counted, but in neither encoding nor hash. */
+export interface Metrics {
+  readonly applied: number;
+  readonly rejected: number;
+  readonly replayed: number;
+}
+
+/** What the commands of one op have taken so far: all that is in an op is applied in one turn. */
+export interface Spent {
+  readonly op: number;
+  /** Rows that its queries looked at, and bytes of their answers. */
+  readonly examined: number;
+  readonly answerBytes: number;
+  /** Rows that new indexes and projections took at once. */
+  readonly filled: number;
+}
+
+/** Everything the log adds up to. */
+export interface KernelState {
+  /** Position of the last command; 0 before the first. */
+  readonly position: number;
+  /** Op of the last command. */
+  readonly op: number;
+  /** Timestamp of the last command, in microseconds since 1970. */
+  readonly timestamp: number;
+  readonly budgetBytes: number;
+  /** Null unless the state descends from a restore of protocol version 2 or later. */
+  readonly restored: Restored | null;
+  /** Derived: bytes counted against the budget. */
+  readonly usedBytes: number;
+  readonly tenants: OrderedMap<TenantState>;
+  readonly tables: OrderedMap<TableState>;
+  readonly indexes: OrderedMap<IndexState>;
+  /** Derived: keys of the tables with rows that expire, by `timerKey`. */
+  readonly timers: OrderedMap<string>;
+  readonly projections: OrderedMap<ProjectionState>;
+  readonly idempotency: OrderedMap<IdempotencyWindow>;
+  /** A tenant's is here from its first change on. */
+  readonly changes: OrderedMap<ChangeLog>;
+  /** Derived: bytes of all changes that are kept. Bounded by itself, so not counted against the budget. */
+  readonly changeBytes: number;
+  /** Derived: the indexes and projections that have not all rows yet, in the order in which they get them. */
+  readonly work: OrderedMap<Unfinished>;
+  /** Sum of the hashes of everything but the header (position, op, timestamp, budget, restores). */
+  readonly digest: Digest;
+  readonly metrics: Metrics;
+  /** In neither encoding nor hash: a checkpoint lies between two ops. */
+  readonly spent: Spent;
+  /** Of the maps. It says nothing of the content. */
+  readonly branch: number;
+}
+
+/**
+ * The same state to go on from, where the given one is kept to be read. Any old state can be read; but the later it is, the
+ * more has to be undone for it at once, unless what goes on is a branch.
+ */
+export const branchOf = (state: KernelState): KernelState => ({ ...state, branch: state.branch + 1 });
+
+const nothingSpent = { examined: 0, answerBytes: 0, filled: 0 } as const;
+
+/** What was spent in this op before. */
+export const spentIn = ({ spent }: Pick<KernelState, 'spent'>, op: number): Spent =>
+  spent.op === op ? spent : { op, ...nothingSpent };
+
+/** The state before the first command. */
+export function initialState(): KernelState {
+  return {
+    position: 0,
+    op: 0,
+    timestamp: 0,
+    budgetBytes: budgetBytesDefault,
+    restored: null,
+    usedBytes: 0,
+    tenants: OrderedMap.empty(),
+    tables: OrderedMap.empty(),
+    indexes: OrderedMap.empty(),
+    timers: OrderedMap.empty(),
+    projections: OrderedMap.empty(),
+    idempotency: OrderedMap.empty(),
+    changes: OrderedMap.empty(),
+    changeBytes: 0,
+    work: OrderedMap.empty(),
+    digest: new Digest(),
+    metrics: { applied: 0, rejected: 0, replayed: 0 },
+    spent: { op: 0, ...nothingSpent },
+    branch: 0,
+  };
+}
+
+export const findTenant = (state: { readonly tenants: OrderedMap<TenantState> }, tenantId: number) =>
+  state.tenants.get(tenantKey(tenantId));
+
+type TenantParts = Omit<TenantState, 'edit' | 'tables' | 'rows' | 'usedBytes'>;
+
+/** A tenant without tables. */
+export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
+  edit,
+  tenantId: parts.tenantId,
+  name: parts.name,
+  quotaBytes: parts.quotaBytes,
+  quotaRows: parts.quotaRows,
+  quotaTables: parts.quotaTables,
+  rate: parts.rate,
+  created: parts.created,
+  tables: 0,
+  rows: 0,
+  usedBytes: 0,
+});

@@ -1,0 +1,43 @@
+import { ok, type Result } from '@kimberlite/base';
+import { isRecord } from '../values/canonical-json.ts';
+import type { KernelError } from '../error.ts';
+import { aggregatesMax, keyColumnsMax } from '../limits.ts';
+import type { Aggregate, Aggregates } from '../query/query-types.ts';
+import { checkName, checkNames, describe, invalid } from './validate-value.ts';
+
+const kinds = ['sum', 'avg', 'min', 'max'] as const;
+
+function checkAggregate(value: unknown, path: string): Result<Aggregate, KernelError> {
+  if (value === 'count') return ok(value);
+  const [kind, ...others] = isRecord(value) ? Object.keys(value) : [];
+  const known = kinds.find((each) => each === kind);
+  if (!isRecord(value) || known === undefined || others.length > 0) {
+    return invalid(path, `must be "count" or one of ${kinds.join(', ')} of a column, such as { "sum": "price" }`);
+  }
+  const column = checkName(value[known], `${path}.${known}`);
+  return column.ok ? ok({ [known]: column.value } as unknown as Aggregate) : column;
+}
+
+/** In the order of their names, which is the order of the result's columns and the same wherever it is read from. */
+export function checkAggregates(value: unknown, groupBy: readonly string[]): Result<Aggregates, KernelError> {
+  const names = isRecord(value) ? Object.keys(value).sort() : [];
+  if (!isRecord(value) || names.length === 0 || names.length > aggregatesMax) {
+    return invalid('aggregates', `must be a record of 1 to ${aggregatesMax} aggregates, not ${describe(value)}`);
+  }
+  const aggregates: Record<string, Aggregate> = {};
+  for (const given of names) {
+    const name = checkName(given, 'aggregates');
+    if (!name.ok) return name;
+    if (groupBy.includes(name.value)) return invalid(`aggregates.${name.value}`, 'is a column of groupBy as well');
+    const aggregate = checkAggregate(value[given], `aggregates.${name.value}`);
+    if (!aggregate.ok) return aggregate;
+    aggregates[name.value] = aggregate.value;
+  }
+  return ok(aggregates);
+}
+
+/** Columns whose values rows of one group have in common; left out or none: all rows are one group. */
+export function checkGroupBy(value: unknown): Result<readonly string[], KernelError> {
+  if (value === undefined || (Array.isArray(value) && value.length === 0)) return ok([]);
+  return checkNames(value, 'groupBy', keyColumnsMax);
+}

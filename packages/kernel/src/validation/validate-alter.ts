@@ -1,0 +1,57 @@
+import { ok, type Result } from '@kimberlite/base';
+import { isRecord } from '../values/canonical-json.ts';
+import type { AlterTable } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { columnsMax } from '../limits.ts';
+import { checkColumns } from './validate-schema.ts';
+import { checkName, checkNames, describe, invalid, type Unknowns } from './validate-value.ts';
+import type { Column } from '../values/value.ts';
+
+type Alterations = Pick<AlterTable, 'add' | 'rename' | 'drop'>;
+
+/** Rows that are there get no value, so each new column needs something to show in them. */
+function checkAdd(value: unknown): Result<readonly Column[], KernelError> {
+  const columns = checkColumns(value, 'add');
+  if (!columns.ok) return columns;
+  const bare = columns.value.find((column) => !column.nullable && column.default === undefined);
+  if (bare === undefined) return columns;
+  return invalid(`add.${bare.name}`, 'needs a default or must take null ("?"): the rows that are there have no value');
+}
+
+function checkRename(value: unknown): Result<Readonly<Record<string, string>>, KernelError> {
+  if (!isRecord(value)) return invalid('rename', `must be a record of old names to new ones, not ${describe(value)}`);
+  const names: Record<string, string> = {};
+  const entries = Object.entries(value);
+  if (entries.length === 0 || entries.length > columnsMax) return invalid('rename', `must be 1 to ${columnsMax} names`);
+  for (const [from, to] of entries) {
+    const old = checkName(from, 'rename');
+    if (!old.ok) return old;
+    const name = checkName(to, `rename.${old.value}`);
+    if (!name.ok) return name;
+    names[old.value] = name.value;
+  }
+  return ok(names);
+}
+
+/** What AlterTable is to do: at least one thing. */
+export function checkAlterations(value: Unknowns): Result<Alterations, KernelError> {
+  const found: { -readonly [K in keyof Alterations]: Alterations[K] } = {};
+  if (value['add'] !== undefined) {
+    const add = checkAdd(value['add']);
+    if (!add.ok) return add;
+    found.add = add.value;
+  }
+  if (value['rename'] !== undefined) {
+    const rename = checkRename(value['rename']);
+    if (!rename.ok) return rename;
+    found.rename = rename.value;
+  }
+  if (value['drop'] !== undefined) {
+    const drop = checkNames(value['drop'], 'drop', columnsMax);
+    if (!drop.ok) return drop;
+    const renamed = drop.value.find((name) => Object.hasOwn(found.rename ?? {}, name));
+    if (renamed !== undefined) return invalid('drop', `"${renamed}" is to be renamed as well; do one of the two`);
+    found.drop = drop.value;
+  }
+  return Object.keys(found).length > 0 ? ok(found) : invalid('', 'alters nothing; give add, rename or drop');
+}

@@ -1,0 +1,20 @@
+import { ok, type Result } from '@kimberlite/base';
+import type { CreateProjection } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
+import { checkWhere } from './validate-query.ts';
+import type { Unknowns } from './validate-value.ts';
+
+type Definition = Pick<CreateProjection, 'where' | 'groupBy' | 'aggregates'>;
+
+/** What a projection shows of its table. Also reads one from a checkpoint. */
+export function checkDefinition(value: Unknowns): Result<Definition, KernelError> {
+  const groupBy = checkGroupBy(value['groupBy']);
+  if (!groupBy.ok) return groupBy;
+  const aggregates = checkAggregates(value['aggregates'], groupBy.value);
+  if (!aggregates.ok) return aggregates;
+  const definition = { groupBy: groupBy.value, aggregates: aggregates.value };
+  if (value['where'] === undefined) return ok(definition);
+  const where = checkWhere(value['where']);
+  return where.ok ? ok({ ...definition, where: where.value }) : where;
+}

@@ -1,0 +1,232 @@
+import { isNatural, nestingMax, ok, type Result } from '@kimberlite/base';
+import { isRecord } from '../values/canonical-json.ts';
+import type { KernelError } from '../error.ts';
+import { columnsMax, conditionsMax, keyColumnsMax, queryLimitMax } from '../limits.ts';
+import type { Moment, OrderBy, Query, Where } from '../query/query-types.ts';
+import { invalidCommand } from '../rejections/reject.ts';
+import { parseIsoTimestamp } from '../values/text-forms.ts';
+import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
+import {
+  checkMembers,
+  checkName,
+  checkTenantId,
+  checkWhole,
+  describe,
+  invalid,
+  isName,
+  valueProblem,
+} from './validate-value.ts';
+
+export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', '$sessions'] as const;
+export type SystemTable = (typeof systemTables)[number];
+export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
+
+export const operators = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'prefix'] as const;
+export type Operator = (typeof operators)[number];
+export const isOperator = (value: string): value is Operator => operators.some((name) => name === value);
+
+/** Conditions left to spend; shared by all levels of one `where`. */
+export interface Allowance {
+  left: number;
+}
+
+/** A record whose every member is an operator: a condition. Any other record is a json value meant as `eq`. */
+export function isCondition(value: unknown): value is Readonly<Partial<Record<Operator, unknown>>> {
+  if (!isRecord(value)) return false;
+  const keys = Object.keys(value);
+  return keys.length > 0 && keys.every(isOperator);
+}
+
+function checkCondition(value: unknown, path: string, depth: number, allowance: Allowance): KernelError | undefined {
+  if (!isCondition(value)) {
+    if (isRecord(value)) {
+      return invalidCommand(path, `must be a value or a record of ${operators.join(', ')}`);
+    }
+    const problem = valueProblem(value, depth);
+    return problem === undefined ? undefined : invalidCommand(path, problem);
+  }
+  for (const operator of Object.keys(value).filter(isOperator)) {
+    const operand = value[operator];
+    if (operator !== 'in') {
+      const problem = valueProblem(operand, depth);
+      if (problem !== undefined) return invalidCommand(`${path}.${operator}`, problem);
+      continue;
+    }
+    if (!Array.isArray(operand) || operand.length > conditionsMax) {
+      return invalidCommand(`${path}.in`, `must be a list of at most ${conditionsMax} values`);
+    }
+    // The first of them was counted with the condition.
+    allowance.left -= Math.max(operand.length - 1, 0);
+    for (let i = 0; i < operand.length; i++) {
+      const problem = valueProblem(operand[i], depth);
+      if (problem !== undefined) return invalidCommand(`${path}.in[${i}]`, problem);
+    }
+  }
+  return undefined;
+}
+
+/** `depth` counts lists and records, as everything does that walks what is nested. */
+export function whereProblem(value: unknown, path: string, allowance: Allowance, depth = 0): KernelError | undefined {
+  if (!isRecord(value)) return invalidCommand(path, `must be a record of conditions, not ${describe(value)}`);
+  if (depth >= nestingMax)
+    return invalidCommand(path, `has more than ${nestingMax} lists and records in each other; flatten it`);
+  for (const name of Object.keys(value)) {
+    const member = value[name];
+    const here = `${path}.${name}`;
+    if (--allowance.left < 0) return invalidCommand(path, `has more than ${conditionsMax} conditions; split the query`);
+    if (name === 'and' || name === 'or') {
+      if (!Array.isArray(member) || member.length === 0) return invalidCommand(here, 'must be a list of conditions');
+      for (let i = 0; i < member.length; i++) {
+        const problem = whereProblem(member[i], `${here}[${i}]`, allowance, depth + 2);
+        if (problem !== undefined) return problem;
+      }
+      continue;
+    }
+    const problem =
+      name === 'not'
+        ? whereProblem(member, here, allowance, depth + 1)
+        : isName(name)
+          ? checkCondition(member, here, depth, allowance)
+          : invalidCommand(path, `${describe(name)} is no column; $version and the like can only be selected`);
+    if (problem !== undefined) return problem;
+  }
+  return allowance.left < 0
+    ? invalidCommand(path, `has more than ${conditionsMax} values; split the query`)
+    : undefined;
+}
+
+/** Conditions on the columns of one table. */
+export function checkWhere(value: unknown): Result<Where, KernelError> {
+  const problem = whereProblem(value, 'where', { left: conditionsMax });
+  return problem === undefined ? ok(value as Where) : { ok: false, error: problem };
+}
+
+function checkSelect(value: unknown): Result<readonly string[], KernelError> {
+  if (!Array.isArray(value) || value.length === 0 || value.length > columnsMax + 2) {
+    return invalid('select', 'must be a list of column names; leave it out to get all columns');
+  }
+  const select: string[] = [];
+  for (let i = 0; i < value.length; i++) {
+    const item: unknown = value[i];
+    const name = item === '$version' || item === '$expiresAt' ? ok(item) : checkName(item, `select[${i}]`);
+    if (!name.ok) return name;
+    if (select.includes(name.value)) return invalid(`select[${i}]`, `"${name.value}" is there twice; name it once`);
+    select.push(name.value);
+  }
+  return ok(select);
+}
+
+function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
+  if (!Array.isArray(value) || value.length === 0 || value.length > keyColumnsMax) {
+    return invalid('orderBy', `must be a list of 1 to ${keyColumnsMax} columns; leave it out for primary key order`);
+  }
+  const order: OrderBy[] = [];
+  for (let i = 0; i < value.length; i++) {
+    const item: unknown = value[i];
+    const path = `orderBy[${i}]`;
+    if (!isRecord(item)) {
+      const name = checkName(item, path);
+      if (!name.ok) return name;
+      order.push(name.value);
+      continue;
+    }
+    const members = checkMembers(item, path, ['column', 'direction']);
+    if (!members.ok) return members;
+    const name = checkName(item['column'], `${path}.column`);
+    if (!name.ok) return name;
+    const direction = item['direction'];
+    if (direction !== undefined && direction !== 'asc' && direction !== 'desc') {
+      return invalid(`${path}.direction`, 'must be "asc" or "desc"');
+    }
+    order.push(direction === 'desc' ? { column: name.value, direction } : name.value);
+  }
+  return ok(order);
+}
+
+/** Characters of a cursor: it carries the `orderBy` values of a row, which may be as large as the row. */
+const cursorLengthMax = 786_432;
+
+const momentRule =
+  'must be a position, a time such as "2026-01-31T12:00Z", { position } or { timestamp } in microseconds';
+
+function checkMoment(value: unknown): Result<Moment, KernelError> {
+  if (isNatural(value)) return ok({ position: value });
+  if (typeof value === 'string') {
+    const timestamp = parseIsoTimestamp(value);
+    return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', momentRule);
+  }
+  if (!isRecord(value) || Object.keys(value).length !== 1) return invalid('at', momentRule);
+  const { position, timestamp } = value;
+  if (isNatural(position)) return ok({ position });
+  return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', momentRule);
+}
+
+export const queryMembers: readonly string[] = [
+  'tenantId',
+  'table',
+  'where',
+  'groupBy',
+  'aggregates',
+  'select',
+  'orderBy',
+  'limit',
+  'cursor',
+  'explain',
+  'at',
+];
+
+function checkQuery(value: unknown): Result<Query, KernelError> {
+  if (!isRecord(value)) return invalid('', `a query must be a record with tenantId and table, not ${describe(value)}`);
+  const members = checkMembers(value, '', queryMembers);
+  if (!members.ok) return members;
+  const { table, tenantId: givenTenant, where, cursor, explain } = value;
+  const anyTenant = (table === '$tenants' || table === '$sessions') && (givenTenant === 0 || givenTenant === undefined);
+  if (table === '$sessions' && !anyTenant)
+    return invalid('tenantId', 'must be left out: a session belongs to no tenant');
+  const tenantId = anyTenant ? ok(0) : checkTenantId(givenTenant);
+  if (!tenantId.ok) return tenantId;
+  const name = isSystemTable(table) ? ok(table) : checkName(table, 'table');
+  if (!name.ok) return name;
+  const conditions = where === undefined ? ok(undefined) : checkWhere(where);
+  if (!conditions.ok) return conditions;
+  const groupBy = checkGroupBy(value['groupBy']);
+  if (!groupBy.ok) return groupBy;
+  const given = value['aggregates'];
+  const aggregates = given === undefined ? ok(undefined) : checkAggregates(given, groupBy.value);
+  if (!aggregates.ok) return aggregates;
+  const select = value['select'] === undefined ? ok(undefined) : checkSelect(value['select']);
+  if (!select.ok) return select;
+  const orderBy = value['orderBy'] === undefined ? ok(undefined) : checkOrderBy(value['orderBy']);
+  if (!orderBy.ok) return orderBy;
+  const limit = value['limit'] === undefined ? ok(undefined) : checkWhole(value['limit'], 'limit', 1, queryLimitMax);
+  if (!limit.ok) return limit;
+  if (cursor !== undefined && (typeof cursor !== 'string' || cursor.length > cursorLengthMax)) {
+    return invalid('cursor', 'must be the cursor of an earlier answer to the same query');
+  }
+  if (explain !== undefined && typeof explain !== 'boolean') return invalid('explain', 'must be true or false');
+  const at = value['at'] === undefined ? ok(undefined) : checkMoment(value['at']);
+  if (!at.ok) return at;
+  if (at.value !== undefined && isSystemTable(table))
+    return invalid('at', 'is for the rows of tables, not for the catalogue');
+  const query: { -readonly [K in keyof Query]: Query[K] } = { tenantId: tenantId.value, table: name.value };
+  if (conditions.value !== undefined) query.where = conditions.value;
+  if (groupBy.value.length > 0) query.groupBy = groupBy.value;
+  if (aggregates.value !== undefined) query.aggregates = aggregates.value;
+  if (select.value !== undefined) query.select = select.value;
+  if (orderBy.value !== undefined) query.orderBy = orderBy.value;
+  if (limit.value !== undefined) query.limit = limit.value;
+  if (cursor !== undefined) query.cursor = cursor;
+  if (explain === true) query.explain = explain;
+  if (at.value !== undefined) query.at = at.value;
+  return ok(query);
+}
+
+/** Checks and normalises a query. Total on any value. */
+export function validateQuery(value: unknown): Result<Query, KernelError> {
+  try {
+    return checkQuery(value);
+  } catch {
+    // Only a getter or a proxy throws here, and neither is data.
+    return invalid('', 'cannot be read; give plain data');
+  }
+}

@@ -1,0 +1,140 @@
+import { ok, type Result } from '@kimberlite/base';
+import type { Delete, Insert, RowCommand, Update, Upsert } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { ttlMsMax } from '../limits.ts';
+import { parseIsoTimestamp } from '../values/text-forms.ts';
+import { checkName, checkRow, checkTenantId, checkWhole, describe, invalid, type Unknowns } from './validate-value.ts';
+
+/** What a command has from elsewhere: of the tenant, one in a transaction says nothing. */
+type Given = { readonly idempotencyId?: string; readonly tenantId?: number };
+
+/** The members each of them may have. */
+export const rowCommandMembers = {
+  Insert: ['type', 'idempotencyId', 'tenantId', 'table', 'row', 'expiresAt', 'ttlMs'],
+  Update: ['type', 'idempotencyId', 'tenantId', 'table', 'key', 'set', 'ifVersion', 'expiresAt', 'ttlMs'],
+  Upsert: ['type', 'idempotencyId', 'tenantId', 'table', 'row', 'ifVersion', 'expiresAt', 'ttlMs'],
+  Delete: ['type', 'idempotencyId', 'tenantId', 'table', 'key', 'ifVersion'],
+} as const satisfies Readonly<Record<RowCommand['type'], readonly string[]>>;
+
+interface InTable {
+  readonly tenantId: number;
+  readonly table: string;
+}
+
+export function checkTable(value: Unknowns, given: Given = {}): Result<InTable, KernelError> {
+  const tenantId = checkTenantId(given.tenantId ?? value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const table = checkName(value['table'], 'table');
+  return table.ok ? ok({ tenantId: tenantId.value, table: table.value }) : table;
+}
+
+// The four commands that come by the hundred are put together member by member: spreading costs more than checking.
+
+interface Optional {
+  ifVersion?: number;
+  expiresAt?: number | null;
+  ttlMs?: number;
+  idempotencyId?: string;
+}
+
+/** Adds to a new command the optional members that were given. */
+export function addGiven(command: Optional, ifVersion: number | undefined, { idempotencyId }: Given): void {
+  if (ifVersion !== undefined) command.ifVersion = ifVersion;
+  if (idempotencyId !== undefined) command.idempotencyId = idempotencyId;
+}
+
+function checkIfVersion(value: Unknowns, low: number): Result<number | undefined, KernelError> {
+  const ifVersion = value['ifVersion'];
+  return ifVersion === undefined ? ok(undefined) : checkWhole(ifVersion, 'ifVersion', low, Number.MAX_SAFE_INTEGER);
+}
+
+/** Adds to a new command when its row expires, if it says so. */
+function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelError> {
+  const { expiresAt, ttlMs } = value;
+  if (expiresAt !== undefined && ttlMs !== undefined) return invalid('ttlMs', 'and expiresAt say the same; give one');
+  if (ttlMs !== undefined) {
+    const given = checkWhole(ttlMs, 'ttlMs', 1, ttlMsMax);
+    if (!given.ok) return given;
+    command.ttlMs = given.value;
+  } else if (expiresAt === null) command.expiresAt = null;
+  else if (expiresAt !== undefined) {
+    const read = typeof expiresAt === 'string' ? parseIsoTimestamp(expiresAt) : expiresAt;
+    if (typeof read !== 'number' || !Number.isSafeInteger(read) || read < 0) {
+      return invalid('expiresAt', `must be microseconds since 1970, ISO 8601 text or null, not ${describe(expiresAt)}`);
+    }
+    command.expiresAt = read + 0;
+  }
+  return ok(undefined);
+}
+
+function checkInsert(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+  const at = checkTable(value, given);
+  if (!at.ok) return at;
+  const { tenantId, table } = at.value;
+  const row = checkRow(value['row'], 'row');
+  if (!row.ok) return row;
+  const command: Insert = { type: 'Insert', tenantId, table, row: row.value };
+  addGiven(command, undefined, given);
+  const expiry = checkExpiry(command, value);
+  return expiry.ok ? ok(command) : expiry;
+}
+
+function checkUpsert(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+  const at = checkTable(value, given);
+  if (!at.ok) return at;
+  const { tenantId, table } = at.value;
+  const row = checkRow(value['row'], 'row');
+  if (!row.ok) return row;
+  const version = checkIfVersion(value, 0);
+  if (!version.ok) return version;
+  const command: Upsert = { type: 'Upsert', tenantId, table, row: row.value };
+  addGiven(command, version.value, given);
+  const expiry = checkExpiry(command, value);
+  return expiry.ok ? ok(command) : expiry;
+}
+
+function checkUpdate(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+  const at = checkTable(value, given);
+  if (!at.ok) return at;
+  const { tenantId, table } = at.value;
+  const key = checkRow(value['key'], 'key');
+  if (!key.ok) return key;
+  const set = checkRow(value['set'], 'set');
+  if (!set.ok) return set;
+  const version = checkIfVersion(value, 1);
+  if (!version.ok) return version;
+  const command: Update = { type: 'Update', tenantId, table, key: key.value, set: set.value };
+  addGiven(command, version.value, given);
+  const expiry = checkExpiry(command, value);
+  return expiry.ok ? ok(command) : expiry;
+}
+
+function checkDelete(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+  const at = checkTable(value, given);
+  if (!at.ok) return at;
+  const { tenantId, table } = at.value;
+  const key = checkRow(value['key'], 'key');
+  if (!key.ok) return key;
+  const version = checkIfVersion(value, 1);
+  if (!version.ok) return version;
+  const command: Delete = { type: 'Delete', tenantId, table, key: key.value };
+  addGiven(command, version.value, given);
+  return ok(command);
+}
+
+export function checkRowCommand(
+  type: RowCommand['type'],
+  value: Unknowns,
+  given: Given,
+): Result<RowCommand, KernelError> {
+  switch (type) {
+    case 'Insert':
+      return checkInsert(value, given);
+    case 'Update':
+      return checkUpdate(value, given);
+    case 'Upsert':
+      return checkUpsert(value, given);
+    case 'Delete':
+      return checkDelete(value, given);
+  }
+}

@@ -1,0 +1,232 @@
+import { ok, type Result } from '@kimberlite/base';
+import { isRecord } from '../values/canonical-json.ts';
+import type { Command, CommandType } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
+import { checkAlterations } from './validate-alter.ts';
+import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
+import { checkDefinition } from './validate-projection.ts';
+import { queryMembers, validateQuery } from './validate-query.ts';
+import { checkRowCommand, checkTable, rowCommandMembers } from './validate-row-command.ts';
+import { checkTransaction } from './validate-transaction.ts';
+import {
+  checkIdempotencyId,
+  checkMembers,
+  checkName,
+  checkNames,
+  checkTenantId,
+  checkTitle,
+  checkWhole,
+  describe,
+  invalid,
+  type Unknowns,
+} from './validate-value.ts';
+
+type Checked = Result<Command, KernelError>;
+type Base = { readonly idempotencyId?: string };
+
+const quotaNames = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'] as const;
+
+/** The members each command may have. */
+const members: Readonly<Record<CommandType, readonly string[]>> = {
+  CreateTenant: ['type', 'idempotencyId', 'tenantId', 'name', ...quotaNames],
+  DeleteTenant: ['type', 'idempotencyId', 'tenantId'],
+  CreateTable: ['type', 'idempotencyId', 'tenantId', 'table', 'columns', 'primaryKey'],
+  AlterTable: ['type', 'idempotencyId', 'tenantId', 'table', 'add', 'rename', 'drop'],
+  DropTable: ['type', 'idempotencyId', 'tenantId', 'table'],
+  CreateIndex: ['type', 'idempotencyId', 'tenantId', 'table', 'index', 'columns', 'unique'],
+  CreateProjection: ['type', 'idempotencyId', 'tenantId', 'projection', 'table', 'where', 'groupBy', 'aggregates'],
+  DropProjection: ['type', 'idempotencyId', 'tenantId', 'projection'],
+  DropIndex: ['type', 'idempotencyId', 'tenantId', 'index'],
+  ...rowCommandMembers,
+  Transaction: ['type', 'idempotencyId', 'tenantId', 'if', 'commands'],
+  Query: ['type', 'query', ...queryMembers],
+  Checkpoint: ['type', 'idempotencyId'],
+  Compact: ['type', 'idempotencyId'],
+  SetBudget: ['type', 'idempotencyId', 'budgetBytes'],
+  SetQuota: ['type', 'idempotencyId', 'tenantId', ...quotaNames],
+  SetRetention: ['type', 'idempotencyId', 'tenantId', 'retainBytes', 'retainSeconds'],
+};
+
+export const commandTypes = Object.keys(members) as readonly CommandType[];
+
+const isCommandType = (value: unknown): value is CommandType =>
+  typeof value === 'string' && Object.hasOwn(members, value);
+
+function checkCreateTenant(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const name = checkTitle(value['name'], 'name');
+  if (!name.ok) return name;
+  const quotas: { [Name in (typeof quotaNames)[number]]?: number } = {};
+  for (const quota of quotaNames) {
+    if (value[quota] === undefined) continue;
+    const limit = checkWhole(value[quota], quota, 1, Number.MAX_SAFE_INTEGER);
+    if (!limit.ok) return limit;
+    quotas[quota] = limit.value;
+  }
+  return ok({ type: 'CreateTenant', tenantId: tenantId.value, name: name.value, ...base, ...quotas });
+}
+
+function checkCreateTable(value: Unknowns, base: Base): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const columns = checkColumns(value['columns']);
+  if (!columns.ok) return columns;
+  const primaryKey = checkNames(value['primaryKey'], 'primaryKey', keyColumnsMax);
+  if (!primaryKey.ok) return primaryKey;
+  const sound = checkPrimaryKey(columns.value, primaryKey.value);
+  if (!sound.ok) return sound;
+  return ok({ type: 'CreateTable', ...at.value, columns: columns.value, primaryKey: primaryKey.value, ...base });
+}
+
+function checkCreateIndex(value: Unknowns, base: Base): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const index = checkName(value['index'], 'index');
+  if (!index.ok) return index;
+  const columns = checkNames(value['columns'], 'columns', keyColumnsMax);
+  if (!columns.ok) return columns;
+  const unique = value['unique'] ?? false;
+  if (typeof unique !== 'boolean') return invalid('unique', `must be true or false, not ${describe(unique)}`);
+  return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, unique, ...base });
+}
+
+function checkCreateProjection(value: Unknowns, base: Base): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const projection = checkName(value['projection'], 'projection');
+  if (!projection.ok) return projection;
+  const definition = checkDefinition(value);
+  if (!definition.ok) return definition;
+  return ok({
+    type: 'CreateProjection',
+    ...at.value,
+    projection: projection.value,
+    ...definition.value,
+    ...base,
+  });
+}
+
+function checkSetQuota(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const quotas: { [Name in (typeof quotaNames)[number]]?: number | null } = {};
+  for (const quota of quotaNames) {
+    if (value[quota] === undefined) continue;
+    const limit = value[quota] === null ? ok(null) : checkWhole(value[quota], quota, 1, Number.MAX_SAFE_INTEGER);
+    if (!limit.ok) return limit;
+    quotas[quota] = limit.value;
+  }
+  if (Object.keys(quotas).length === 0) return invalid('', `name what is to be set: ${quotaNames.join(', ')}`);
+  return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
+}
+
+function checkSetRetention(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const bound = (name: 'retainBytes' | 'retainSeconds', most: number): Result<number | null, KernelError> =>
+    (value[name] ?? null) === null ? ok(null) : checkWhole(value[name], name, 0, most);
+  const retainBytes = bound('retainBytes', changeBytesMax);
+  if (!retainBytes.ok) return retainBytes;
+  const retainSeconds = bound('retainSeconds', retainSecondsMax);
+  if (!retainSeconds.ok) return retainSeconds;
+  const bounds = { retainBytes: retainBytes.value, retainSeconds: retainSeconds.value };
+  return ok({ type: 'SetRetention', tenantId: tenantId.value, ...bounds, ...base });
+}
+
+/** `{ type: "Query", query: {…} }`, or the query's members beside the type. */
+function checkQueryCommand(value: Unknowns): Checked {
+  const { type: _type, query: nested, ...flat } = value;
+  if (nested !== undefined && Object.keys(flat).length > 0) {
+    return invalid('query', 'give the query either as query or as members of the command, not both');
+  }
+  const query = validateQuery(nested ?? flat);
+  return query.ok ? ok({ type: 'Query', query: query.value }) : query;
+}
+
+function checkTyped(type: CommandType, value: Unknowns, base: Base): Checked {
+  switch (type) {
+    case 'CreateTenant':
+      return checkCreateTenant(value, base);
+    case 'DeleteTenant': {
+      const tenantId = checkTenantId(value['tenantId']);
+      return tenantId.ok ? ok({ type, tenantId: tenantId.value, ...base }) : tenantId;
+    }
+    case 'CreateTable':
+      return checkCreateTable(value, base);
+    case 'AlterTable': {
+      const at = checkTable(value);
+      if (!at.ok) return at;
+      const alterations = checkAlterations(value);
+      return alterations.ok ? ok({ type, ...at.value, ...alterations.value, ...base }) : alterations;
+    }
+    case 'DropTable': {
+      const at = checkTable(value);
+      return at.ok ? ok({ type, ...at.value, ...base }) : at;
+    }
+    case 'CreateIndex':
+      return checkCreateIndex(value, base);
+    case 'DropIndex': {
+      const tenantId = checkTenantId(value['tenantId']);
+      if (!tenantId.ok) return tenantId;
+      const index = checkName(value['index'], 'index');
+      return index.ok ? ok({ type, tenantId: tenantId.value, index: index.value, ...base }) : index;
+    }
+    case 'CreateProjection':
+      return checkCreateProjection(value, base);
+    case 'DropProjection': {
+      const tenantId = checkTenantId(value['tenantId']);
+      if (!tenantId.ok) return tenantId;
+      const projection = checkName(value['projection'], 'projection');
+      return projection.ok ? ok({ type, tenantId: tenantId.value, projection: projection.value, ...base }) : projection;
+    }
+    case 'Insert':
+    case 'Update':
+    case 'Upsert':
+    case 'Delete':
+      return checkRowCommand(type, value, base);
+    case 'Transaction':
+      return checkTransaction(value, base);
+    case 'Query':
+      return checkQueryCommand(value);
+    case 'Checkpoint':
+    case 'Compact':
+      return ok({ type, ...base });
+    case 'SetBudget': {
+      const budgetBytes = checkWhole(value['budgetBytes'], 'budgetBytes', 1, Number.MAX_SAFE_INTEGER);
+      return budgetBytes.ok ? ok({ type, budgetBytes: budgetBytes.value, ...base }) : budgetBytes;
+    }
+    case 'SetQuota':
+      return checkSetQuota(value, base);
+    case 'SetRetention':
+      return checkSetRetention(value, base);
+  }
+}
+
+function check(value: unknown): Checked {
+  if (!isRecord(value)) return invalid('', `must be a record with a type, not ${describe(value)}`);
+  const type = value['type'];
+  if (!isCommandType(type)) return invalid('type', `must be one of ${commandTypes.join(', ')}; got ${describe(type)}`);
+  if (type === 'Query' && value['idempotencyId'] !== undefined) {
+    return invalid('idempotencyId', 'a Query changes nothing and takes none; leave it out');
+  }
+  const known = checkMembers(value, '', members[type]);
+  if (!known.ok) return known;
+  if (value['idempotencyId'] === undefined) return checkTyped(type, value, {});
+  const idempotencyId = checkIdempotencyId(value['idempotencyId']);
+  return idempotencyId.ok ? checkTyped(type, value, { idempotencyId: idempotencyId.value }) : idempotencyId;
+}
+
+/**
+ * Checks a command from outside and gives its normal form, which it accepts unchanged. Total on any value. What
+ * needs the schema (column types, existence, uniqueness) is checked when it is applied, after consensus.
+ */
+export function validate(value: unknown): Result<Command, KernelError> {
+  try {
+    return check(value);
+  } catch {
+    // Only a getter or a proxy throws here, and neither is data.
+    return invalid('', 'cannot be read; give plain data');
+  }
+}
