@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { showLine } from '../packages/cli/src/dev/node-lines.ts';
 import { processTerminal } from '../packages/cli/src/terminal.ts';
 import { run } from '../packages/cli/test/harness.ts';
-import { createJournal } from '../packages/node/src/journal.ts';
+import { createJournal } from '../packages/node/src/logging/logger.ts';
 import { bin, kimberlite, temporaryDirectory } from './support/dev-cluster.ts';
 
 const text = 'é\nforged\r\u001b[31m\u0007\u007f\u009b\u202e\u2066\u2028';

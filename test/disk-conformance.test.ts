@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Result, seedRandom } from '@kimberlite/base';
 import type { Disk, DiskError } from '@kimberlite/log';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createFileDisk } from '../packages/node/src/file-disk.ts';
+import { createFileDisk } from '../packages/node/src/storage/file-disk.ts';
 import { createSimDisk } from '../sim/src/disk.ts';
 
 // What the log may expect of any disk, held against the real one and the simulated one alike.

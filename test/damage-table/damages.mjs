@@ -2,7 +2,7 @@ import { closeSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspectOp, openLogReader } from '@kimberlite/log';
 import { nodeCrc32, nodeHasher } from '@kimberlite/node';
-import { createFileDisk } from '../../packages/node/dist/file-disk.js';
+import { createFileDisk } from '../../packages/node/dist/storage/file-disk.js';
 
 // Damage done from outside to the files of a node, running or not; and where what a node relies on lies.
 

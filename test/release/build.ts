@@ -13,7 +13,7 @@ interface Modules {
   'cli/offline/whole-log': typeof import('../../packages/cli/src/offline/whole-log.ts');
   'client/index': typeof import('@kimberlite/client');
   'node/index': typeof import('@kimberlite/node');
-  'node/metrics': typeof import('../../packages/node/src/metrics.ts');
+  'node/admin/metrics': typeof import('../../packages/node/src/admin/metrics.ts');
   'vsr/index': typeof import('@kimberlite/vsr');
   'vsr/apply': { applyOp: (replica: unknown, prepare: unknown) => void };
   'wire/index': typeof import('@kimberlite/wire');
@@ -32,7 +32,7 @@ function buildAt(root: string): Build {
   return {
     root,
     bin: join(root, 'packages/cli/bin/kimberlite.js'),
-    load: (name) => require(join(root, 'packages', `${name.replace('/', '/dist/')}.js`)),
+    load: (name) => require(join(root, 'packages', `${moduleIn(root, name).replace('/', '/dist/')}.js`)),
   };
 }
 
@@ -60,4 +60,11 @@ export function buildRelease(scratch: string): Build {
   const env = { ...process.env, NODE_PATH: undefined };
   execFileSync('npm', ['run', 'build'], { cwd: root, env, stdio: 'inherit' });
   return buildAt(root);
+}
+
+/** Where the release keeps internal modules that have moved since. */
+const releasedPaths = { 'node/admin/metrics': 'node/metrics' };
+
+function moduleIn(root, name) {
+  return existsSync(join(root, 'packages', `${name.replace('/', '/src/')}.ts`)) ? name : releasedPaths[name];
 }

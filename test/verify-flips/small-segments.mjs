@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs';
 import { formatLog } from '@kimberlite/log';
 import { loadConfig, nodeCrc32, nodeHasher } from '@kimberlite/node';
-import { createFileDisk } from '../../packages/node/dist/file-disk.js';
+import { createFileDisk } from '../../packages/node/dist/storage/file-disk.js';
 import { encodeDurableState, initialDurableState } from '@kimberlite/vsr';
 import { shipped } from '../fuzz/processes.mjs';
 

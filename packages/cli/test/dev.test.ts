@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import picocolors from 'picocolors';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { lockDirectory } from '../../node/src/directory-lock.ts';
+import { lockDirectory } from '../../node/src/storage/directory-lock.ts';
 import {
   nodeConfig,
   nodesOf,

@@ -19,9 +19,9 @@ import {
   replacedDurableState,
   restoredDurableState,
 } from '@kimberlite/vsr';
-import type { NodeConfig } from './config.ts';
-import { createDirectory, openDataDirectory } from './data-directory.ts';
-import { nodeCrc32, nodeHasher } from './platform-checksums.ts';
+import type { NodeConfig } from './config/config.ts';
+import { createDirectory, openDataDirectory } from './storage/data-directory.ts';
+import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { StartError } from './start-error.ts';
 
 /**

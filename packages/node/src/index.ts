@@ -1,5 +1,5 @@
-export { actionTimeoutMs, requestAction } from './action-socket.ts';
-export { type Address, formatAddress, parseAddress } from './address.ts';
+export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
+export { type Address, formatAddress, parseAddress } from './network/address.ts';
 export {
   checkConfig,
   type ConfigSources,
@@ -7,18 +7,18 @@ export {
   loadConfig,
   type LogLevel,
   type NodeConfig,
-} from './config.ts';
-export { type ConfigKey, type ConfigKeyKind, configKeys, flagOf, variableOf } from './config-keys.ts';
-export { type ConfigProblem, explainProblems } from './config-problem.ts';
-export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './data-directory.ts';
-export { isDirectoryLocked } from './directory-lock.ts';
-export type { FileDisk } from './file-disk.ts';
-export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';
+} from './config/config.ts';
+export { type ConfigKey, type ConfigKeyKind, configKeys, flagOf, variableOf } from './config/config-keys.ts';
+export { type ConfigProblem, explainProblems } from './config/config-problem.ts';
+export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './storage/data-directory.ts';
+export { isDirectoryLocked } from './storage/directory-lock.ts';
+export type { FileDisk } from './storage/file-disk.ts';
+export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin/admin-actions.ts';
 export { formatJoining, formatNode, formatReplacement, formatRestored } from './format-node.ts';
-export { heapFlags } from './heap.ts';
-export { HeldFiles } from './held-files.ts';
-export { ListenError } from './listen.ts';
-export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform-checksums.ts';
+export { heapFlags } from './platform/heap-limit.ts';
+export { HeldFiles } from './storage/open-files.ts';
+export { ListenError } from './network/listen.ts';
+export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
 export { type RunOptions, runNode } from './run-node.ts';
 export { StartError } from './start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';

@@ -1,5 +1,5 @@
 import type { AppliedEffects, Journal } from '@kimberlite/host';
-import type { NodeMetrics } from './metrics.ts';
+import type { NodeMetrics } from './admin/metrics.ts';
 
 // The parts of a kernel's effects that this file reads; everything else passes by.
 

@@ -1,10 +1,10 @@
 import type { Journal } from '@kimberlite/host';
-import { explainProblems, type ConfigProblem } from './config-problem.ts';
-import type { NodeConfig } from './config.ts';
-import type { Pages } from './admin-http.ts';
-import { descriptorProblems } from './descriptors.ts';
-import { heapProblems } from './heap.ts';
-import { ListenError } from './listen.ts';
+import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
+import type { NodeConfig } from './config/config.ts';
+import type { Pages } from './admin/admin-http.ts';
+import { descriptorProblems } from './network/descriptor-limit.ts';
+import { heapProblems } from './platform/heap-limit.ts';
+import { ListenError } from './network/listen.ts';
 import { StartError } from './start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
 

@@ -18,25 +18,25 @@ import {
   type MemberAddress,
   type PeerHello,
 } from '@kimberlite/wire';
-import { Access } from './access.ts';
-import { Acquaintances } from './acquaintances.ts';
-import { type Address, formatAddress, isWildcard, parseAddress, reachable } from './address.ts';
-import { type AdminActions, type ChangeAnswer, type ReplaceAnswer, runAction } from './admin-actions.ts';
-import { AdminHttp, type Pages } from './admin-http.ts';
-import { ClientNetwork } from './client-network.ts';
-import { createClock } from './clock.ts';
-import { allowsClientPortActions, type NodeConfig } from './config.ts';
-import { type DataDirectory, openDataDirectory } from './data-directory.ts';
-import { type DescriptorPlan, planDescriptors } from './descriptors.ts';
-import { createJournal } from './journal.ts';
-import { NodeMetrics } from './metrics.ts';
-import { PeerNetwork } from './peer-network.ts';
-import { nodeCrc32, nodeDecodeText, nodeHasher } from './platform-checksums.ts';
-import { ProcessHeap } from './process-heap.ts';
-import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './readiness.ts';
+import { Access } from './network/origin-check.ts';
+import { Acquaintances } from './network/peer/wiped-peer-check.ts';
+import { type Address, formatAddress, isWildcard, parseAddress, reachable } from './network/address.ts';
+import { type AdminActions, type ChangeAnswer, type ReplaceAnswer, runAction } from './admin/admin-actions.ts';
+import { AdminHttp, type Pages } from './admin/admin-http.ts';
+import { ClientNetwork } from './network/client/client-network.ts';
+import { createClock } from './platform/clock.ts';
+import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
+import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
+import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
+import { createJournal } from './logging/logger.ts';
+import { NodeMetrics } from './admin/metrics.ts';
+import { PeerNetwork } from './network/peer/peer-network.ts';
+import { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
+import { ProcessHeap } from './platform/process-heap.ts';
+import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './admin/readiness.ts';
 import { createAppliedEffects } from './replica-effects.ts';
-import { SocketBudget } from './socket-budget.ts';
-import { NodeTimers } from './timers.ts';
+import { SocketBudget } from './network/socket-budget.ts';
+import { NodeTimers } from './platform/timers.ts';
 import { version } from './version.ts';
 
 export interface StartOptions {

@@ -3,11 +3,11 @@ import { connect } from 'node:net';
 import { clusterId, replicaId } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Access } from '../src/access.ts';
-import type { AdminActions } from '../src/admin-actions.ts';
-import { AdminHttp, type AdminOptions } from '../src/admin-http.ts';
-import { ListenError } from '../src/listen.ts';
-import { SocketBudget } from '../src/socket-budget.ts';
+import { Access } from '../src/network/origin-check.ts';
+import type { AdminActions } from '../src/admin/admin-actions.ts';
+import { AdminHttp, type AdminOptions } from '../src/admin/admin-http.ts';
+import { ListenError } from '../src/network/listen.ts';
+import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal } from './records.ts';
 

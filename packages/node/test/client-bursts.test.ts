@@ -1,7 +1,7 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { FramePacer, framesPerIteration, waitingBytesMax } from '../src/frame-pacer.ts';
-import { NodeTimers } from '../src/timers.ts';
+import { FramePacer, framesPerIteration, waitingBytesMax } from '../src/network/client/frame-pacer.ts';
+import { NodeTimers } from '../src/platform/timers.ts';
 
 function burst(count: number, frame: Uint8Array) {
   const handled: number[] = [];

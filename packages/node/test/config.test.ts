@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { configKeys, flagOf, variableOf } from '../src/config-keys.ts';
-import { explainProblems } from '../src/config-problem.ts';
-import { allowsClientPortActions, checkConfig, loadConfig } from '../src/config.ts';
+import { configKeys, flagOf, variableOf } from '../src/config/config-keys.ts';
+import { explainProblems } from '../src/config/config-problem.ts';
+import { allowsClientPortActions, checkConfig, loadConfig } from '../src/config/config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-config-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

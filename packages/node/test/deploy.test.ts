@@ -2,10 +2,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { explainProblems } from '../src/config-problem.ts';
-import { configKeys, variableOf } from '../src/config-keys.ts';
-import { loadConfig } from '../src/config.ts';
-import { metricNames } from '../src/metrics.ts';
+import { explainProblems } from '../src/config/config-problem.ts';
+import { configKeys, variableOf } from '../src/config/config-keys.ts';
+import { loadConfig } from '../src/config/config.ts';
+import { metricNames } from '../src/admin/metrics.ts';
 import { quietMetrics } from './records.ts';
 
 const deploy = fileURLToPath(new URL('../../../deploy', import.meta.url));

@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { isDirectoryLocked, lockDirectory } from '../src/directory-lock.ts';
+import { isDirectoryLocked, lockDirectory } from '../src/storage/directory-lock.ts';
 import { eventually } from './eventually.ts';
 
 // The other process runs the built file, as a second node would.
-const built = fileURLToPath(new URL('../dist/directory-lock.js', import.meta.url));
+const built = fileURLToPath(new URL('../dist/storage/directory-lock.js', import.meta.url));
 const program = `
   const { lockDirectory } = await import(process.argv[1]);
   const locked = await lockDirectory(process.argv[2]);

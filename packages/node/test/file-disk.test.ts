@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Result } from '@kimberlite/base';
 import type { DiskError } from '@kimberlite/log';
 import { afterEach, expect, it } from 'vitest';
-import { createFileDisk } from '../src/file-disk.ts';
+import { createFileDisk } from '../src/storage/file-disk.ts';
 
 const openNow = fs.open;
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { checkConfig } from '../src/config.ts';
+import { checkConfig } from '../src/config/config.ts';
 import { formatNode } from '../src/format-node.ts';
 
 const synced = vi.hoisted((): string[] => []);

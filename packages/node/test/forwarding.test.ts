@@ -4,12 +4,12 @@ import type { Duplex } from 'node:stream';
 import { replicaId } from '@kimberlite/base';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { requestAction } from '../src/action-socket.ts';
-import type { Address } from '../src/address.ts';
-import { listenOn } from '../src/listen.ts';
-import { type ConnectedPeer, PeerForwarding } from '../src/peer-forwarding.ts';
-import { PeerNames } from '../src/peer-names.ts';
-import { refuseUpgrade, type Upgrade } from '../src/upgrade.ts';
+import { requestAction } from '../src/admin/action-socket.ts';
+import type { Address } from '../src/network/address.ts';
+import { listenOn } from '../src/network/listen.ts';
+import { type ConnectedPeer, PeerForwarding } from '../src/network/peer/peer-forwarding.ts';
+import { PeerNames } from '../src/network/peer/peer-names.ts';
+import { refuseUpgrade, type Upgrade } from '../src/network/websocket-upgrade.ts';
 import { eventually } from './eventually.ts';
 import { RecordingJournal } from './records.ts';
 

@@ -3,9 +3,9 @@ import { clusterId, seedRandom, protocolVersion, type ReplicaId, replicaId } fro
 import { createCodec, type PeerHello } from '@kimberlite/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import type { Address } from '../src/address.ts';
-import { PeerNetwork } from '../src/peer-network.ts';
-import { SocketBudget } from '../src/socket-budget.ts';
+import type { Address } from '../src/network/address.ts';
+import { PeerNetwork } from '../src/network/peer/peer-network.ts';
+import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal, sample } from './records.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32, decodeUtf8, encodeUtf8, sha256Hasher } from '@kimberlite/base';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createClock } from '../src/clock.ts';
-import { createJournal, openLogStream } from '../src/journal.ts';
-import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform-checksums.ts';
-import { NodeTimers } from '../src/timers.ts';
-import { truncateUtf8 } from '../src/truncate.ts';
+import { createClock } from '../src/platform/clock.ts';
+import { createJournal, openLogStream } from '../src/logging/logger.ts';
+import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
+import { NodeTimers } from '../src/platform/timers.ts';
+import { truncateUtf8 } from '../src/network/truncate-utf8.ts';
 import { eventually } from './eventually.ts';
 
 describe('checksums of the platform', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { liveChecks, type NodeCondition, readyChecks, startedChecks } from '../src/readiness.ts';
-import { reportHealth } from '../src/health.ts';
+import { liveChecks, type NodeCondition, readyChecks, startedChecks } from '../src/admin/readiness.ts';
+import { reportHealth } from '../src/admin/health.ts';
 
 const health = { contacts: [1, 2], hasQuorum: true, lag: 0, isCaughtUp: true, writes: null };
 const well: NodeCondition = {

@@ -1,5 +1,5 @@
 import type { Journal } from '@kimberlite/host';
-import { NodeMetrics } from '../src/metrics.ts';
+import { NodeMetrics } from '../src/admin/metrics.ts';
 
 export interface Line {
   readonly level: string;

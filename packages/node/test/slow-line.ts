@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { vi } from 'vitest';
-import type { Address } from '../src/address.ts';
-import { livenessTickMs } from '../src/socket-limits.ts';
+import type { Address } from '../src/network/address.ts';
+import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
 
 /**

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkpointFile, type Completion, fileName } from '@kimberlite/log';
 import { expect, it, onTestFinished } from 'vitest';
-import { createFileDisk } from '../src/file-disk.ts';
-import { StorageWatch } from '../src/storage-watch.ts';
+import { createFileDisk } from '../src/storage/file-disk.ts';
+import { StorageWatch } from '../src/storage/storage-watch.ts';
 
 const [segment, headers, checkpoint] = [fileName('segment', 1), fileName('headers', 1), checkpointFile(8)];
 const files = ['superblock', segment, headers, checkpoint];

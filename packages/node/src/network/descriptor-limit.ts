@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { replicasMax } from '@kimberlite/base';
-import type { ConfigProblem } from './config-problem.ts';
+import type { ConfigProblem } from '../config/config-problem.ts';
 import type { PortKey } from './listen.ts';
 import { idleConnectionsMax } from './socket-limits.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { checkConfig } from '../src/config.ts';
-import { descriptorProblems, planDescriptors } from '../src/descriptors.ts';
+import { checkConfig } from '../src/config/config.ts';
+import { descriptorProblems, planDescriptors } from '../src/network/descriptor-limit.ts';
 
 test('all ports together leave 128 descriptors for files', () => {
   for (let limit = 176; limit <= 70_000; limit += 37) {

@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
 import type { ConnectionId } from '@kimberlite/host';
 import { WebSocket } from 'ws';
-import { closeReason } from './close-codes.ts';
-import { cork } from './corked.ts';
-import { plainBytes } from './peer-link.ts';
-import { clientSilentTicksMax, closeGraceMs } from './socket-limits.ts';
+import { closeReason } from '../close-codes.ts';
+import { cork } from '../cork-socket.ts';
+import { plainBytes } from '../peer/peer-link.ts';
+import { clientSilentTicksMax, closeGraceMs } from '../socket-limits.ts';
 
 export interface ClientLinkEvents {
   readonly frame: (link: ClientLink, frame: Uint8Array) => void;

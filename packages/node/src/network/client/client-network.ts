@@ -4,17 +4,17 @@ import type { ReplicaId } from '@kimberlite/base';
 import { type Clients, type ConnectionId, FewATurn, type Journal } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { Access } from './access.ts';
-import { type Act, actionPath, serveAction } from './action-socket.ts';
-import type { Address } from './address.ts';
-import { actionHeader } from './admin-actions.ts';
+import type { Access } from '../origin-check.ts';
+import { type Act, actionPath, serveAction } from '../../admin/action-socket.ts';
+import type { Address } from '../address.ts';
+import { actionHeader } from '../../admin/admin-actions.ts';
 import { ClientLink } from './client-link.ts';
 import { FramePacer } from './frame-pacer.ts';
-import { listenOn } from './listen.ts';
-import type { NodeMetrics } from './metrics.ts';
-import type { PeerForwarding } from './peer-forwarding.ts';
-import { SaidLately } from './said-lately.ts';
-import type { SocketBudget } from './socket-budget.ts';
+import { listenOn } from '../listen.ts';
+import type { NodeMetrics } from '../../admin/metrics.ts';
+import type { PeerForwarding } from '../peer/peer-forwarding.ts';
+import { SaidLately } from '../../logging/log-throttle.ts';
+import type { SocketBudget } from '../socket-budget.ts';
 import {
   clientsPerTurn,
   handshakeTimeoutMs,
@@ -23,8 +23,8 @@ import {
   pingsPerSlice,
   serverSocketOptions,
   upgradeServerOptions,
-} from './socket-limits.ts';
-import { refuseUpgrade, type Upgrade } from './upgrade.ts';
+} from '../socket-limits.ts';
+import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 
 export interface ClientNetworkOptions {
   readonly replica: ReplicaId;

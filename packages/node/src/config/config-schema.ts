@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { homedir } from 'node:os';
 import { type ClusterId, clusterId, frameBytesMax, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
 import { z } from 'zod';
-import { type Address, parseAddress } from './address.ts';
+import { type Address, parseAddress } from '../network/address.ts';
 import type { LogLevel } from './config.ts';
 
 // Values arrive as text from every source, so one schema serves file, environment and flags. Each message is half a

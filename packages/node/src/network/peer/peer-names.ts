@@ -2,7 +2,7 @@ import dns from 'node:dns';
 import { isIP } from 'node:net';
 import { NameResolver, ok, err, type Result, slowLookupMs, type SocketLookup, socketLookup } from '@kimberlite/base';
 import type { Journal } from '@kimberlite/host';
-import { SaidLately } from './said-lately.ts';
+import { SaidLately } from '../../logging/log-throttle.ts';
 
 /** Resolves peer addresses ahead of a dial, so that the lookup does not count against the handshake timeout. */
 export class PeerNames {

@@ -2,7 +2,7 @@ import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Heap } from '@kimberlite/host';
-import { oldSpaceLimitBytes } from './heap.ts';
+import { oldSpaceLimitBytes } from './heap-limit.ts';
 
 /** V8 starts an incremental collection when memory outside the heap grows by more than 64 MiB. */
 const triggerBytes = 65 * 1_048_576;

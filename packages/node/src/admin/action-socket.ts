@@ -1,7 +1,7 @@
 import { replicaUrl } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
 import { type ActionAnswer, actionHeader } from './admin-actions.ts';
-import { dialOptions } from './socket-limits.ts';
+import { dialOptions } from '../network/socket-limits.ts';
 
 // Operator actions over the client port: one text message with the admin route, one JSON answer. A WebSocket passes the
 // same balancers and tunnels as a client, and a dial that fails is known to have changed nothing.

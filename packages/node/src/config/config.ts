@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { type ClusterId, err, ok, type ReplicaId, type Result } from '@kimberlite/base';
 import { scrubSecondsDefault } from '@kimberlite/host';
-import { type Address, isLoopback } from './address.ts';
+import { type Address, isLoopback } from '../network/address.ts';
 import { configKeys, type ConfigKeyName, flagOf, nearestName, variableOf } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import { checkRelations } from './config-relations.ts';

@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
-import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from './close-codes.ts';
-import { cork } from './corked.ts';
+import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../close-codes.ts';
+import { cork } from '../cork-socket.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
 import { PeerHandshake } from './peer-handshake.ts';
-import { closeGraceMs, handshakeTimeoutMs, livenessTickMs, peerSilentTicksMax } from './socket-limits.ts';
-import { truncateUtf8 } from './truncate.ts';
+import { closeGraceMs, handshakeTimeoutMs, livenessTickMs, peerSilentTicksMax } from '../socket-limits.ts';
+import { truncateUtf8 } from '../truncate-utf8.ts';
 import type { PeerHello } from '@kimberlite/wire';
 
 export interface PeerLinkEvents {

@@ -13,7 +13,7 @@ import {
   type VersionRange,
 } from '@kimberlite/base';
 import type { Codec, PeerHello } from '@kimberlite/wire';
-import type { PeerRefusal, PeerRefusalCode } from './close-codes.ts';
+import type { PeerRefusal, PeerRefusalCode } from '../close-codes.ts';
 
 /**
  * Two replicas introduce themselves, each side in the same two frames:

@@ -2,7 +2,7 @@ import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Journal } from '@kimberlite/host';
 import type { PortKey } from './listen.ts';
-import { SaidLately } from './said-lately.ts';
+import { SaidLately } from '../logging/log-throttle.ts';
 
 /**
  * Bounds the file descriptors that one port's sockets hold. At the bound, a new socket displaces the oldest one that

@@ -1,6 +1,6 @@
 import type { Server } from 'node:http';
 import { type Address, formatAddress } from './address.ts';
-import { flagOf, variableOf } from './config-keys.ts';
+import { flagOf, variableOf } from '../config/config-keys.ts';
 
 /** A port could not be opened. The message names the key and the fix. */
 export class ListenError extends Error {

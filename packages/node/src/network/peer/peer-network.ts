@@ -4,19 +4,19 @@ import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax }
 import type { Journal, Network } from '@kimberlite/host';
 import type { Codec, PeerHello } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { Acquaintances } from './acquaintances.ts';
-import { type Address, formatAddress, parseAddress } from './address.ts';
-import { redialDelayMs } from './backoff.ts';
-import { listenOn } from './listen.ts';
-import type { NodeMetrics } from './metrics.ts';
+import type { Acquaintances } from './wiped-peer-check.ts';
+import { type Address, formatAddress, parseAddress } from '../address.ts';
+import { redialDelayMs } from './reconnect-backoff.ts';
+import { listenOn } from '../listen.ts';
+import type { NodeMetrics } from '../../admin/metrics.ts';
 import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
 import type { HandshakeSide } from './peer-handshake.ts';
 import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
 import { PeerNames } from './peer-names.ts';
-import { SaidLately } from './said-lately.ts';
-import type { SocketBudget } from './socket-budget.ts';
-import { dialOptions, serverSocketOptions, strangersMax, upgradeServerOptions } from './socket-limits.ts';
-import { refuseUpgrade, type Upgrade } from './upgrade.ts';
+import { SaidLately } from '../../logging/log-throttle.ts';
+import type { SocketBudget } from '../socket-budget.ts';
+import { dialOptions, serverSocketOptions, strangersMax, upgradeServerOptions } from '../socket-limits.ts';
+import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 
 export interface PeerNetworkOptions {
   readonly replica: ReplicaId;

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { heapFlags, heapProblems, oldSpaceLimitBytes } from '../src/heap.ts';
+import { heapFlags, heapProblems, oldSpaceLimitBytes } from '../src/platform/heap-limit.ts';
 
 const limitWith = (flags: readonly string[]): number => {
   const script = 'require("v8").getHeapStatistics().heap_size_limit';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { clientSilentTicksMax, closeGraceMs, livenessTickMs } from './socket-limits.ts';
-import { refuseUpgrade } from './upgrade.ts';
+import { refuseUpgrade } from './websocket-upgrade.ts';
 
 /**
  * The target pings its clients every tick and drops silent ones. A tunnel blocked by a client that does not read never

@@ -1,4 +1,4 @@
-import { truncateUtf8 } from './truncate.ts';
+import { truncateUtf8 } from './truncate-utf8.ts';
 
 /** Why one replica does not accept another. Each is a close code of its own, so that both sides can say it. */
 export type PeerRefusalCode =

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { encodeUtf8, replicasMax } from '@kimberlite/base';
 import type { Journal } from '@kimberlite/host';
 import { z } from 'zod';
-import { nodeHasher } from './platform-checksums.ts';
+import { nodeHasher } from '../../platform/checksums.ts';
 
 /** What a replica said of itself: which of the machines with that identity it is, and the highest view it was in. */
 export interface Acquaintance {

@@ -5,13 +5,13 @@ import type { Duplex } from 'node:stream';
 import { err, ok, type ReplicaId, type Result } from '@kimberlite/base';
 import type { Journal } from '@kimberlite/host';
 import { forwardingVersion } from '@kimberlite/wire';
-import { type Address, formatAddress } from './address.ts';
-import { actionHeader } from './admin-actions.ts';
+import { type Address, formatAddress } from '../address.ts';
+import { actionHeader } from '../../admin/admin-actions.ts';
 import type { PeerNames } from './peer-names.ts';
-import { SaidLately } from './said-lately.ts';
-import { handshakeTimeoutMs } from './socket-limits.ts';
-import { closeTogether, joinSockets } from './tunnel.ts';
-import type { Upgrade } from './upgrade.ts';
+import { SaidLately } from '../../logging/log-throttle.ts';
+import { handshakeTimeoutMs } from '../socket-limits.ts';
+import { closeTogether, joinSockets } from '../tunnel.ts';
+import type { Upgrade } from '../websocket-upgrade.ts';
 
 /** A replica to which this node has an accepted peer connection. */
 export interface ConnectedPeer {

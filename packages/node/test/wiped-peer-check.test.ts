@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { Acquaintances } from '../src/acquaintances.ts';
+import { Acquaintances } from '../src/network/peer/wiped-peer-check.ts';
 import { RecordingJournal } from './records.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-acquaintances-'));

@@ -1,13 +1,13 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
-import type { Access } from './access.ts';
-import type { Address } from './address.ts';
+import type { Access } from '../network/origin-check.ts';
+import type { Address } from '../network/address.ts';
 import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
-import { listenOn } from './listen.ts';
-import type { SocketBudget } from './socket-budget.ts';
-import { headerBytesMax, livenessTickMs } from './socket-limits.ts';
+import { listenOn } from '../network/listen.ts';
+import type { SocketBudget } from '../network/socket-budget.ts';
+import { headerBytesMax, livenessTickMs } from '../network/socket-limits.ts';
 
 /** HTML by path, such as `/`; each complete in itself. */
 export type Pages = Readonly<Record<string, string>>;

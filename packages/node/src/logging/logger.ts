@@ -1,7 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
 import type { Journal } from '@kimberlite/host';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
-import type { LogLevel } from './config.ts';
+import type { LogLevel } from '../config/config.ts';
 
 export interface JournalOptions {
   readonly level: LogLevel;

@@ -1,7 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { heapPerBudgetByte } from '@kimberlite/host';
 import { budgetBytesDefault } from '@kimberlite/kernel';
-import type { ConfigProblem } from './config-problem.ts';
+import type { ConfigProblem } from '../config/config-problem.ts';
 
 // State lives on the heap, and Node takes a limit for that from the memory of the machine: 2 GiB on one with 8. A node that
 // reaches its limit dies, and so do the others at the same op; the budget of the state is what should stop its growth.

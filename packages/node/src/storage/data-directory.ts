@@ -3,8 +3,8 @@ import { dirname, resolve } from 'node:path';
 import type { Disk } from '@kimberlite/log';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import { createFileDisk, type FileDisk } from './file-disk.ts';
-import type { HeldFiles } from './held-files.ts';
-import { StartError } from './start-error.ts';
+import type { HeldFiles } from './open-files.ts';
+import { StartError } from '../start-error.ts';
 import { type StorageListener, StorageWatch } from './storage-watch.ts';
 
 /** A data directory that no other process has. */
