@@ -40,9 +40,9 @@ import {
   encodeQueryAnswer,
   type ServerMessage,
 } from '@kimberlite/wire';
-import { encodeHeaderRecord } from '../../packages/log/src/header-record.ts';
-import { alignToBlock, blockBytes, frameBytes, headerPlace } from '../../packages/log/src/layout.ts';
-import { encodeRecordInto } from '../../packages/log/src/record.ts';
+import { encodeHeaderRecord } from '../../packages/log/src/format/header-record.ts';
+import { alignToBlock, blockBytes, frameBytes, headerPlace } from '../../packages/log/src/format/layout.ts';
+import { encodeRecordInto } from '../../packages/log/src/format/record.ts';
 import { applyOp } from '../../packages/vsr/src/apply.ts';
 import { expect } from 'vitest';
 import type { FailureKind } from '../src/checkers/checker.ts';

@@ -1,7 +1,7 @@
 export { type LogMark, logMarks } from './coverage.ts';
 export type * from './disk.ts';
-export { type FormatOptions, formatLog } from './format.ts';
-export type { HeaderRecord } from './header-record.ts';
+export { type FormatOptions, formatLog } from './format-log.ts';
+export type { HeaderRecord } from './format/header-record.ts';
 export { type LogReader, openLogReader } from './reader.ts';
 export {
   type InspectOptions,
@@ -10,13 +10,24 @@ export {
   listLog,
   type OpInspection,
   type SuperblockInspection,
-} from './inspect.ts';
-export { checkpointFile, defaultGeometry, fileName, type Geometry, type Location, type LogIdentity } from './layout.ts';
+} from './integrity/inspect.ts';
+export {
+  checkpointFile,
+  defaultGeometry,
+  fileName,
+  type Geometry,
+  type Location,
+  type LogIdentity,
+} from './format/layout.ts';
 export type { Log } from './log.ts';
 export type { LogError } from './log-error.ts';
-export { type OpenedLog, type OpenOptions, openLog } from './open.ts';
-export type { Found, ScrubStep } from './scrub-step.ts';
-export { recoverLog, type SlotSource, type Wanted } from './recovery.ts';
-export { type Superblock, type SuperblockCopy, superblockPayloadBytesMax, type Trim } from './superblock.ts';
-export { type CheckpointInspection, type CheckpointProblem, inspectCheckpoints } from './verify-checkpoints.ts';
-export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
+export { type OpenedLog, type OpenOptions, openLog } from './recovery/open.ts';
+export type { Found, ScrubStep } from './integrity/scrub-step.ts';
+export { recoverLog, type SlotSource, type Wanted } from './recovery/recovery.ts';
+export { type Superblock, type SuperblockCopy, superblockPayloadBytesMax, type Trim } from './format/superblock.ts';
+export {
+  type CheckpointInspection,
+  type CheckpointProblem,
+  inspectCheckpoints,
+} from './integrity/verify-checkpoints.ts';
+export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './integrity/verify.ts';

@@ -1,5 +1,5 @@
 import type { Checksum } from '@kimberlite/base';
-import { blockBytes, type Location } from './layout.ts';
+import { blockBytes, type Location } from './format/layout.ts';
 
 // Seven 32-bit words an op (28 bytes): segment, block, prepare length, and the id's 128 bits.
 const wordsPerOp = 7;

@@ -10,21 +10,21 @@ import {
 } from '@kimberlite/base';
 import type { MarkPort } from './coverage.ts';
 import type { Disk, DiskError } from './disk.ts';
-import { CheckpointFiles } from './checkpoint-files.ts';
-import { CheckpointReceiver } from './checkpoint-receiver.ts';
-import { CheckpointWriter } from './checkpoint-writer.ts';
+import { CheckpointFiles } from './checkpoint/checkpoint-files.ts';
+import { CheckpointReceiver } from './checkpoint/checkpoint-receiver.ts';
+import { CheckpointWriter } from './checkpoint/checkpoint-writer.ts';
 import { inTurn } from './completion.ts';
-import { FileAllocator, type FileAllocatorOptions } from './file-allocator.ts';
-import { GroupCommit } from './group-commit.ts';
-import { fileName, isBehind, type LogIdentity, recordBytes, superblockFile } from './layout.ts';
+import { FileAllocator, type FileAllocatorOptions } from './write/file-allocator.ts';
+import { GroupCommit } from './write/group-commit.ts';
+import { fileName, isBehind, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
 import type { LocationIndex } from './location-index.ts';
-import type { LostPrepares } from './lost-prepares.ts';
-import { decodeRecord } from './record.ts';
-import { superblockBytes, type Superblock } from './superblock.ts';
-import type { ScrubStep } from './scrub-step.ts';
-import { Scrubber } from './scrubber.ts';
-import { SuperblockWrites } from './superblock-writes.ts';
-import { Trimming } from './trimming.ts';
+import type { LostPrepares } from './recovery/lost-prepares.ts';
+import { decodeRecord } from './format/record.ts';
+import { superblockBytes, type Superblock } from './format/superblock.ts';
+import type { ScrubStep } from './integrity/scrub-step.ts';
+import { Scrubber } from './integrity/scrubber.ts';
+import { SuperblockWrites } from './write/superblock-writes.ts';
+import { Trimming } from './write/trimming.ts';
 
 /** An open log. Completions come after the call has returned; after a fatal error none comes. */
 export interface Log {

@@ -7,12 +7,12 @@ import {
   type PrepareHeader,
   type Result,
 } from '@kimberlite/base';
-import { decodeCheckpointHeader } from './checkpoint-file.ts';
-import { CheckpointFiles, listCheckpointFiles } from './checkpoint-files.ts';
+import { decodeCheckpointHeader } from './checkpoint/checkpoint-file.ts';
+import { CheckpointFiles, listCheckpointFiles } from './checkpoint/checkpoint-files.ts';
 import { type Done, eachInTurn } from './completion.ts';
 import type { Disk, DiskError } from './disk.ts';
-import type { HeaderRecord } from './header-record.ts';
-import { type InspectOptions, listLog, readOwner } from './inspect.ts';
+import type { HeaderRecord } from './format/header-record.ts';
+import { type InspectOptions, listLog, readOwner } from './integrity/inspect.ts';
 import {
   blockBytes,
   fileName,
@@ -22,11 +22,11 @@ import {
   parseFileName,
   recordBytes,
   sequencesOf,
-} from './layout.ts';
+} from './format/layout.ts';
 import { diskFailure, type LogError } from './log-error.ts';
-import { decodeRecord } from './record.ts';
-import { scanSegment, type ScanVisitor } from './segment-scan.ts';
-import type { Superblock } from './superblock.ts';
+import { decodeRecord } from './format/record.ts';
+import { scanSegment, type ScanVisitor } from './recovery/segment-scan.ts';
+import type { Superblock } from './format/superblock.ts';
 
 /** The header records of a directory as they were when it was opened, and the prepares they lead to. Reads only. */
 export interface LogReader {

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { type Done, eachInTurn } from './completion.ts';
 import type { Disk, DiskError } from './disk.ts';
-import { blockBytes } from './layout.ts';
+import { blockBytes } from './format/layout.ts';
 
 /** Stands for what cannot be read: no checksum matches it, and it is not zero. */
 const unreadable = 0xff;

@@ -1,7 +1,7 @@
 import { type Op, type View } from '@kimberlite/base';
 import { describe, expect, it } from 'vitest';
-import { recoverLog } from '../src/recovery.ts';
-import { aboveRows, type Seen, type SeenAbove, wantedRows } from '../src/recovery-table.ts';
+import { recoverLog } from '../src/recovery/recovery.ts';
+import { aboveRows, type Seen, type SeenAbove, wantedRows } from '../src/recovery/recovery-table.ts';
 import { append, chain, formatted, open, present, read, recover, states, unwrap } from './harness.ts';
 
 describe('table D', () => {

@@ -17,8 +17,8 @@ import {
   type VerifyReport,
 } from '@kimberlite/log';
 import { describe, expect, test, vi } from 'vitest';
-import { manifestOffset } from '../src/checkpoint-file.ts';
-import { blockBytes, frameBytes, headerPlace, headerRecordBytes, recordBytes } from '../src/layout.ts';
+import { manifestOffset } from '../src/checkpoint/checkpoint-file.ts';
+import { blockBytes, frameBytes, headerPlace, headerRecordBytes, recordBytes } from '../src/format/layout.ts';
 import {
   append,
   type Bench,

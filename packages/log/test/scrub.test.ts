@@ -3,7 +3,7 @@ import { checkpointFile, type Found, type OpenedLog, verifyLog, type VerifyRepor
 import { describe, expect, it, vi } from 'vitest';
 import { LocationIndex } from '../src/location-index.ts';
 import type { LogError } from '../src/log-error.ts';
-import type { ScrubStep } from '../src/scrub-step.ts';
+import type { ScrubStep } from '../src/integrity/scrub-step.ts';
 import {
   append,
   type Bench,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isZero, zerosFrom } from '../src/layout.ts';
+import { isZero, zerosFrom } from '../src/format/layout.ts';
 
 test('zeros are counted up to the first other byte, wherever it is and wherever one begins', () => {
   const whole = new Uint8Array(80);

@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
-import { fileSizeBytes } from './file-header.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
+import { fileSizeBytes } from '../format/file-header.ts';
 import {
   blockBytes,
   type FileKind,
@@ -10,7 +10,7 @@ import {
   headerPlace,
   type Location,
   type LogIdentity,
-} from './layout.ts';
+} from '../format/layout.ts';
 import { createNumberedFile } from './preallocation.ts';
 
 export interface FileAllocatorOptions extends MarkPort {

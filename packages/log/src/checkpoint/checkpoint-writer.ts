@@ -12,10 +12,10 @@ import {
 } from '@kimberlite/base';
 import { encodeCheckpointHeader, padded } from './checkpoint-file.ts';
 import type { CheckpointFiles } from './checkpoint-files.ts';
-import { type Done, inTurn } from './completion.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
-import { alignToBlock, blockBytes, checkpointFile, type LogIdentity, unfinishedName } from './layout.ts';
+import { type Done, inTurn } from '../completion.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
+import { alignToBlock, blockBytes, checkpointFile, type LogIdentity, unfinishedName } from '../format/layout.ts';
 
 /** Parts appended between two syncs: what waits to reach the disk stays small, and so do the appends' own syncs. */
 const partsPerSync = 4;

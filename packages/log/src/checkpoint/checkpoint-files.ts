@@ -8,10 +8,10 @@ import {
   type Result,
 } from '@kimberlite/base';
 import { isPart, manifestOffset, partOffset } from './checkpoint-file.ts';
-import { type Done, inTurn } from './completion.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
-import { checkpointFile, type LogIdentity, parseFileName, superblockFile } from './layout.ts';
+import { type Done, inTurn } from '../completion.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
+import { checkpointFile, type LogIdentity, parseFileName, superblockFile } from '../format/layout.ts';
 
 /** How much larger than the last one the next checkpoint is taken to be. */
 const checkpointGrowth = 1.25;

@@ -1,8 +1,8 @@
 import { err, ok } from '@kimberlite/base';
-import { type Done, inTurn, type Task } from './completion.ts';
-import type { Disk, DiskError } from './disk.ts';
-import { encodeFileHeader, fileSizeBytes } from './file-header.ts';
-import { type FileKind, fileName, type Geometry, type LogIdentity, unfinishedName } from './layout.ts';
+import { type Done, inTurn, type Task } from '../completion.ts';
+import type { Disk, DiskError } from '../disk.ts';
+import { encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
+import { type FileKind, fileName, type Geometry, type LogIdentity, unfinishedName } from '../format/layout.ts';
 
 export interface PreallocationOptions {
   readonly disk: Disk;

@@ -1,6 +1,6 @@
 import { assert, type PrepareHeader, prepareHeaderBytes } from '@kimberlite/base';
-import type { MarkPort } from './coverage.ts';
-import { decodeHeaderRecord, encodeHeaderRecord, type HeaderRecord, isNearlyZero } from './header-record.ts';
+import type { MarkPort } from '../coverage.ts';
+import { decodeHeaderRecord, encodeHeaderRecord, type HeaderRecord, isNearlyZero } from '../format/header-record.ts';
 import {
   blockBytes,
   type Geometry,
@@ -9,8 +9,8 @@ import {
   isBehind,
   type Location,
   type LogIdentity,
-} from './layout.ts';
-import { LocationIndex } from './location-index.ts';
+} from '../format/layout.ts';
+import { LocationIndex } from '../location-index.ts';
 import type { BodyState } from './recovery.ts';
 import type { Damage } from './segment-scan.ts';
 

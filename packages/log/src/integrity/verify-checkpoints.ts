@@ -8,13 +8,18 @@ import {
   ok,
   type Result,
 } from '@kimberlite/base';
-import { checkpointFileBytes, decodeCheckpointHeader, manifestOffset, partOffset } from './checkpoint-file.ts';
-import { type Done, eachInTurn } from './completion.ts';
-import type { Disk } from './disk.ts';
+import {
+  checkpointFileBytes,
+  decodeCheckpointHeader,
+  manifestOffset,
+  partOffset,
+} from '../checkpoint/checkpoint-file.ts';
+import { type Done, eachInTurn } from '../completion.ts';
+import type { Disk } from '../disk.ts';
 import { type InspectOptions, readOwner } from './inspect.ts';
-import { alignToBlock, blockBytes, isZero, type LogIdentity, parseFileName } from './layout.ts';
-import { diskFailure, type LogError } from './log-error.ts';
-import { readTolerant } from './tolerant-read.ts';
+import { alignToBlock, blockBytes, isZero, type LogIdentity, parseFileName } from '../format/layout.ts';
+import { diskFailure, type LogError } from '../log-error.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 export interface CheckpointProblem {
   readonly file: string;

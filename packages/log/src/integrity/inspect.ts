@@ -1,7 +1,7 @@
 import { type Crc32, err, type Hasher, ok, type Prepare, type ReplicaId, type Result } from '@kimberlite/base';
-import { type Done, eachInTurn } from './completion.ts';
-import type { Disk } from './disk.ts';
-import { decodeHeaderRecord, type HeaderRecord } from './header-record.ts';
+import { type Done, eachInTurn } from '../completion.ts';
+import type { Disk } from '../disk.ts';
+import { decodeHeaderRecord, type HeaderRecord } from '../format/header-record.ts';
 import {
   blockBytes,
   fileName,
@@ -12,11 +12,11 @@ import {
   type LogIdentity,
   recordBytes,
   sequencesOf,
-} from './layout.ts';
-import { diskFailure, type LogError } from './log-error.ts';
-import { decodeRecord } from './record.ts';
-import { chooseSuperblock, readSuperblockCopies, type Superblock, type SuperblockCopy } from './superblock.ts';
-import { readTolerant } from './tolerant-read.ts';
+} from '../format/layout.ts';
+import { diskFailure, type LogError } from '../log-error.ts';
+import { decodeRecord } from '../format/record.ts';
+import { chooseSuperblock, readSuperblockCopies, type Superblock, type SuperblockCopy } from '../format/superblock.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 // Reading a directory without opening it: nothing is written, repaired or locked, so all of this also works beside a
 // running node. Whose directory it is comes from its superblock.

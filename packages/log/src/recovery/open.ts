@@ -1,11 +1,11 @@
 import { assert, type ClusterId, err, ok, type Prepare, type Result } from '@kimberlite/base';
-import { listCheckpointFiles } from './checkpoint-files.ts';
-import { type Done, eachInTurn, inTurn, type Task } from './completion.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk } from './disk.ts';
-import { checkFileHeader, encodeFileHeader, fileSizeBytes } from './file-header.ts';
-import { withDisk } from './format.ts';
-import { FoundSlots, type HeaderRepair } from './found-slots.ts';
+import { listCheckpointFiles } from '../checkpoint/checkpoint-files.ts';
+import { type Done, eachInTurn, inTurn, type Task } from '../completion.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk } from '../disk.ts';
+import { checkFileHeader, encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
+import { withDisk } from '../format-log.ts';
+import { FoundSlots, type HeaderRepair } from './slot-scan.ts';
 import {
   blockBytes,
   type FileKind,
@@ -19,14 +19,20 @@ import {
   recordBytes,
   sequencesOf,
   superblockFile,
-} from './layout.ts';
-import { type Log, OpenLog } from './log.ts';
-import { diskFailure, type LogError } from './log-error.ts';
+} from '../format/layout.ts';
+import { type Log, OpenLog } from '../log.ts';
+import { diskFailure, type LogError } from '../log-error.ts';
 import { LostPrepares } from './lost-prepares.ts';
 import { recoverLog, type Wanted } from './recovery.ts';
 import { type Damage, scanSegment } from './segment-scan.ts';
-import { chooseSuperblock, isStale, readSuperblockCopies, rewriteStaleCopies, type Superblock } from './superblock.ts';
-import { readTolerant } from './tolerant-read.ts';
+import {
+  chooseSuperblock,
+  isStale,
+  readSuperblockCopies,
+  rewriteStaleCopies,
+  type Superblock,
+} from '../format/superblock.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 export interface OpenOptions extends LogIdentity, MarkPort {
   readonly disk: Disk;

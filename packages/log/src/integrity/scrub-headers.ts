@@ -1,11 +1,11 @@
 import { ok } from '@kimberlite/base';
-import { eachInTurn } from './completion.ts';
-import { decodeHeaderRecord } from './header-record.ts';
-import { fileName, headerPlace, headerRecordBytes, isZero, recordBytes } from './layout.ts';
-import { decodeRecord } from './record.ts';
+import { eachInTurn } from '../completion.ts';
+import { decodeHeaderRecord } from '../format/header-record.ts';
+import { fileName, headerPlace, headerRecordBytes, isZero, recordBytes } from '../format/layout.ts';
+import { decodeRecord } from '../format/record.ts';
 import type { Found, Repaired, Scrub } from './scrub-step.ts';
 import { clearSlots } from './scrub-unused.ts';
-import { readTolerant } from './tolerant-read.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 /** Checks `count` slots of one headers file, from that of op `first`: each agrees with the index, or is zero. */
 export function scrubHeaders(scrub: Scrub, first: number, count: number, done: Repaired): void {

@@ -9,10 +9,10 @@ import {
   ok,
   type Result,
 } from '@kimberlite/base';
-import { type Done, eachInTurn, inTurn, together } from './completion.ts';
-import type { Disk } from './disk.ts';
+import { type Done, eachInTurn, inTurn, together } from '../completion.ts';
+import type { Disk } from '../disk.ts';
 import { type Geometry, isGeometry, isZero, type LogIdentity, superblockFile } from './layout.ts';
-import { diskFailure, type LogError } from './log-error.ts';
+import { diskFailure, type LogError } from '../log-error.ts';
 
 // Four copies in one file, 16 KiB each. A copy, little-endian: id 16 over the rest of its 128-byte header · magic u32 ·
 // version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 ·

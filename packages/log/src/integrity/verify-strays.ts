@@ -1,7 +1,7 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { type Done, eachInTurn } from './completion.ts';
-import type { Disk } from './disk.ts';
-import type { FoundSlots } from './found-slots.ts';
+import { type Done, eachInTurn } from '../completion.ts';
+import type { Disk } from '../disk.ts';
+import type { FoundSlots } from '../recovery/slot-scan.ts';
 import {
   blockBytes,
   fileName,
@@ -11,11 +11,11 @@ import {
   type LogIdentity,
   recordBytes,
   recordBytesMax,
-} from './layout.ts';
-import { diskFailure, type LogError } from './log-error.ts';
-import { decodeFrame, decodeRecordBody } from './record.ts';
-import type { Damage } from './segment-scan.ts';
-import { readTolerant } from './tolerant-read.ts';
+} from '../format/layout.ts';
+import { diskFailure, type LogError } from '../log-error.ts';
+import { decodeFrame, decodeRecordBody } from '../format/record.ts';
+import type { Damage } from '../recovery/segment-scan.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 export interface StrayProblem {
   readonly file: string;

@@ -19,9 +19,9 @@ import {
   partOffset,
 } from './checkpoint-file.ts';
 import type { CheckpointFiles } from './checkpoint-files.ts';
-import { type Done, eachInTurn, inTurn, type Task } from './completion.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
+import { type Done, eachInTurn, inTurn, type Task } from '../completion.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
 import {
   blockBytes,
   checkpointFile,
@@ -30,8 +30,8 @@ import {
   receivingFile,
   superblockFile,
   unfinishedName,
-} from './layout.ts';
-import { readTolerant } from './tolerant-read.ts';
+} from '../format/layout.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 export interface CheckpointReceiverOptions extends MarkPort {
   readonly disk: Disk;

@@ -1,7 +1,7 @@
 import { assert, type CheckpointRef, checkpointParts, unreachable } from '@kimberlite/base';
-import { checkFileHeader, encodeFileHeader, fileSizeBytes } from './file-header.ts';
-import { blockBytes, type FileKind, fileName, headerRecordBytes } from './layout.ts';
-import { createNumberedFile } from './preallocation.ts';
+import { checkFileHeader, encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
+import { blockBytes, type FileKind, fileName, headerRecordBytes } from '../format/layout.ts';
+import { createNumberedFile } from '../write/preallocation.ts';
 import { scrubCheckpoint } from './scrub-checkpoint.ts';
 import { scrubHeaders } from './scrub-headers.ts';
 import { scrubFreeSpace, scrubRecords, windowBytes } from './scrub-segment.ts';
@@ -14,8 +14,8 @@ import {
   type ScrubStep,
 } from './scrub-step.ts';
 import { blocksOf, clearBlocks, rangeOf } from './scrub-unused.ts';
-import { superblockBytes } from './superblock.ts';
-import { readTolerant } from './tolerant-read.ts';
+import { superblockBytes } from '../format/superblock.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 type Cursor =
   | { readonly at: 'superblock' }

@@ -1,5 +1,5 @@
 import { assert, err, ok, type Prepare, type Result } from '@kimberlite/base';
-import type { Disk, DiskError } from './disk.ts';
+import type { Disk, DiskError } from '../disk.ts';
 import {
   blockBytes,
   fileName,
@@ -8,9 +8,9 @@ import {
   recordBytes,
   recordBytesMax,
   zerosFrom,
-} from './layout.ts';
-import { decodeFrame, decodeRecordBody, isPaddingZero } from './record.ts';
-import { readTolerant } from './tolerant-read.ts';
+} from '../format/layout.ts';
+import { decodeFrame, decodeRecordBody, isPaddingZero } from '../format/record.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 /** Bytes read at once; the largest record fits. */
 const windowBytes = 4_194_304;

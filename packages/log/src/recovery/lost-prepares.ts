@@ -1,7 +1,7 @@
 import type { Checksum } from '@kimberlite/base';
-import { fileName, type Location } from './layout.ts';
-import type { LocationIndex } from './location-index.ts';
-import type { Found } from './scrub-step.ts';
+import { fileName, type Location } from '../format/layout.ts';
+import type { LocationIndex } from '../location-index.ts';
+import type { Found } from '../integrity/scrub-step.ts';
 
 /**
  * Ops that the log held, or may have held, and cannot read. Their remains tell the next start that the op may have been

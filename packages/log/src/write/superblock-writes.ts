@@ -1,8 +1,8 @@
-import { inTurn } from './completion.ts';
-import type { Disk, DiskError } from './disk.ts';
-import { withDisk } from './format.ts';
-import { type LogIdentity, superblockFile, unfinishedName } from './layout.ts';
-import type { LogError } from './log-error.ts';
+import { inTurn } from '../completion.ts';
+import type { Disk, DiskError } from '../disk.ts';
+import { withDisk } from '../format-log.ts';
+import { type LogIdentity, superblockFile, unfinishedName } from '../format/layout.ts';
+import type { LogError } from '../log-error.ts';
 import {
   isStale,
   readSuperblockCopies,
@@ -11,7 +11,7 @@ import {
   superblockBytes,
   type Trim,
   writeSuperblock,
-} from './superblock.ts';
+} from '../format/superblock.ts';
 
 /** What a write changes; the rest stays. */
 interface Change {

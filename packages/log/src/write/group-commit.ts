@@ -1,9 +1,9 @@
 import { assert, type Prepare } from '@kimberlite/base';
-import { together } from './completion.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
+import { together } from '../completion.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
 import type { FileAllocator } from './file-allocator.ts';
-import { encodeHeaderRecord } from './header-record.ts';
+import { encodeHeaderRecord } from '../format/header-record.ts';
 import {
   fileName,
   type Geometry,
@@ -12,9 +12,9 @@ import {
   type Location,
   type LogIdentity,
   recordBytes,
-} from './layout.ts';
-import type { LocationIndex } from './location-index.ts';
-import { encodeRecordInto } from './record.ts';
+} from '../format/layout.ts';
+import type { LocationIndex } from '../location-index.ts';
+import { encodeRecordInto } from '../format/record.ts';
 
 /** Bytes of bodies in one write. Holds several of the largest prepares; what is over waits for the next sync. */
 const groupBytesMax = 8_388_608;

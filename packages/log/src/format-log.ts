@@ -1,7 +1,7 @@
 import { assert, err, isNatural, ok, type Result } from '@kimberlite/base';
 import { type Done, eachInTurn, inTurn, type Task } from './completion.ts';
 import type { Disk, DiskError } from './disk.ts';
-import { fileSizeBytes } from './file-header.ts';
+import { fileSizeBytes } from './format/file-header.ts';
 import {
   blockBytes,
   defaultGeometry,
@@ -14,10 +14,10 @@ import {
   parseFileName,
   superblockFile,
   unfinishedName,
-} from './layout.ts';
+} from './format/layout.ts';
 import { diskFailure, type LogError } from './log-error.ts';
-import { createNumberedFile } from './preallocation.ts';
-import { nothingTrimmed, superblockBytes, writeSuperblock } from './superblock.ts';
+import { createNumberedFile } from './write/preallocation.ts';
+import { nothingTrimmed, superblockBytes, writeSuperblock } from './format/superblock.ts';
 
 export interface FormatOptions extends LogIdentity {
   readonly disk: Disk;

@@ -1,15 +1,15 @@
 import { type CheckpointRef, err, type Op, ok } from '@kimberlite/base';
-import type { CheckpointEntry, CheckpointFiles } from './checkpoint-files.ts';
-import type { CheckpointReceiver } from './checkpoint-receiver.ts';
-import { type Done, eachInTurn, inTurn, type Task } from './completion.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
+import type { CheckpointEntry, CheckpointFiles } from '../checkpoint/checkpoint-files.ts';
+import type { CheckpointReceiver } from '../checkpoint/checkpoint-receiver.ts';
+import { type Done, eachInTurn, inTurn, type Task } from '../completion.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
 import type { FileAllocator } from './file-allocator.ts';
 import type { GroupCommit } from './group-commit.ts';
-import { type FileKind, type Geometry, headerPlace, parseFileName } from './layout.ts';
-import type { LocationIndex } from './location-index.ts';
-import type { LostPrepares } from './lost-prepares.ts';
-import type { Trim } from './superblock.ts';
+import { type FileKind, type Geometry, headerPlace, parseFileName } from '../format/layout.ts';
+import type { LocationIndex } from '../location-index.ts';
+import type { LostPrepares } from '../recovery/lost-prepares.ts';
+import type { Trim } from '../format/superblock.ts';
 import type { SuperblockWrites } from './superblock-writes.ts';
 
 export interface TrimmingOptions extends MarkPort {

@@ -1,8 +1,8 @@
 import { assert, err, ok, type Prepare, type Result } from '@kimberlite/base';
-import { type Done, eachInTurn, inTurn } from './completion.ts';
-import type { DiskError } from './disk.ts';
-import { checkFileHeader, fileSizeBytes } from './file-header.ts';
-import { FoundSlots } from './found-slots.ts';
+import { type Done, eachInTurn, inTurn } from '../completion.ts';
+import type { DiskError } from '../disk.ts';
+import { checkFileHeader, fileSizeBytes } from '../format/file-header.ts';
+import { FoundSlots } from '../recovery/slot-scan.ts';
 import { type DirectoryOwner, type InspectOptions, inspectSuperblock, readOwner } from './inspect.ts';
 import {
   blockBytes,
@@ -16,17 +16,17 @@ import {
   type Location,
   sequencesOf,
   superblockFile,
-} from './layout.ts';
-import { diskFailure, type LogError } from './log-error.ts';
-import { type Damage, scanSegment } from './segment-scan.ts';
+} from '../format/layout.ts';
+import { diskFailure, type LogError } from '../log-error.ts';
+import { type Damage, scanSegment } from '../recovery/segment-scan.ts';
 import {
   decodeSuperblockCopy,
   isCutOff,
   superblockBytes,
   type SuperblockCopy,
   superblockCopyBytes,
-} from './superblock.ts';
-import { readTolerant } from './tolerant-read.ts';
+} from '../format/superblock.ts';
+import { readTolerant } from '../tolerant-read.ts';
 import { type CheckpointInspection, type CheckpointProblem, inspectCheckpoint } from './verify-checkpoints.ts';
 import { isNear, judgeStrays, type StrayProblem } from './verify-strays.ts';
 

@@ -5,10 +5,10 @@ import {
   encodeCheckpointHeader,
   manifestOffset,
   partOffset,
-} from './checkpoint-file.ts';
-import { alignToBlock, blockBytes, checkpointFile, isZero } from './layout.ts';
+} from '../checkpoint/checkpoint-file.ts';
+import { alignToBlock, blockBytes, checkpointFile, isZero } from '../format/layout.ts';
 import { type Found, overwrite, type Repaired, type Scrub } from './scrub-step.ts';
-import { readTolerant } from './tolerant-read.ts';
+import { readTolerant } from '../tolerant-read.ts';
 
 /** Checks one part and its padding, and with the first the header block. The part after the last is the manifest. */
 export function scrubCheckpoint(

@@ -1,13 +1,13 @@
 import type { CheckpointRef, Checksum } from '@kimberlite/base';
-import type { CheckpointFiles } from './checkpoint-files.ts';
-import type { MarkPort } from './coverage.ts';
-import type { Disk, DiskError } from './disk.ts';
-import type { FileAllocator } from './file-allocator.ts';
-import type { GroupCommit } from './group-commit.ts';
-import type { Geometry, LogIdentity } from './layout.ts';
-import type { LocationIndex } from './location-index.ts';
-import type { LostPrepares } from './lost-prepares.ts';
-import type { SuperblockWrites } from './superblock-writes.ts';
+import type { CheckpointFiles } from '../checkpoint/checkpoint-files.ts';
+import type { MarkPort } from '../coverage.ts';
+import type { Disk, DiskError } from '../disk.ts';
+import type { FileAllocator } from '../write/file-allocator.ts';
+import type { GroupCommit } from '../write/group-commit.ts';
+import type { Geometry, LogIdentity } from '../format/layout.ts';
+import type { LocationIndex } from '../location-index.ts';
+import type { LostPrepares } from '../recovery/lost-prepares.ts';
+import type { SuperblockWrites } from '../write/superblock-writes.ts';
 
 /** Damage that a scrub found. What is `mended` the log has written again from what it knows otherwise. */
 export type Found =

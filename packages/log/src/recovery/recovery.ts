@@ -7,7 +7,7 @@ import {
   type RecoveredSlot,
   type View,
 } from '@kimberlite/base';
-import type { HeaderRecord } from './header-record.ts';
+import type { HeaderRecord } from '../format/header-record.ts';
 import { decideAbove, decideWanted, type Seen, type SeenAbove } from './recovery-table.ts';
 
 /** What the replica knows of its log from its superblock. */

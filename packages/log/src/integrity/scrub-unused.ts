@@ -1,6 +1,6 @@
 import { ok } from '@kimberlite/base';
-import { eachInTurn } from './completion.ts';
-import { blockBytes, fileName, headerPlace, headerRecordBytes, type Location, recordBytes } from './layout.ts';
+import { eachInTurn } from '../completion.ts';
+import { blockBytes, fileName, headerPlace, headerRecordBytes, type Location, recordBytes } from '../format/layout.ts';
 import { overwrite, type Repaired, type Scrub } from './scrub-step.ts';
 
 // Zeroes damage in space that the log does not use. Appends are paused for it, and what is unused is decided during the

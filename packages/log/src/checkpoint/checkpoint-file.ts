@@ -12,7 +12,7 @@ import {
   manifestBytes,
   prepareHeaderBytes,
 } from '@kimberlite/base';
-import { alignToBlock, blockBytes, isZero, type LogIdentity } from './layout.ts';
+import { alignToBlock, blockBytes, isZero, type LogIdentity } from '../format/layout.ts';
 
 // A checkpoint file: a header block, the content, zeros to the next block, the manifest, zeros to the next block. All
 // places follow from the length of the content, so whoever has the ref finds and checks everything without believing
