@@ -1,9 +1,9 @@
-import { Database } from './database.ts';
-import { Driver, durationRule, isDuration, isSignal, signalRule } from './driver.ts';
+import { Database } from './api/database.ts';
+import { Driver, durationRule, isDuration, isSignal, signalRule } from './transport/driver.ts';
 import { failure, KimberliteError } from './session/failure.ts';
 import type { ClientTiming } from './session/limits.ts';
 import type { Notice } from './session/session-types.ts';
-import { awaitsDnsText, lookupWaitMaxMs, platform } from './socket.ts';
+import { awaitsDnsText, lookupWaitMaxMs, platform } from './transport/socket.ts';
 
 export interface ConnectOptions {
   /** `ws://host:port` of client ports; any of them is enough, the others are learnt. */

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-export { type Derived, isBuilding, untilBuilt } from './built.ts';
+export { type Derived, isBuilding, untilBuilt } from './api/await-build.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export {
   Database,
@@ -15,15 +15,15 @@ export {
   type TransactionResult,
   type WriteOptions,
   type WriteResult,
-} from './database.ts';
+} from './api/database.ts';
 export {
   type ChangeBatch,
   type RowChange,
   type TableWatchOptions,
   Watch,
   type WatchOptions,
-} from './watch.ts';
-export type { CallOptions } from './driver.ts';
+} from './watch/watch.ts';
+export type { CallOptions } from './transport/driver.ts';
 export {
   type CallFailure,
   type CallOutcome,
@@ -31,7 +31,7 @@ export {
   type ErrorCode,
   KimberliteError,
 } from './session/failure.ts';
-export { Lock, type LockOptions } from './lock.ts';
+export { Lock, type LockOptions } from './api/lock.ts';
 export { type ClientTiming, defaultTiming } from './session/limits.ts';
 export { createClientSession } from './session/session.ts';
 export type * from './session/session-types.ts';
@@ -41,9 +41,9 @@ export {
   WatchSession,
   type WatchSessionOptions,
 } from './session/watch-session.ts';
-export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status.ts';
-export type { TransactionBuilder, TransactionTable } from './transaction.ts';
-export type { Columns, Found, RowInput } from './typed-rows.ts';
+export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
+export type { TransactionBuilder, TransactionTable } from './api/transaction.ts';
+export type { Columns, Found, RowInput } from './api/typed-rows.ts';
 /** What the SDK's methods take and give. The kernel is no dependency of those who use them, so its names are here too. */
 export type {
   Aggregates,

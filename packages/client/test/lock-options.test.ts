@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { acquireLock } from '../src/lock.ts';
+import { acquireLock } from '../src/api/lock.ts';
 import { KimberliteError } from '../src/index.ts';
 
 afterEach(() => void vi.useRealTimers());

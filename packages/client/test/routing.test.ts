@@ -2,7 +2,7 @@ import { type ClientId, clusterId, replicaId, seedRandom, sha256Hasher, view } f
 import { type ClientMessage, encodeQuery, encodeQueryAnswer, type ServerMessage } from '@kimberlite/wire';
 import { describe, expect, it } from 'vitest';
 import { createClientSession, type SessionOutput, type WatchOutput, WatchSession } from '../src/index.ts';
-import type { SocketInput } from '../src/sockets.ts';
+import type { SocketInput } from '../src/transport/sockets.ts';
 import { codec, type Reply, statusOf } from './scripted-server.ts';
 
 const front = 'ws://front';

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, vi } from 'vitest';
-import { platform } from '../src/socket.ts';
-import { type SocketInput, Sockets } from '../src/sockets.ts';
+import { platform } from '../src/transport/socket.ts';
+import { type SocketInput, Sockets } from '../src/transport/sockets.ts';
 
 it('takes an endpoint that the platform refuses to dial for one that cannot be reached', async () => {
   const { dial } = await platform();

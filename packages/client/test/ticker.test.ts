@@ -1,7 +1,7 @@
 import { stat } from 'node:fs';
 import { setTimeout as after } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { Ticker } from '../src/ticker.ts';
+import { Ticker } from '../src/transport/ticker.ts';
 
 const sleep = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 

@@ -2,7 +2,7 @@ import { assert, type SessionNumber, sessionNumber } from '@kimberlite/base';
 import type { ClientMessage } from '@kimberlite/wire';
 import type { Call } from './call-queue.ts';
 import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
-import type { Links } from './links.ts';
+import type { Links } from './connections.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Request } from './request.ts';
 import { noRequest, type QueryInFlight, type RequestsInFlight } from './requests-in-flight.ts';

@@ -1,11 +1,11 @@
 import { type RequestNumber, type SessionNumber, speaks, unreachable } from '@kimberlite/base';
 import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire';
 import type { Call } from './call-queue.ts';
-import { EndpointBook } from './endpoint-book.ts';
+import { EndpointBook } from './reconnect-policy.ts';
 import { type ClientErrorCode, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, restTickMs, stallMs, tickMs } from './limits.ts';
-import { type Link, Links } from './links.ts';
+import { type Link, Links } from './connections.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { type Refusal, Refusals } from './refusals.ts';
 import { rejection } from './rejection.ts';

@@ -14,9 +14,9 @@ import {
   type ServerMessage,
   type WatchedChange,
 } from '@kimberlite/wire';
-import { EndpointBook } from './endpoint-book.ts';
+import { EndpointBook } from './reconnect-policy.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { HeldUp } from './held-up.ts';
+import { HeldUp } from './process-stall.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import type { ConnectionNumber, SessionInput, SessionOutput } from './session-types.ts';
 

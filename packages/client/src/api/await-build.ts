@@ -1,5 +1,5 @@
 import type { Database, WriteOptions } from './database.ts';
-import { type CallFailure, KimberliteError } from './session/failure.ts';
+import { type CallFailure, KimberliteError } from '../session/failure.ts';
 
 /** What a large table gets in the background, while writes go on. */
 export interface Derived {

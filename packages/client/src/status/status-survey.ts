@@ -1,6 +1,6 @@
 import { replicasMax } from '@kimberlite/base';
 import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire';
-import type { Platform } from './socket.ts';
+import type { Platform } from '../transport/socket.ts';
 import { requestStatus, type StatusAnswer } from './status-request.ts';
 
 /** A replica's own row, and the endpoint through which it came. */

@@ -1,7 +1,7 @@
 import type { Tenant } from './database.ts';
-import { type CallOptions, durationRule, invalidOption, isDuration } from './driver.ts';
-import { randomClientId } from './random-client-id.ts';
-import { failure, KimberliteError } from './session/failure.ts';
+import { type CallOptions, durationRule, invalidOption, isDuration } from '../transport/driver.ts';
+import { randomClientId } from '../random-client-id.ts';
+import { failure, KimberliteError } from '../session/failure.ts';
 import type { TransactionTable } from './transaction.ts';
 
 // A lock is a row that expires, with the name as its key: whoever inserts it has the lock, and keeps it by giving it more

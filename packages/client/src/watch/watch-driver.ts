@@ -1,12 +1,12 @@
 import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
 import { createCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire';
-import { randomClientId } from './random-client-id.ts';
-import type { CallFailure } from './session/failure.ts';
-import type { ClientTiming } from './session/limits.ts';
-import { type WatchId, type WatchInput, type WatchOutput, WatchSession } from './session/watch-session.ts';
-import type { Platform } from './socket.ts';
-import { Sockets } from './sockets.ts';
-import { Ticker } from './ticker.ts';
+import { randomClientId } from '../random-client-id.ts';
+import type { CallFailure } from '../session/failure.ts';
+import type { ClientTiming } from '../session/limits.ts';
+import { type WatchId, type WatchInput, type WatchOutput, WatchSession } from '../session/watch-session.ts';
+import type { Platform } from '../transport/socket.ts';
+import { Sockets } from '../transport/sockets.ts';
+import { Ticker } from '../transport/ticker.ts';
 
 /** What a watch hears. */
 export interface WatchListener {

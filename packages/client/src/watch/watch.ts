@@ -1,8 +1,8 @@
 import type { Row, Where } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire';
-import { type CallFailure, failure, KimberliteError } from './session/failure.ts';
+import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { WatchDriver, WatchListener } from './watch-driver.ts';
-import type { WatchId } from './session/watch-session.ts';
+import type { WatchId } from '../session/watch-session.ts';
 
 export interface WatchOptions {
   /** Changes after this position; 0: all there are. Left out: those that commit from now on. */

@@ -1,6 +1,6 @@
 import type { CommandInput, CommandResult, Expiring, Precondition, Row, RowCommandInput } from '@kimberlite/kernel';
-import { invalidOption } from './driver.ts';
-import { KimberliteError } from './session/failure.ts';
+import { invalidOption } from '../transport/driver.ts';
+import { KimberliteError } from '../session/failure.ts';
 import type { Columns, RowInput } from './typed-rows.ts';
 
 type IfVersion = { readonly ifVersion?: number };

@@ -1,5 +1,5 @@
-import { unsentBytesMax } from './session/limits.ts';
-import type { ConnectionNumber, SessionInput, SessionOutput } from './session/session-types.ts';
+import { unsentBytesMax } from '../session/limits.ts';
+import type { ConnectionNumber, SessionInput, SessionOutput } from '../session/session-types.ts';
 import type { Platform, Socket } from './socket.ts';
 
 export type SocketInput = Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' }>;

@@ -1,5 +1,5 @@
-import { invalidOption } from './driver.ts';
-import type { CallFailure } from './session/failure.ts';
+import { invalidOption } from '../transport/driver.ts';
+import type { CallFailure } from '../session/failure.ts';
 
 // Commands that would be carried out, and do harm that nobody meant.
 

@@ -1,9 +1,9 @@
 import { assert, seedRandom } from '@kimberlite/base';
 import { createCodec } from '@kimberlite/wire';
-import { type CallFailure, failure, KimberliteError } from './session/failure.ts';
-import { HeldUp } from './session/held-up.ts';
-import type { ClientTiming } from './session/limits.ts';
-import { createClientSession } from './session/session.ts';
+import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
+import { HeldUp } from '../session/process-stall.ts';
+import type { ClientTiming } from '../session/limits.ts';
+import { createClientSession } from '../session/session.ts';
 import type {
   CallResult,
   ClientSession,
@@ -12,12 +12,12 @@ import type {
   SessionInput,
   SessionOutput,
   SessionView,
-} from './session/session-types.ts';
+} from '../session/session-types.ts';
 import type { Platform } from './socket.ts';
-import { randomClientId } from './random-client-id.ts';
+import { randomClientId } from '../random-client-id.ts';
 import { Sockets } from './sockets.ts';
 import { Ticker } from './ticker.ts';
-import { WatchDriver } from './watch-driver.ts';
+import { WatchDriver } from '../watch/watch-driver.ts';
 
 /** Options of every call. */
 export interface CallOptions {

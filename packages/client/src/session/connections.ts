@@ -1,7 +1,7 @@
 import type { ClientId, ClusterId, ReplicaId, View } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire';
-import type { EndpointBook } from './endpoint-book.ts';
-import { HeldUp } from './held-up.ts';
+import type { EndpointBook } from './reconnect-policy.ts';
+import { HeldUp } from './process-stall.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
 import type { RequestsInFlight } from './requests-in-flight.ts';
 import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';

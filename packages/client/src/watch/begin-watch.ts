@@ -1,11 +1,11 @@
 import { isNatural } from '@kimberlite/base';
 import type { ChangeFilter, Query } from '@kimberlite/kernel';
 import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire';
-import type { QueryResult } from './database.ts';
-import { type Driver, invalidOption } from './driver.ts';
-import { KimberliteError } from './session/failure.ts';
-import { rejection } from './session/rejection.ts';
-import { resync } from './session/watch-session.ts';
+import type { QueryResult } from '../api/database.ts';
+import { type Driver, invalidOption } from '../transport/driver.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { rejection } from '../session/rejection.ts';
+import { resync } from '../session/watch-session.ts';
 import type { WatchStart } from './watch.ts';
 
 type Ask = (query: Query, isBarrier?: boolean) => Promise<QueryResult>;

@@ -1,8 +1,8 @@
 import { protocolVersion, protocolVersionOldest } from '@kimberlite/base';
 import { createCodec, type StatusRow } from '@kimberlite/wire';
-import { timerMsMax } from './driver.ts';
-import { randomClientId } from './random-client-id.ts';
-import { awaitsDnsText, lookupWaitMaxMs, type Platform } from './socket.ts';
+import { timerMsMax } from '../transport/driver.ts';
+import { randomClientId } from '../random-client-id.ts';
+import { awaitsDnsText, lookupWaitMaxMs, type Platform } from '../transport/socket.ts';
 
 export type StatusAnswer =
   | { readonly ok: true; readonly row: StatusRow }

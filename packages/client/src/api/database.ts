@@ -24,19 +24,19 @@ import {
   validateQuery,
   type WatchedChange,
 } from '@kimberlite/wire';
-import { beginWatch } from './begin-watch.ts';
-import { isBuilding, untilBuilt } from './built.ts';
-import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from './driver.ts';
+import { beginWatch } from '../watch/begin-watch.ts';
+import { isBuilding, untilBuilt } from './await-build.ts';
+import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';
 import { acquireLock, type Lock, type LockOptions } from './lock.ts';
-import { mistakeOf } from './mistakes.ts';
-import { KimberliteError } from './session/failure.ts';
-import { rejection } from './session/rejection.ts';
-import type { CallResult, Level } from './session/session-types.ts';
-import { oncePassed } from './once-passed.ts';
-import { type ClusterStatus, clusterStatus } from './status.ts';
+import { mistakeOf } from './command-guards.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { rejection } from '../session/rejection.ts';
+import type { CallResult, Level } from '../session/session-types.ts';
+import { oncePassed } from './await-timestamp.ts';
+import { type ClusterStatus, clusterStatus } from '../status/status.ts';
 import { buildTransaction, resultsOf, type TransactionBuilder } from './transaction.ts';
 import type { Columns, Default, Found, Only, RowInput } from './typed-rows.ts';
-import { type RowChange, type TableWatchOptions, Watch, type WatchOptions } from './watch.ts';
+import { type RowChange, type TableWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
 
 export interface WriteOptions extends CallOptions {
   /** Makes the command take effect once across clients and restarts, within the documented window. */

@@ -1,4 +1,4 @@
-import type { CallResult } from './session/session-types.ts';
+import type { CallResult } from '../session/session-types.ts';
 
 /** Longer than an op takes that commits at all, mostly by far. */
 const passingMs = 1_000;

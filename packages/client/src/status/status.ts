@@ -1,6 +1,6 @@
 import type { ClusterId } from '@kimberlite/base';
 import { clusterHealth, type StatusRow } from '@kimberlite/wire';
-import { platform } from './socket.ts';
+import { platform } from '../transport/socket.ts';
 import { type Survey, survey } from './status-survey.ts';
 
 /** One replica, as `kimberlite status` prints it. Of one that did not answer, only what others know is there. */
