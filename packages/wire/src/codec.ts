@@ -12,15 +12,20 @@ import {
 } from '@kimberlite/base';
 import type { Message } from '@kimberlite/vsr';
 import { z } from 'zod';
-import type { ClientMessage, ServerMessage } from './client-message.ts';
-import { clientFrameSchema, clientGreetingSchema, serverFrameSchema, serverGreetingSchema } from './client-schemas.ts';
+import type { ClientMessage, ServerMessage } from './client/client-message.ts';
+import {
+  clientFrameSchema,
+  clientGreetingSchema,
+  serverFrameSchema,
+  serverGreetingSchema,
+} from './client/client-schemas.ts';
 import { frameHeaderBytes, type FrameKind, greetingVersion, type Opened, openFrame, sealFrame } from './frame.ts';
 import { messagesPerFrameMax, valuesPerFrameMax } from './limits.ts';
-import { packFrameBody, unpack } from './msgpack.ts';
-import { countMessages, gatherAnswers, gatherQueries, spreadAnswers, spreadQueries } from './runs.ts';
-import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer-codec.ts';
-import { decodePeerHelloBody, type PeerHello } from './peer-hello.ts';
-import { toVersion1 } from './version-1-messages.ts';
+import { packFrameBody, unpack } from './encoding/msgpack.ts';
+import { countMessages, gatherAnswers, gatherQueries, spreadAnswers, spreadQueries } from './client/query-batches.ts';
+import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer/peer-codec.ts';
+import { decodePeerHelloBody, type PeerHello } from './peer/peer-hello.ts';
+import { toVersion1 } from './client/version-1-messages.ts';
 import { type WireError, wireError } from './wire-error.ts';
 
 /**

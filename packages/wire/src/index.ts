@@ -1,14 +1,14 @@
-export type * from './client-message.ts';
-export { forwardingVersion, replicaOfUrl, replicaUrl } from './client-url.ts';
+export type * from './client/client-message.ts';
+export { forwardingVersion, replicaOfUrl, replicaUrl } from './client/client-url.ts';
 export { type Codec, type CodecOptions, createCodec } from './codec.ts';
-export { type ClusterHealth, clusterHealth, primaryRow } from './cluster-health.ts';
-export type { HeapModel, RequestGrowth } from './heap-model.ts';
-export { describeDivergence } from './divergence-text.ts';
+export { type ClusterHealth, clusterHealth, primaryRow } from './client/cluster-health.ts';
+export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
+export { describeDivergence } from './client/divergence-text.ts';
 export { frameHeaderBytes } from './frame.ts';
 export * from './limits.ts';
-export type { PeerHello } from './peer-hello.ts';
+export type { PeerHello } from './peer/peer-hello.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';
-export { decodeQueryAnswer, encodeQueryAnswer, type TypedAnswer } from './answers.ts';
+export { decodeQueryAnswer, encodeQueryAnswer, type TypedAnswer } from './client/answers.ts';
 export {
   type ChangeFeed,
   type ChangePlace,
@@ -19,7 +19,7 @@ export {
   type Messages,
   type NoticeTo,
   type WatchedChange,
-} from './changes.ts';
+} from './client/changes.ts';
 export {
   type AdmissionError,
   batchOverheadBytes,
@@ -30,8 +30,8 @@ export {
   encodeQuery,
   joinCommands,
   readCommands,
-} from './commands.ts';
-export { parseJson, toBase64, toJson } from './json.ts';
-export { decodeOutcomes, encodeOutcomes } from './outcomes.ts';
+} from './client/commands.ts';
+export { parseJson, toBase64, toJson } from './encoding/json.ts';
+export { decodeOutcomes, encodeOutcomes } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
-export { createKernelStateMachine, type KernelStateMachine } from './kernel-state-machine.ts';
+export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';

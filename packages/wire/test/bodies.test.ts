@@ -17,7 +17,7 @@ import {
   toBase64,
   toJson,
 } from '../src/index.ts';
-import { unpack } from '../src/msgpack.ts';
+import { unpack } from '../src/encoding/msgpack.ts';
 
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const unsafe = int64.filter((n) => n > 2n ** 53n - 1n || n < -(2n ** 53n) + 1n);

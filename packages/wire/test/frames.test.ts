@@ -22,7 +22,7 @@ import {
   type ServerMessage,
 } from '../src/index.ts';
 import { valuesPerFrameMax } from '../src/limits.ts';
-import { packFrameBody } from '../src/msgpack.ts';
+import { packFrameBody } from '../src/encoding/msgpack.ts';
 import { clientMessage, peerHello, peerMessage, serverMessage } from './arbitraries.ts';
 
 const codec = createCodec({ crc32: zlibCrc32, hasher: sha256Hasher });

@@ -7,8 +7,8 @@ import {
   clientGreetingSchema,
   serverFrameSchema,
   serverGreetingSchema,
-} from '../src/client-schemas.ts';
-import { peerHelloSchema } from '../src/peer-hello.ts';
+} from '../src/client/client-schemas.ts';
+import { peerHelloSchema } from '../src/peer/peer-hello.ts';
 
 /** What each protocol version says. Once a release has gone out with one, a change is a new version with a new line here. */
 const pinned: Readonly<Record<number, string>> = {

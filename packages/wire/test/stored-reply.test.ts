@@ -15,9 +15,9 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { duplicateKey } from '../../kernel/src/rejections/reject.ts';
 import { before, rejections } from '../../kernel/test/rejections.ts';
 import { createKernelStateMachine, decodeOutcomes, encodeCommands } from '../src/index.ts';
-import { pack, unpack } from '../src/msgpack.ts';
-import { packStable } from '../src/stable-msgpack.ts';
-import { encodeReply, restoreReply } from '../src/stored-reply.ts';
+import { pack, unpack } from '../src/encoding/msgpack.ts';
+import { packStable } from '../src/encoding/stable-msgpack.ts';
+import { encodeReply, restoreReply } from '../src/state-machine/stored-reply.ts';
 
 type Requests = readonly (readonly CommandInput[])[];
 
@@ -109,7 +109,7 @@ const otherBuilds = {
 test.each(Object.entries(otherBuilds))('a build that %s agrees in version 2 only', async (_, mock) => {
   vi.resetModules();
   mock();
-  const other = await import('../src/kernel-state-machine.ts');
+  const other = await import('../src/state-machine/kernel-state-machine.ts');
   for (const { name, requests } of [...cases, { name: 'failed build', requests: failedBuild }]) {
     const agrees = (version: number) =>
       run(requests, () => version).replicated ===

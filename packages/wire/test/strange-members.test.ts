@@ -1,7 +1,7 @@
 import { type ClientId, type Op, type SessionNumber, sha256Hasher, type Timestamp } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { createKernelStateMachine, encodeChangeFilter, encodeCommands, encodeQuery } from '../src/index.ts';
-import { pack, unpack } from '../src/msgpack.ts';
+import { pack, unpack } from '../src/encoding/msgpack.ts';
 
 // Names that mean something to JavaScript, or to the library that packs answers. Every replica applies the same log, so a
 // command that throws takes all of them down, again at every start.

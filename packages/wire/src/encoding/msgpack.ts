@@ -1,9 +1,9 @@
 import { ok, type Result } from '@kimberlite/base';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
-import { frameHeaderBytes } from './frame.ts';
-import { msgpackDepthMax } from './limits.ts';
-import { isMarked, readMarked } from './marked-text.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { frameHeaderBytes } from '../frame.ts';
+import { msgpackDepthMax } from '../limits.ts';
+import { isMarked, readMarked } from './byte-order-mark.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 // msgpackr behind a gate. By itself it honours record definitions and class extensions from whoever sends
 // them, recurses as deep as the input nests, repairs broken UTF-8 and renames keys; each of these would let a

@@ -1,8 +1,8 @@
 import { err, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
 import type { ColumnType, KernelError, Plan, QueryAnswer, Row, Value } from '@kimberlite/kernel';
-import { pack, unpack } from './msgpack.ts';
+import { pack, unpack } from '../encoding/msgpack.ts';
 import { isKernelError } from './outcomes.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 // The answer to a query. Column names and types are said once, the rows are lists of values: smaller and
 // faster than a map a row, and the other side can tell an int from a timestamp.

@@ -1,9 +1,9 @@
 import { finishRestore, type KernelState } from '@kimberlite/kernel';
 import { type Applied, type AppliedRequest, systemClient } from '@kimberlite/vsr';
 import { z } from 'zod';
-import { decodeCommands } from './commands.ts';
-import { pack } from './msgpack.ts';
-import { encodeOutcomes } from './outcomes.ts';
+import { decodeCommands } from '../client/commands.ts';
+import { pack } from '../encoding/msgpack.ts';
+import { encodeOutcomes } from '../client/outcomes.ts';
 
 // The first command of a restored cluster. It carries the primary's wall clock because the op's timestamp will not do: when
 // the backup's time is in the future, every restore of it continues from the same timestamp.

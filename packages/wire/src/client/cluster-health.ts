@@ -1,6 +1,6 @@
 import { quorumsOf } from '@kimberlite/vsr';
 import type { StatusRow } from './client-message.ts';
-import { lagOpsMax } from './limits.ts';
+import { lagOpsMax } from '../limits.ts';
 
 type Row = Omit<StatusRow, 'members'>;
 

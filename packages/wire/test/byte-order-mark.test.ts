@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeCommands, encodeCommands } from '../src/index.ts';
-import { pack, unpack } from '../src/msgpack.ts';
+import { pack, unpack } from '../src/encoding/msgpack.ts';
 
 const mark = '\ufeff';
 

@@ -15,8 +15,8 @@ import {
   type Value,
 } from '@kimberlite/kernel';
 import { isColumnType, isList, isTextList } from './answers.ts';
-import { pack, unpack, unpackViews } from './msgpack.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 // Changes as they travel to watchers: [shapes, changes]. What a table looks like is said once a message, its rows are lists
 // of values. An empty body stands for no changes.

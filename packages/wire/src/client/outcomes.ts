@@ -6,8 +6,8 @@ import {
   replyTooLarge,
   type StoredOutcome,
 } from '@kimberlite/kernel';
-import { pack, unpack } from './msgpack.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { pack, unpack } from '../encoding/msgpack.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 // A reply's body: what became of each command of the request, in order. Protocol version 1 keeps these bytes in the
 // session table; stored-reply.ts has the form of later versions.

@@ -2,8 +2,8 @@ import { commandsPerRequestMax, frameBytesMax, isNatural, replicasMax, requestBo
 import type { ClientReply, Refusal, RefusalReason } from '@kimberlite/vsr';
 import { z } from 'zod';
 import type { ClientMessage, ConnectionErrorCode, MemberAddress, ServerMessage, StatusRow } from './client-message.ts';
-import { addressLengthMax, messagesPerFrameMax, messageTextLengthMax, watchCreditMax } from './limits.ts';
-import type { AnswerRun, Numbered, QueryRun } from './runs.ts';
+import { addressLengthMax, messagesPerFrameMax, messageTextLengthMax, watchCreditMax } from '../limits.ts';
+import type { AnswerRun, Numbered, QueryRun } from './query-batches.ts';
 
 // What a client connection may carry, checked once at the edge. The types in `client-message.ts` are the
 // contract; at the end of this file the compiler proves that these schemas say the same, and a test pins a

@@ -52,14 +52,14 @@ import {
   systemClient,
 } from '@kimberlite/vsr';
 import { AdmittedCommands } from './admitted-commands.ts';
-import { encodeQueryAnswer } from './answers.ts';
-import { type ChangeFeed, changeFeed } from './changes.ts';
-import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readCommands } from './commands.ts';
+import { encodeQueryAnswer } from '../client/answers.ts';
+import { type ChangeFeed, changeFeed } from '../client/changes.ts';
+import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readCommands } from '../client/commands.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
-import { pack } from './msgpack.ts';
-import { cutOutcome, encodeOutcomes } from './outcomes.ts';
-import { packStable } from './stable-msgpack.ts';
+import { pack } from '../encoding/msgpack.ts';
+import { cutOutcome, encodeOutcomes } from '../client/outcomes.ts';
+import { packStable } from '../encoding/stable-msgpack.ts';
 import { encodeReply, restoreReply } from './stored-reply.ts';
 
 // The kernel as the replica sees it: bytes in, bytes out. Everything here runs on every replica for every

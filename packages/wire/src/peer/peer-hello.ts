@@ -1,8 +1,8 @@
 import { type ClusterId, ok, type ReplicaId, type Result, replicasMax } from '@kimberlite/base';
 import { z } from 'zod';
-import { addressLengthMax } from './limits.ts';
-import { unpack } from './msgpack.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { addressLengthMax } from '../limits.ts';
+import { unpack } from '../encoding/msgpack.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 /**
  * What each side of a connection between replicas says first. Everything that must be equal in a cluster is

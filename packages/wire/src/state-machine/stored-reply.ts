@@ -1,8 +1,8 @@
 import { assert, concatBytes, isNatural, replyBytesMax } from '@kimberlite/base';
 import { isStoredRejection, type Outcome, restoreOutcome, storeOutcome, withoutKey } from '@kimberlite/kernel';
-import { unpack } from './msgpack.ts';
-import { cutOutcome, encodeOutcomes, packedOutcome, unpackedOutcome } from './outcomes.ts';
-import { packStable } from './stable-msgpack.ts';
+import { unpack } from '../encoding/msgpack.ts';
+import { cutOutcome, encodeOutcomes, packedOutcome, unpackedOutcome } from '../client/outcomes.ts';
+import { packStable } from '../encoding/stable-msgpack.ts';
 
 // What the session table keeps of a reply from protocol version 2. A reply without rejections is stored as it is sent.
 // Any other is stored as a marker byte and the same list, with each error replaced by its kind and arguments.

@@ -1,7 +1,7 @@
 import type { Checksum } from '@kimberlite/base';
 import { heapGrowthBytes, keepsSize, type KernelState, pendingHeapBytes } from '@kimberlite/kernel';
 import type { AdmittedCommands } from './admitted-commands.ts';
-import { readCommands } from './commands.ts';
+import { readCommands } from '../client/commands.ts';
 
 /** What the commands of one request may add to the heap. */
 export interface RequestGrowth {

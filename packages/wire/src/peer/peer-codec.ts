@@ -37,9 +37,9 @@ import {
   type SuffixMark,
   type Vitals,
 } from '@kimberlite/vsr';
-import { frameHeaderBytes } from './frame.ts';
-import { headersPerMessageMax, peerTextBytesMax } from './limits.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { frameHeaderBytes } from '../frame.ts';
+import { headersPerMessageMax, peerTextBytesMax } from '../limits.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 // Messages between replicas, in fixed binary: they are few, hot, and their fields are numbers and checksums.
 // A prepare travels as the very bytes it is stored as (pitfall 66).

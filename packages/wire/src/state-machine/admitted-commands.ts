@@ -1,6 +1,6 @@
 import { type Checksum, requestQueueBytesMax } from '@kimberlite/base';
 import type { Command } from '@kimberlite/kernel';
-import type { Body } from './commands.ts';
+import type { Body } from '../client/commands.ts';
 
 /** Bytes of the heap. Only a primary's queue that is full of small rows takes more, and has some of them decoded again. */
 const heapBytesMax = 4 * requestQueueBytesMax;

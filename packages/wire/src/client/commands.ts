@@ -15,8 +15,8 @@ import {
   type Query,
   validate,
 } from '@kimberlite/kernel';
-import { pack, unpack, unpackViews } from './msgpack.ts';
-import { type WireError, wireError } from './wire-error.ts';
+import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
+import { type WireError, wireError } from '../wire-error.ts';
 
 // A request's body is a msgpack array of commands. Each command can be packed when it is issued and the
 // packed ones joined when the batch closes, so that the size of a batch is known while it grows.
