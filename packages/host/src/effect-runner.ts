@@ -8,9 +8,9 @@ import {
   type Group,
   type Message,
 } from '@kimberlite/vsr';
-import { FewATurn } from './few-a-turn.ts';
+import { FewATurn } from './clients/work-slices.ts';
 import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
-import type { ScrubWatch } from './scrub-watch.ts';
+import type { ScrubWatch } from './monitors/scrub-schedule.ts';
 
 export interface EffectRunnerOptions<State> {
   readonly host: Pick<HostOptions<State>, 'ports' | 'codec'>;

@@ -2,7 +2,7 @@ import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kim
 import type { Effect, StateMachine, SessionLimits, Timing } from '@kimberlite/vsr';
 import type { ChangeFeed, Codec, HeapModel, MemberAddress } from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
-import type { DamageStatus } from './scrub-watch.ts';
+import type { DamageStatus } from './monitors/scrub-schedule.ts';
 
 export interface HostOptions<State> {
   readonly cluster: ClusterId;

@@ -14,20 +14,20 @@ import {
   wantedIds,
 } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
-import { ClientIntake } from './client-intake.ts';
-import { ClockMonitor, clockWarnings } from './clock-monitor.ts';
-import { DivergenceTeller } from './divergence-teller.ts';
+import { ClientIntake } from './clients/client-intake.ts';
+import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
+import { DivergenceTeller } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
-import { HealthWatch } from './health-watch.ts';
-import { HeapGuard } from './heap-guard.ts';
-import { HeapMeter } from './heap-meter.ts';
+import { HealthWatch } from './monitors/quorum-health.ts';
+import { HeapGuard } from './memory/heap-guard.ts';
+import { HeapMeter } from './memory/heap-meter.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
-import { type Loading, loadingOf, ProgressTeller, waitsForPeople } from './progress-teller.ts';
-import { RoomWatch } from './room-watch.ts';
-import { scrubSecondsDefault, ScrubWatch, unusedAbove } from './scrub-watch.ts';
-import { statusRow } from './status-row.ts';
-import { WarningLog } from './warning-log.ts';
+import { type Loading, loadingOf, ProgressTeller, waitsForPeople } from './monitors/progress-log.ts';
+import { RoomWatch } from './monitors/disk-space.ts';
+import { scrubSecondsDefault, ScrubWatch, unusedAbove } from './monitors/scrub-schedule.ts';
+import { statusRow } from './monitors/status-row.ts';
+import { WarningLog } from './monitors/warning-log.ts';
 
 /** Bad frames from peers for which one line is written. */
 const badFramesPerLine = 1000;

@@ -1,6 +1,6 @@
-export { FewATurn } from './few-a-turn.ts';
-export { heapPerBudgetByte } from './heap-meter.ts';
+export { FewATurn } from './clients/work-slices.ts';
+export { heapPerBudgetByte } from './memory/heap-meter.ts';
 export type * from './host-options.ts';
 export * from './host.ts';
 export type * from './ports.ts';
-export { scrubSecondsDefault } from './scrub-watch.ts';
+export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';

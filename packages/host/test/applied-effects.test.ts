@@ -1,7 +1,7 @@
 import type { ClientId, Op, Timestamp } from '@kimberlite/base';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
-import { runAppliedEffects } from '../src/applied-effects.ts';
+import { runAppliedEffects } from '../src/clients/applied-effects.ts';
 
 const sessions: Readonly<Record<string, number>> = { ada: 7, bob: 8 };
 const notice = { session: 7, position: 3, notice: 'QuotaNearlyUsed', message: 'nearly full' } as const;

@@ -1,7 +1,7 @@
 import { clientId, op, protocolVersion, requestNumber, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
 import { type Codec, createCodec, createKernelStateMachine, type ServerMessage } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
-import { ClientIntake } from '../src/client-intake.ts';
+import { ClientIntake } from '../src/clients/client-intake.ts';
 import type { HostOptions } from '../src/index.ts';
 
 const clientOf = (connection: number) => clientId(`${connection}`.repeat(32));

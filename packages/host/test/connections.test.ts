@@ -1,6 +1,6 @@
 import { clientId, requestNumber, sessionNumber } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { Connections } from '../src/connections.ts';
+import { Connections } from '../src/clients/connections.ts';
 
 const answerBytesMax = 1000;
 const half = answerBytesMax / 2;

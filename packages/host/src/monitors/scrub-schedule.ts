@@ -1,7 +1,7 @@
 import { type Checksum, type CheckpointRef, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
 import type { Found, Log, ScrubStep } from '@kimberlite/log';
 import type { Event, Replica } from '@kimberlite/vsr';
-import type { Ports } from './ports.ts';
+import type { Ports } from '../ports.ts';
 
 /** Everything is read once in that time, unless `bytesPerSecondMin` reads it sooner. */
 export const scrubSecondsDefault = 86_400;

@@ -9,7 +9,7 @@ import {
   step,
 } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { ProgressTeller, waitsForPeople } from '../src/progress-teller.ts';
+import { ProgressTeller, waitsForPeople } from '../src/monitors/progress-log.ts';
 
 const cluster = clusterId('ab'.repeat(16));
 

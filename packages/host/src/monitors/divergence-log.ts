@@ -1,6 +1,6 @@
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
 import { describeDivergence } from '@kimberlite/wire';
-import type { Ports } from './ports.ts';
+import type { Ports } from '../ports.ts';
 
 /** Tells people when a replica has diverged, how far it has come with its state, and when it is well again. */
 export class DivergenceTeller {

@@ -1,6 +1,6 @@
 import type { Replica } from '@kimberlite/vsr';
 import type { HeapModel, StatusWarning } from '@kimberlite/wire';
-import type { Clock, Heap } from './ports.ts';
+import type { Clock, Heap } from '../ports.ts';
 
 /** Shares of the smallest heap in the group. V8 can abort from 80% on, when collections no longer free enough. */
 export const heapShares = {

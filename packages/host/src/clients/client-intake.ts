@@ -26,9 +26,9 @@ import type {
 } from '@kimberlite/wire';
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
 import { Connections } from './connections.ts';
-import type { HostOptions } from './host-options.ts';
-import { createKeepsUp } from './keeps-up.ts';
-import type { AppliedOp, ConnectionId, Ports } from './ports.ts';
+import type { HostOptions } from '../host-options.ts';
+import { createKeepsUp } from '../monitors/catch-up-progress.ts';
+import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { Watches } from './watches.ts';
 
 const requestOf = (client: ClientId, request: Omit<ClientRequest, 'client'>): ClientRequest => {

@@ -8,7 +8,7 @@ import {
   type Vitals,
 } from '@kimberlite/vsr';
 import { lagOpsMax, type ReplicaHealth } from '@kimberlite/wire';
-import type { HostOptions } from './host-options.ts';
+import type { HostOptions } from '../host-options.ts';
 import { toleratedLosses } from './tolerated-losses.ts';
 
 /** How long a round trip or an applied heartbeat counts: six pings, so that one pause does not fail a health check. */

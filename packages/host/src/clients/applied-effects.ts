@@ -1,6 +1,6 @@
 import type { ClientId } from '@kimberlite/base';
 import type { Messages, ServerMessage } from '@kimberlite/wire';
-import type { AppliedEffects, AppliedOp, ConnectionId } from './ports.ts';
+import type { AppliedEffects, AppliedOp, ConnectionId } from '../ports.ts';
 
 export interface AppliedEffectsOptions {
   /** The state machine's, which alone can read its effects. */

@@ -1,6 +1,6 @@
 import { checkpointParts } from '@kimberlite/base';
 import { type Group, type Replica, replicaStatus } from '@kimberlite/vsr';
-import type { Ports } from './ports.ts';
+import type { Ports } from '../ports.ts';
 
 /** A checkpoint that is being read; of `parts` so many are decoded. */
 export interface Loading {

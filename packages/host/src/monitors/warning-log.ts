@@ -1,5 +1,5 @@
 import type { StatusWarning } from '@kimberlite/wire';
-import type { Journal } from './ports.ts';
+import type { Journal } from '../ports.ts';
 
 /** Logs each warning once when it appears and once when it clears. */
 export class WarningLog {

@@ -7,7 +7,7 @@ import type {
   ServerMessage,
   WatchRequest,
 } from '@kimberlite/wire';
-import type { ConnectionId, Ports } from './ports.ts';
+import type { ConnectionId, Ports } from '../ports.ts';
 
 /** Bytes of the heap for all that the watches of one connection ask for, which is kept as long as they last. */
 const wantsBytesMax = 16_777_216;

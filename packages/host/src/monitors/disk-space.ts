@@ -1,6 +1,6 @@
 import type { Log } from '@kimberlite/log';
 import type { Message } from '@kimberlite/vsr';
-import type { Ports } from './ports.ts';
+import type { Ports } from '../ports.ts';
 
 /** Pauses between two looks for room: an attempt may cost as much as writing a file of the log. */
 const pauseMs = 500;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FewATurn } from '../src/few-a-turn.ts';
+import { FewATurn } from '../src/clients/work-slices.ts';
 
 test('what comes at once is done a piece a turn, in order, also what a piece itself brings', () => {
   const turns: (() => void)[] = [];
