@@ -4,7 +4,7 @@ import { parseJson } from '@kimberlite/wire';
 import type { Context } from './context.ts';
 import type { Endpoints } from './endpoints.ts';
 import { fail, UsageFailure } from './failure.ts';
-import { notText, readWhole, textOf } from './lines/text.ts';
+import { notText, readWhole, textOf } from './import-export/text.ts';
 
 /** How long the CLI waits for the first answer of a cluster. */
 export const connectTimeoutMs = 10_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createProgressLine } from '../src/lines/progress-line.ts';
+import { createProgressLine } from '../src/import-export/progress-line.ts';
 import { processTerminal } from '../src/terminal.ts';
 
 test.each([

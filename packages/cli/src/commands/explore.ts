@@ -23,9 +23,9 @@ import {
   type WorldReport,
 } from '@kimberlite/sim';
 import type { Command } from 'commander';
-import { blockFiles } from '../block-files.ts';
+import { blockFiles } from '../sim/block-files.ts';
 import { type Context, type ExitCode, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { type ExplorerReport, printReports } from '../explorer-table.ts';
+import { type ExplorerReport, printReports } from '../sim/explorer-table.ts';
 import { UsageFailure } from '../failure.ts';
 import { line, type Terminal } from '../terminal.ts';
 

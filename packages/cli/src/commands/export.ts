@@ -14,9 +14,9 @@ import {
 } from '../context.ts';
 import { type CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
 import { graceAfter, onInterrupt } from '../interrupt.ts';
-import { readProgress, removeProgress, writeProgress } from '../lines/progress-file.ts';
-import { createProgressLine, type ProgressLine } from '../lines/progress-line.ts';
-import { type ExportedTable, readSchema } from '../lines/schema-commands.ts';
+import { readProgress, removeProgress, writeProgress } from '../import-export/progress-file.ts';
+import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
+import { type ExportedTable, readSchema } from '../import-export/schema-commands.ts';
 import { drained, line } from '../terminal.ts';
 import { ask, type Reader } from './query.ts';
 

@@ -16,7 +16,7 @@ import {
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { UsageFailure } from '../failure.ts';
-import { createProgressLine, type ProgressLine } from '../lines/progress-line.ts';
+import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
 import { createWorkerRunner } from '../sim/runners.ts';
 import { progressLine, summaryLines } from '../sim/summary.ts';
 import { line, type Terminal } from '../terminal.ts';

@@ -4,10 +4,10 @@ import { checkpointFile, type InspectOptions, type LogProblem, type VerifyReport
 import { isDirectoryLocked, nodeDecodeText } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { createProgressLine } from '../lines/progress-line.ts';
+import { createProgressLine } from '../import-export/progress-line.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
 import { openWholeLog } from '../offline/whole-log.ts';
-import { steadyLook, superblockSequence } from '../offline/steady-look.ts';
+import { steadyLook, superblockSequence } from '../offline/stable-read.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 type Problem = Omit<LogProblem, 'kind'> & {

@@ -3,11 +3,11 @@ import { fileName, type InspectOptions } from '@kimberlite/log';
 import { nodeDecodeText } from '@kimberlite/node';
 import type { Replay } from '@kimberlite/vsr';
 import { fail } from '../failure.ts';
-import { createProgressLine } from '../lines/progress-line.ts';
+import { createProgressLine } from '../import-export/progress-line.ts';
 import type { Terminal } from '../terminal.ts';
 import { withDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
-import { steadyLook, superblockSequence } from './steady-look.ts';
+import { steadyLook, superblockSequence } from './stable-read.ts';
 
 interface ReplayOptions {
   readonly until?: Until | undefined;

@@ -9,7 +9,7 @@ import { describe, listTables, listTenants, printDescription, shortTable } from 
 import { type Context, printJson } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
 import { fail, printableMessage, reportOf, UsageFailure } from '../failure.ts';
-import { notText, readLines, textOf } from '../lines/text.ts';
+import { notText, readLines, textOf } from '../import-export/text.ts';
 import { statusDocument } from '../status-document.ts';
 import { line } from '../terminal.ts';
 import { historyFile, historyLinesMax, readHistory, writeHistory } from './history.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { steadyLook } from '../src/offline/steady-look.ts';
+import { steadyLook } from '../src/offline/stable-read.ts';
 
 /** Looks that find these, one after the other, while the superblock is written as often as `sequences` say. */
 function looks(found: readonly (string | Error)[], sequences: readonly number[]): Promise<string> {

@@ -1,6 +1,6 @@
 import type { ConvergenceReport, WalkReport, WorldReport } from '@kimberlite/sim';
-import { table } from './rows-table.ts';
-import { line, type Terminal } from './terminal.ts';
+import { table } from '../rows-table.ts';
+import { line, type Terminal } from '../terminal.ts';
 
 export type ExplorerReport = WorldReport | ConvergenceReport | WalkReport;
 
