@@ -5,7 +5,7 @@ import { type Result, seedRandom } from '@kimberlite/base';
 import type { Disk, DiskError } from '@kimberlite/log';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createFileDisk } from '../packages/node/src/storage/file-disk.ts';
-import { createSimDisk } from '../sim/src/disk.ts';
+import { createSimDisk } from '../sim/src/environment/disk.ts';
 
 // What the log may expect of any disk, held against the real one and the simulated one alike.
 

@@ -1,5 +1,5 @@
 import { type Canary, faults, plain, vsr } from './canary.ts';
-import { slowDiskOf } from './ploys-storage.ts';
+import { slowDiskOf } from './scenarios-storage.ts';
 
 // Divergence (pitfall 65): who is wrong, and what that one may not do. Memory changes at one replica at a time.
 

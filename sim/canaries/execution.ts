@@ -1,7 +1,7 @@
 import { base, type Canary, client, faults, kernel, plain, ploy, sim, vsr } from './canary.ts';
-import { readAtOldPrimary, readReturns } from './ploys.ts';
-import { crowdedOut, writeReturns, youngSession } from './ploys-clients.ts';
-import { askedAgain, readBeforeInherited } from './ploys-views.ts';
+import { readAtOldPrimary, readReturns } from './scenarios.ts';
+import { crowdedOut, writeReturns, youngSession } from './scenarios-clients.ts';
+import { askedAgain, readBeforeInherited } from './scenarios-views.ts';
 import type { Patch } from './patched-copy.ts';
 
 // The state machine, reads, sessions and clients (pitfalls 36 to 44, and 6, 56 to 58, 67).

@@ -1,7 +1,7 @@
 import { type Canary, faults, plain, ploy, vsr } from './canary.ts';
-import { deafBackup, deafPrimary, echoes, partlyIsolatedPrimary } from './ploys.ts';
-import { twoHiccups, viewsApart, votesOfBefore } from './ploys-clients.ts';
-import { slowPeer } from './ploys-views.ts';
+import { deafBackup, deafPrimary, echoes, partlyIsolatedPrimary } from './scenarios.ts';
+import { twoHiccups, viewsApart, votesOfBefore } from './scenarios-clients.ts';
+import { slowPeer } from './scenarios-views.ts';
 
 // Liveness and cost (pitfalls 28 to 35, and 55, 59 to 61).
 

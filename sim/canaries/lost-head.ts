@@ -1,6 +1,6 @@
 import type { Stage } from '@kimberlite/sim';
 import { type Canary, faults, log, plain, ploy, vsr } from './canary.ts';
-import { cast, commitOf, settle, type Steps, steady } from './ploys.ts';
+import { cast, commitOf, settle, type Steps, steady } from './scenarios.ts';
 
 // Bugs that make a backup forget an acknowledged op whose prepare and header record are both destroyed.
 

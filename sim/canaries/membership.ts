@@ -1,6 +1,6 @@
 import type { FaultKind } from '@kimberlite/sim';
 import { type Canary, faults, plain, ploy, sim, vsr, type World } from './canary.ts';
-import { leavesTooSoon, missesTheEpoch } from './ploys-membership.ts';
+import { leavesTooSoon, missesTheEpoch } from './scenarios-membership.ts';
 
 // Changing the group (pitfall 68), and machines that take the place of others (64).
 

@@ -1,7 +1,7 @@
 import { busy, type Canary, log, plain, ploy, vsr } from './canary.ts';
-import { hole, inMemoryOnly, oldTailHeals } from './ploys.ts';
-import { ghostTail, lateStartView, prepareComesTwice } from './ploys-storage.ts';
-import { sentAgainInNextView } from './ploys-views.ts';
+import { hole, inMemoryOnly, oldTailHeals } from './scenarios.ts';
+import { ghostTail, lateStartView, prepareComesTwice } from './scenarios-storage.ts';
+import { sentAgainInNextView } from './scenarios-views.ts';
 
 // Found in a model of this protocol with one rule left out at a time (pitfalls 45 to 67).
 

@@ -1,6 +1,6 @@
 import { type Canary, faults, plain, ploy, sim, vsr } from './canary.ts';
-import { inMemoryOnly } from './ploys.ts';
-import { viewWithoutLog } from './ploys-views.ts';
+import { inMemoryOnly } from './scenarios.ts';
+import { viewWithoutLog } from './scenarios-views.ts';
 
 // Known defects of the published protocol (pitfalls 1 to 7).
 

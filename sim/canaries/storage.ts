@@ -1,5 +1,5 @@
 import { type Canary, faults, host, log, lostForGood, plain, ploy, vsr } from './canary.ts';
-import { lastCopy, misplaced, rots, wiped } from './ploys.ts';
+import { lastCopy, misplaced, rots, wiped } from './scenarios.ts';
 import {
   killedInFlush,
   newOpWhileWriting,
@@ -8,7 +8,7 @@ import {
   slotTakenTwice,
   syncsFail,
   toldOfNewLog,
-} from './ploys-storage.ts';
+} from './scenarios-storage.ts';
 
 // Storage (pitfalls 20 to 27), and what a restart makes of it.
 

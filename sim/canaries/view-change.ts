@@ -1,7 +1,7 @@
 import { base, busy, type Canary, faults, plain, ploy, vsr } from './canary.ts';
-import { backInTurn, loneLogView, oldTailReturns, lastCopy, rots } from './ploys.ts';
-import { lateRepair, primaryBlinks, writeOutlivesView } from './ploys-storage.ts';
-import { slowClockLeads } from './ploys-views.ts';
+import { backInTurn, loneLogView, oldTailReturns, lastCopy, rots } from './scenarios.ts';
+import { lateRepair, primaryBlinks, writeOutlivesView } from './scenarios-storage.ts';
+import { slowClockLeads } from './scenarios-views.ts';
 
 // View changes (pitfalls 8 to 19).
 

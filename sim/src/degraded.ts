@@ -1,14 +1,14 @@
 import { type Hasher, randomInt, randomPick } from '@kimberlite/base';
 import type { Failure } from './checkers/checker.ts';
 import { createCheckers } from './checkers/index.ts';
-import { Cluster } from './cluster.ts';
-import { formatAll, simCluster } from './format-machines.ts';
-import type { Call } from './history.ts';
-import { calmLink, type LinkFaults } from './network.ts';
-import { PlainClient } from './plain-client.ts';
+import { Cluster } from './environment/cluster.ts';
+import { formatAll, simCluster } from './environment/format-machines.ts';
+import type { Call } from './clients/history.ts';
+import { calmLink, type LinkFaults } from './environment/network.ts';
+import { PlainClient } from './clients/plain-client.ts';
 import { type QuorumWaits, type Wait, watchQuorumWaits } from './quorum-waits.ts';
-import { Scheduler } from './scheduler.ts';
-import { Workload } from './workload.ts';
+import { Scheduler } from './environment/scheduler.ts';
+import { Workload } from './workloads/workload.ts';
 
 export type Delays = 'fixed' | 'random';
 export type LostBackup = 'dead' | 'stopped';

@@ -1,9 +1,9 @@
 import { assert, type Hasher } from '@kimberlite/base';
 import { runDegraded } from './degraded.ts';
-import { type CoverageMark, coverageMarks } from './marks.ts';
+import { type CoverageMark, coverageMarks } from './coverage-marks.ts';
 import type { FaultKind, RunOptions } from './options.ts';
 import { type RunResult, type RunStats, runSeed } from './run.ts';
-import { type CampaignSummary, Tally } from './tally.ts';
+import { type CampaignSummary, Tally } from './statistics.ts';
 import { digestText } from './trace.ts';
 
 /** What a campaign keeps of one run. */

@@ -1,11 +1,11 @@
-export type { Call, CallEnd } from './history.ts';
-export { History } from './history.ts';
+export type { Call, CallEnd } from './clients/history.ts';
+export { History } from './clients/history.ts';
 export { type Checker, type Failure, type FailureKind, failureKinds } from './checkers/checker.ts';
 export { describeViolation } from './checkers/client-checkers.ts';
 export { operationsOf, type RowOperation } from './checkers/operations.ts';
 export * from './checkers/linearizability.ts';
 export * from './checkers/register.ts';
-export { createSimDisk, type DiskFaults, noFaults, SimDisk, type SimDiskOptions } from './disk.ts';
+export { createSimDisk, type DiskFaults, noFaults, SimDisk, type SimDiskOptions } from './environment/disk.ts';
 export {
   type CostPerCall,
   compareDegraded,
@@ -52,15 +52,15 @@ export {
 export { parseSchedule, type Replay, replaySchedule, scheduleText } from './explorer/schedule.ts';
 export { checkWorld, worldBounds, type World } from './explorer/world.ts';
 export { type KnownWorld, knownWorlds } from './explorer/worlds.ts';
-export { type CoverageMark, coverageMarks } from './marks.ts';
+export { type CoverageMark, coverageMarks } from './coverage-marks.ts';
 export { describeAction, type FaultAction } from './nemesis/action.ts';
 export { type RunPlan } from './plan.ts';
-export { type Judge, type MessageVerdict, type Ploy, type Stage } from './ploy.ts';
+export { type Judge, type MessageVerdict, type Ploy, type Stage } from './nemesis/scenario.ts';
 export { type FaultKind, faultKinds, type Plants, type RunOptions } from './options.ts';
 export { type Execute, type RunResult, type RunStats, runSeed } from './run.ts';
-export { type CampaignSummary, type Distribution } from './tally.ts';
+export { type CampaignSummary, type Distribution } from './statistics.ts';
 export { formatUs } from './trace.ts';
-export type { WorkloadOptions } from './workload.ts';
+export type { WorkloadOptions } from './workloads/workload.ts';
 export { buildReport, reportEventsMax } from './report/build-report.ts';
 export { EventLog, logEventsMax } from './report/event-log.ts';
 export { formatEvent } from './report/format-event.ts';

@@ -1,11 +1,11 @@
 import type { Codec } from '@kimberlite/wire';
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica, StateMachine, Timing } from '@kimberlite/vsr';
-import type { CrashableDisk } from './machine.ts';
+import type { CrashableDisk } from './environment/machine.ts';
 import type { FaultAction } from './nemesis/action.ts';
 import type { FaultKind } from './nemesis/kinds.ts';
 import type { RunPlan } from './plan.ts';
-import type { Ploy } from './ploy.ts';
+import type { Ploy } from './nemesis/scenario.ts';
 import type { RunObserver } from './report/observer.ts';
 
 export { type FaultKind, faultKinds } from './nemesis/kinds.ts';

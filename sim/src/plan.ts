@@ -3,7 +3,7 @@ import { drawFaults } from './nemesis/draw.ts';
 import { type FaultKind, faultTraits } from './nemesis/kinds.ts';
 import type { RunOptions } from './options.ts';
 import { shuffled } from './random.ts';
-import type { WorkloadOptions } from './workload.ts';
+import type { WorkloadOptions } from './workloads/workload.ts';
 
 /** How a replica may stay broken when the faults stop for the others. */
 export const brokenWays = ['down', 'paused', 'cut', 'deaf', 'mute', 'clogged'] as const;

@@ -1,6 +1,6 @@
 import type { Checker, World } from './checkers/checker.ts';
 import { replicationQuorumOf } from './checkers/commits.ts';
-import { Disks } from './checkers/platters.ts';
+import { Disks } from './checkers/durable-bytes.ts';
 
 /** More ops than can be on their way to a disk at once. */
 const opsWatched = 64;

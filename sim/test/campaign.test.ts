@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Checksum, Hasher } from '@kimberlite/base';
 import { type CampaignOptions, executeRun, repeatEvery, type Runner, type RunReport, simulate } from '../src/entry.ts';
-import { coverageMarks } from '../src/marks.ts';
+import { coverageMarks } from '../src/coverage-marks.ts';
 import { runSeed, type RunStats } from '../src/run.ts';
-import { Tally } from '../src/tally.ts';
+import { Tally } from '../src/statistics.ts';
 import { platformHasher } from './hasher.ts';
 
 const stats: RunStats = { ...runSeed(3, { nodes: 1, seconds: 1 }, platformHasher).stats };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { epochUs } from '../src/clock.ts';
+import { epochUs } from '../src/environment/clock.ts';
 import type { FaultAction } from '../src/nemesis/action.ts';
 import type { Plants } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';

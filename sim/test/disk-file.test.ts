@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assert, type RandomState, randomChance, randomInt, seedRandom } from '@kimberlite/base';
-import { SimDiskFile, simSectorBytes } from '../src/disk-file.ts';
+import { SimDiskFile, simSectorBytes } from '../src/environment/disk-file.ts';
 
 interface SectorVersion {
   readonly sequence: number;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { expiry } from '../src/checkers/expiry.ts';
 import type { Ledger, LedgerEntry } from '../src/checkers/ledger.ts';
-import { leaseTable } from '../src/leases.ts';
+import { leaseTable } from '../src/workloads/leases.ts';
 import type { RunOptions } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
 import { platformHasher } from './hasher.ts';

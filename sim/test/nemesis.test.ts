@@ -1,21 +1,21 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { createCheckers } from '../src/checkers/index.ts';
-import { Cluster } from '../src/cluster.ts';
-import { Flips } from '../src/flips.ts';
-import { formatAll, simCluster } from '../src/format-machines.ts';
-import { FrameArchive } from '../src/frame-archive.ts';
+import { Cluster } from '../src/environment/cluster.ts';
+import { Flips } from '../src/nemesis/memory-flips.ts';
+import { formatAll, simCluster } from '../src/environment/format-machines.ts';
+import { FrameArchive } from '../src/environment/frame-archive.ts';
 import { describeAction, type FaultAction } from '../src/nemesis/action.ts';
 import { applyAction } from '../src/nemesis/apply.ts';
-import { Atlas } from '../src/nemesis/atlas.ts';
+import { Atlas } from '../src/nemesis/damage-budget.ts';
 import { DiskTraps } from '../src/nemesis/disk-traps.ts';
 import { drawFaults } from '../src/nemesis/draw.ts';
 import { drawDamage } from '../src/nemesis/draw-disk.ts';
 import { type FaultKind, faultKinds, faultTraits } from '../src/nemesis/kinds.ts';
 import type { FaultWorld } from '../src/nemesis/world.ts';
-import { PlainClient } from '../src/plain-client.ts';
+import { PlainClient } from '../src/clients/plain-client.ts';
 import { runSeed } from '../src/run.ts';
-import { Scheduler } from '../src/scheduler.ts';
-import { Workload } from '../src/workload.ts';
+import { Scheduler } from '../src/environment/scheduler.ts';
+import { Workload } from '../src/workloads/workload.ts';
 import { platformHasher } from './hasher.ts';
 
 /** A healthy cluster with some ops in its log. */

@@ -2,7 +2,7 @@ import { runSeed, type Stage } from '@kimberlite/sim';
 import { defaultTiming } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { ploy } from '../canaries/canary.ts';
-import { cast, settle, type Steps, steady } from '../canaries/ploys.ts';
+import { cast, settle, type Steps, steady } from '../canaries/scenarios.ts';
 import { runOptionsOf } from '../canaries/run-options.ts';
 import { platformHasher } from './hasher.ts';
 

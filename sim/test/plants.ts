@@ -1,6 +1,6 @@
 import { seal } from '../../packages/vsr/src/sessions.ts';
 import { ok } from '@kimberlite/base';
-import type { CrashableDisk } from '../src/machine.ts';
+import type { CrashableDisk } from '../src/environment/machine.ts';
 import type { Plants } from '../src/options.ts';
 
 // Broken parts for test clusters. The shipped code has no switch for any of them: they are ports, or state that

@@ -1,7 +1,7 @@
 import { applyCommitted, type CommandInput, initialState, type KernelState, validate } from '@kimberlite/kernel';
 import { expect, test } from 'vitest';
 import { projections } from '../src/checkers/projections.ts';
-import { createProjections } from '../src/projections.ts';
+import { createProjections } from '../src/workloads/projections.ts';
 import { runSeed } from '../src/run.ts';
 import { platformHasher } from './hasher.ts';
 

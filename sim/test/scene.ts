@@ -47,12 +47,12 @@ import { applyOp } from '../../packages/vsr/src/apply.ts';
 import { expect } from 'vitest';
 import type { FailureKind } from '../src/checkers/checker.ts';
 import { createCheckers } from '../src/checkers/index.ts';
-import { Flips } from '../src/flips.ts';
+import { Flips } from '../src/nemesis/memory-flips.ts';
 import { Observer } from '../src/checkers/observer.ts';
-import { simHeaderSlots } from '../src/checkers/platters.ts';
-import { SimDisk } from '../src/disk.ts';
-import { type Call, type CallEnd, History } from '../src/history.ts';
-import type { CrashableDisk } from '../src/machine.ts';
+import { simHeaderSlots } from '../src/checkers/durable-bytes.ts';
+import { SimDisk } from '../src/environment/disk.ts';
+import { type Call, type CallEnd, History } from '../src/clients/history.ts';
+import type { CrashableDisk } from '../src/environment/machine.ts';
 
 const cluster = clusterId('c0'.repeat(16));
 /** Of a checkpoint that only its op matters of. */

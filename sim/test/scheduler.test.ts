@@ -1,8 +1,8 @@
 import { randomU32 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { calmLink, SimNetwork } from '../src/network.ts';
-import { SimClock } from '../src/clock.ts';
-import { Scheduler } from '../src/scheduler.ts';
+import { calmLink, SimNetwork } from '../src/environment/network.ts';
+import { SimClock } from '../src/environment/clock.ts';
+import { Scheduler } from '../src/environment/scheduler.ts';
 import { createTrace } from '../src/trace.ts';
 
 test('events run by time, and at one time in the order they were scheduled', () => {

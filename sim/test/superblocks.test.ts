@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { FixedWriter, seedRandom } from '@kimberlite/base';
 import { watchDisk } from '../src/checkers/superblocks.ts';
-import { SimDisk } from '../src/disk.ts';
+import { SimDisk } from '../src/environment/disk.ts';
 
 const copyBytes = 16_384;
 

@@ -4,7 +4,7 @@ import { formatLog } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
-import { createSimDisk } from '../../../sim/src/disk.ts';
+import { createSimDisk } from '../../../sim/src/environment/disk.ts';
 import { hasher } from '../../log/test/harness.ts';
 
 const identity = { cluster: clusterId('00112233445566778899aabbccddeeff'), replica: replicaId(1), hasher, crc32 };

@@ -9,7 +9,7 @@ import {
   encodeCommands,
   type ServerMessage,
 } from '@kimberlite/wire';
-import { createSimDisk } from '../../../sim/src/disk.ts';
+import { createSimDisk } from '../../../sim/src/environment/disk.ts';
 import { hasher } from '../../log/test/harness.ts';
 
 const codec = createCodec({ hasher });

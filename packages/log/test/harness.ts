@@ -17,7 +17,7 @@ import {
   type View,
 } from '@kimberlite/base';
 import { type Geometry, type LogError, type LogIdentity, type OpenedLog, formatLog, openLog } from '@kimberlite/log';
-import { createSimDisk, type DiskFaults, type SimDisk } from '../../../sim/src/disk.ts';
+import { createSimDisk, type DiskFaults, type SimDisk } from '../../../sim/src/environment/disk.ts';
 
 export const cluster: ClusterId = clusterId('00112233445566778899aabbccddeeff');
 /** The values of base's own hasher, faster. */

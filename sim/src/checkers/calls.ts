@@ -1,4 +1,4 @@
-import type { Call } from '../history.ts';
+import type { Call } from '../clients/history.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger } from './ledger.ts';
 import { answerOf } from './operations.ts';

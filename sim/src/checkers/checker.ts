@@ -2,10 +2,10 @@ import type { Checksum, ClusterId, Hasher, PrepareHeader, VersionRange } from '@
 import type { KernelState } from '@kimberlite/kernel';
 import type { Applied, AppliedRequest, Effect, Membership, Message, Replica } from '@kimberlite/vsr';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
-import type { Flips } from '../flips.ts';
-import type { Call, History } from '../history.ts';
-import type { ToldChanges } from '../watcher.ts';
-import type { HeaderClaim, Platter, SegmentRecord } from './platters.ts';
+import type { Flips } from '../nemesis/memory-flips.ts';
+import type { Call, History } from '../clients/history.ts';
+import type { ToldChanges } from '../clients/watcher.ts';
+import type { HeaderClaim, Platter, SegmentRecord } from './durable-bytes.ts';
 
 /** The checkers by name; a failure's `kind` is one of them, or says where else the run broke. */
 const checkerNames = [

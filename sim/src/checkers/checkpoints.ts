@@ -1,6 +1,6 @@
 import { type Hasher, replicasMax } from '@kimberlite/base';
 import type { CheckpointView, World } from './checker.ts';
-import type { Platter } from './platters.ts';
+import type { Platter } from './durable-bytes.ts';
 
 // Checkpoints on the disks, read from the bytes: a second reading of the format (packages/log checkpoint-file.ts,
 // packages/base checkpoint.ts).

@@ -1,4 +1,4 @@
-import type { History } from '../history.ts';
+import type { History } from '../clients/history.ts';
 import type { Checker, Fail } from './checker.ts';
 import { checkLinearizability, type Violation } from './linearizability.ts';
 import type { RowOperation } from './operations.ts';

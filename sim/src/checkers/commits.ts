@@ -2,7 +2,7 @@ import { assert, type Checksum, type PrepareHeader } from '@kimberlite/base';
 import type { Message } from '@kimberlite/vsr';
 import { type Checker, describeHeader, type Fail, type World } from './checker.ts';
 import { bitsOf, type Groups } from './groups.ts';
-import type { Disks } from './platters.ts';
+import type { Disks } from './durable-bytes.ts';
 import type { KnownPrepare, Prepares } from './prepares.ts';
 
 /** A committed op, as the acks and the disks show it. */

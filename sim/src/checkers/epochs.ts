@@ -3,7 +3,7 @@ import { epochOf, type Group, type Membership, type Message, quorumsOf, systemOp
 import { type Checker, describeHeader, type Fail, type World } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Groups } from './groups.ts';
-import type { Disks } from './platters.ts';
+import type { Disks } from './durable-bytes.ts';
 import type { KnownPrepare, Prepares } from './prepares.ts';
 
 const describeGroup = ({ epoch, voters, standbys }: Group): string =>

@@ -1,5 +1,5 @@
 import type { WriteToLog } from '@kimberlite/kernel';
-import { leaseTable } from '../leases.ts';
+import { leaseTable } from '../workloads/leases.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 

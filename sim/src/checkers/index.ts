@@ -1,4 +1,4 @@
-import { watchAsked } from './asked.ts';
+import { watchAsked } from './received-requests.ts';
 import { calls, watchPlaces } from './calls.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { linearizability } from './client-checkers.ts';
@@ -13,10 +13,10 @@ import { Ledger } from './ledger.ts';
 import { issueOrder, logOrder } from './log-order.ts';
 import { nackRules } from './nacks.ts';
 import { logTrim } from './log-trim.ts';
-import { neverBack } from './never-back.ts';
+import { neverBack } from './monotonicity.ts';
 import { operationsOnce } from './operations.ts';
 import { persistence } from './persistence.ts';
-import { Disks } from './platters.ts';
+import { Disks } from './durable-bytes.ts';
 import { Prepares } from './prepares.ts';
 import { projections } from './projections.ts';
 import { readConfirmation, readOrder } from './reads.ts';
@@ -28,7 +28,7 @@ import { onDisks, sessionTables, stateReports } from './state-checkers.ts';
 import { timestamps } from './timestamps.ts';
 import { orderlyViews, pipelineBound } from './views.ts';
 import { watches } from './watches.ts';
-import { simTenant } from '../workload.ts';
+import { simTenant } from '../workloads/workload.ts';
 
 /**
  * Every checker, always. There is no switch to leave one out (pitfall 44). The first ones also keep what the others

@@ -2,7 +2,7 @@ import { bytesEqual, stateHashInterval } from '@kimberlite/base';
 import { type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
 import type { AppliedRequest } from '@kimberlite/vsr';
 import { decodeCommands, decodeOutcomes } from '@kimberlite/wire';
-import type { Flips } from '../flips.ts';
+import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Execution, Fail } from './checker.ts';
 
 /** One executed request, as the first replica that came to it executed it. */

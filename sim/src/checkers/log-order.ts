@@ -1,4 +1,4 @@
-import type { Call, History } from '../history.ts';
+import type { Call, History } from '../clients/history.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Places } from './calls.ts';
 import { answerOf, type LogicalOperation } from './operations.ts';

@@ -1,7 +1,7 @@
 import type { Checker, Fail, World } from './checker.ts';
 import { type Commits, replicationQuorumOf } from './commits.ts';
 import type { Groups } from './groups.ts';
-import type { Disks } from './platters.ts';
+import type { Disks } from './durable-bytes.ts';
 
 /**
  * A file of the log is removed only when everything in it is below a checkpoint that is durable on its own replica, and

@@ -1,11 +1,11 @@
 import type { KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
-import type { Call } from '../history.ts';
-import type { ToldChanges } from '../watcher.ts';
-import type { CrashableDisk } from '../machine.ts';
+import type { Call } from '../clients/history.ts';
+import type { ToldChanges } from '../clients/watcher.ts';
+import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Checker, Ending, JournalLine, MessageType, SuperblockView, World } from './checker.ts';
-import { eachHeaderRecord, eachRecord } from './platters.ts';
+import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
 import { emptySuperblock, type WatchableDisk, watchDisk } from './superblocks.ts';
 
 type Hook = Exclude<keyof Checker, 'name' | 'sent' | 'sentTypes' | 'heard' | 'heardTypes'>;

@@ -1,4 +1,4 @@
-import type { Call, CallEnd, History } from '../history.ts';
+import type { Call, CallEnd, History } from '../clients/history.ts';
 import type { Operation } from './linearizability.ts';
 import type { RegisterInput, RegisterOutput } from './register.ts';
 

@@ -2,7 +2,7 @@ import type { Checksum } from '@kimberlite/base';
 import type { DoViewChangeMessage, Message, PrepareOkMessage } from '@kimberlite/vsr';
 import type { ServerMessage } from '@kimberlite/wire';
 import type { Checker, Fail, World } from './checker.ts';
-import { type Disks, type HeaderClaim, isClaimSynced, isHeaderWritten } from './platters.ts';
+import { type Disks, type HeaderClaim, isClaimSynced, isHeaderWritten } from './durable-bytes.ts';
 import type { Prepares } from './prepares.ts';
 
 /** The log view that has to be on the disk before the message may leave. */

@@ -10,7 +10,7 @@ import {
 import type { Message } from '@kimberlite/vsr';
 import { type Checker, describeHeader, type Fail, type World } from './checker.ts';
 import type { Groups } from './groups.ts';
-import type { SegmentRecord } from './platters.ts';
+import type { SegmentRecord } from './durable-bytes.ts';
 
 /** A prepare that was seen in a message or on a disk. `bytes` are null while only its header was. */
 export interface KnownPrepare {

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { type KernelState, query, type QueryInput, toJson, validateQuery } from '@kimberlite/kernel';
-import { comparisons } from '../projections.ts';
+import { comparisons } from '../workloads/projections.ts';
 import type { Checker, Fail, World } from './checker.ts';
 
 /** What the state answers, in words; null: there is no such table there, or not yet. */

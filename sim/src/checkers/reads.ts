@@ -1,6 +1,6 @@
 import { decodeQueryAnswer } from '@kimberlite/wire';
 import type { ClientReply } from '@kimberlite/vsr';
-import type { Asked } from './asked.ts';
+import type { Asked } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { countBits, replicationQuorumOf } from './commits.ts';
 import { bitsOf, type Groups } from './groups.ts';

@@ -4,7 +4,7 @@ import { createReplay, type Replica, smallSessionTable } from '@kimberlite/vsr';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
-import type { Disks } from './platters.ts';
+import type { Disks } from './durable-bytes.ts';
 import type { KnownPrepare, Prepares } from './prepares.ts';
 
 const bytesOf = (state: KernelState): Uint8Array => concatBytes(encode(state));

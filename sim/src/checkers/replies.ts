@@ -1,6 +1,6 @@
 import { bytesEqual } from '@kimberlite/base';
 import type { ClientReply } from '@kimberlite/vsr';
-import type { Asked } from './asked.ts';
+import type { Asked } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Groups } from './groups.ts';

@@ -1,6 +1,6 @@
 import { bytesEqual, prepareHeaderBytes, sessionsMax, sessionWindowMax } from '@kimberlite/base';
 import { type ClientRequest, decodeBatch, decodeSystemOp, systemClient } from '@kimberlite/vsr';
-import type { Asked } from './asked.ts';
+import type { Asked } from './received-requests.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';

@@ -1,13 +1,13 @@
 import { bytesEqual } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica, StateReport } from '@kimberlite/vsr';
-import type { Flips } from '../flips.ts';
+import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { coveredBy } from './checkpoints.ts';
 import { type Commits, replicationQuorumOf } from './commits.ts';
 import type { Groups } from './groups.ts';
 import type { Ledger } from './ledger.ts';
-import type { Disks } from './platters.ts';
+import type { Disks } from './durable-bytes.ts';
 import type { Prepares } from './prepares.ts';
 import type { LoggedSession, Requests } from './requests.ts';
 

@@ -1,8 +1,8 @@
 import { bytesEqual, checksum, type Checksum, FixedReader } from '@kimberlite/base';
 import { type Membership, readMembership, viewsPerEpoch } from '@kimberlite/vsr';
-import type { CrashableDisk } from '../machine.ts';
+import type { CrashableDisk } from '../environment/machine.ts';
 import type { CheckpointView, SuperblockView } from './checker.ts';
-import type { Platter } from './platters.ts';
+import type { Platter } from './durable-bytes.ts';
 
 // Where a superblock copy keeps the replica's part (packages/log superblock.ts, packages/vsr durable-codec.ts). Read
 // here from the bytes at the port, so that the checkers believe the disk and nobody else.

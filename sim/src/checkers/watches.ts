@@ -1,5 +1,5 @@
 import { type Effect, showRow, toJson } from '@kimberlite/kernel';
-import type { ToldChanges } from '../watcher.ts';
+import type { ToldChanges } from '../clients/watcher.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger } from './ledger.ts';
 

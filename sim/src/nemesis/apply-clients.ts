@@ -1,4 +1,4 @@
-import { flood, floodSessions, rudeClient } from '../rude-clients.ts';
+import { flood, floodSessions, rudeClient } from '../clients/misbehaving-clients.ts';
 import type { ActionOf } from './action.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 

@@ -1,6 +1,6 @@
-import { isForDisk, noFaults, type SimDisk } from '../disk.ts';
+import { isForDisk, noFaults, type SimDisk } from '../environment/disk.ts';
 import type { ActionOf } from './action.ts';
-import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } from './atlas.ts';
+import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } from './damage-budget.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
 /** Outages of one machine that wait for a call of its disk. */

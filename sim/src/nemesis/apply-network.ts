@@ -1,5 +1,5 @@
-import type { Cluster } from '../cluster.ts';
-import type { LinkFaults } from '../network.ts';
+import type { Cluster } from '../environment/cluster.ts';
+import type { LinkFaults } from '../environment/network.ts';
 import type { ActionOf, LinkEnds } from './action.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 

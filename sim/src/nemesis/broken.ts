@@ -1,5 +1,5 @@
 import { replicasMax, unreachable } from '@kimberlite/base';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../environment/cluster.ts';
 import type { BrokenWay } from '../plan.ts';
 
 /** A replica that stays broken while a quorum is well again. */

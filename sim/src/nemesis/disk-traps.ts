@@ -1,5 +1,5 @@
 import type { DiskError } from '@kimberlite/log';
-import type { DiskWatcher, SimDisk, WriteFate } from '../disk.ts';
+import type { DiskWatcher, SimDisk, WriteFate } from '../environment/disk.ts';
 import { type FileTarget, isOfTarget } from './kinds.ts';
 
 /** Of those that a log makes; its headers files may be smaller, but come with a segment. */

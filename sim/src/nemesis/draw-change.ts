@@ -1,8 +1,8 @@
 import { type RandomState, randomChance, randomInt, randomPick, replicasMax } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../environment/cluster.ts';
 import type { ActionOf } from './action.ts';
-import type { Atlas } from './atlas.ts';
+import type { Atlas } from './damage-budget.ts';
 import { mayJoin } from './membership.ts';
 
 /** Voters below which a group is made only now and then: one that is lost stops it. */

@@ -1,8 +1,8 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../environment/cluster.ts';
 import { shuffled } from '../random.ts';
 import type { FaultAction } from './action.ts';
-import { type Atlas, everyBit, headerRecordBytes, superblockCopyBytes } from './atlas.ts';
+import { type Atlas, everyBit, headerRecordBytes, superblockCopyBytes } from './damage-budget.ts';
 import { isCheckpoint } from './kinds.ts';
 
 export type DamageKind = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';

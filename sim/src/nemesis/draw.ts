@@ -1,10 +1,10 @@
 import { type RandomState, randomChance, randomFloat, randomInt, randomPick, unreachable } from '@kimberlite/base';
 import { sessionsMax } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../environment/cluster.ts';
 import type { RunPlan } from '../plan.ts';
 import type { ActionOf, FaultAction, Outage } from './action.ts';
-import type { Atlas } from './atlas.ts';
+import type { Atlas } from './damage-budget.ts';
 import { type DamageKind, drawDamage, drawOp } from './draw-disk.ts';
 import { drawChange } from './draw-change.ts';
 import { flipPartsWithin } from './flip-state.ts';

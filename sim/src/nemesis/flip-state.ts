@@ -1,8 +1,8 @@
 import { unreachable } from '@kimberlite/base';
 import { applyBatch, changesOf, type KernelState, outcomesOf } from '@kimberlite/kernel';
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
-import type { Flip } from '../flips.ts';
-import { simTenant } from '../workload.ts';
+import type { Flip } from './memory-flips.ts';
+import { simTenant } from '../workloads/workload.ts';
 import type { ActionOf } from './action.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 

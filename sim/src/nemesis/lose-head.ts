@@ -2,7 +2,7 @@ import { pipelineMax } from '@kimberlite/base';
 import type { StartViewMessage } from '@kimberlite/vsr';
 import type { ActionOf } from './action.ts';
 import { destroyRecord } from './apply-disk.ts';
-import type { KeptRecord } from './atlas.ts';
+import type { KeptRecord } from './damage-budget.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
 // A backup loses the acknowledged end of its log, receives a start_view from before those ops, and loses its primary.

@@ -1,10 +1,10 @@
 import { replicasMax } from '@kimberlite/base';
 import { type Group, type MemberChange, membersOf, type Replica } from '@kimberlite/vsr';
 import type { MembersChanged } from '@kimberlite/host';
-import type { Cluster } from '../cluster.ts';
-import { formatJoining } from '../format-machines.ts';
+import type { Cluster } from '../environment/cluster.ts';
+import { formatJoining } from '../environment/format-machines.ts';
 import type { ActionOf } from './action.ts';
-import type { Atlas } from './atlas.ts';
+import type { Atlas } from './damage-budget.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
 // Other replicas, on other machines (VRR section 7), by the door of the primary's host: as an operator does it, who reads

@@ -1,6 +1,6 @@
 import { assert, err, ok } from '@kimberlite/base';
 import type { Disk, DiskError } from '@kimberlite/log';
-import type { SimDisk } from '../disk.ts';
+import type { SimDisk } from '../environment/disk.ts';
 
 const missing = (file: string): DiskError => ({ code: 'missing', file, message: `${file} is not there` });
 const refuse = (): never => assert(false, 'a disk that is only looked at is not changed') as never;

@@ -1,6 +1,6 @@
 import { membersOf } from '@kimberlite/vsr';
-import type { Cluster } from '../cluster.ts';
-import { formatReplacement } from '../format-machines.ts';
+import type { Cluster } from '../environment/cluster.ts';
+import { formatReplacement } from '../environment/format-machines.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
 // A machine that is lost with its disk, and the operator who has an empty one take its place (Table H). He goes on when

@@ -1,6 +1,6 @@
-import type { Cluster } from '../cluster.ts';
-import type { Workload } from '../workload.ts';
-import type { Atlas } from './atlas.ts';
+import type { Cluster } from '../environment/cluster.ts';
+import type { Workload } from '../workloads/workload.ts';
+import type { Atlas } from './damage-budget.ts';
 import type { DiskTraps } from './disk-traps.ts';
 import type { FaultKind } from './kinds.ts';
 

@@ -2,9 +2,9 @@ import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
 import type { Codec } from '@kimberlite/wire';
 import type { Execution, Failure } from '../checkers/checker.ts';
-import type { Call } from '../history.ts';
+import type { Call } from '../clients/history.ts';
 import type { WatchableDisk } from '../checkers/superblocks.ts';
-import type { Power } from '../machine.ts';
+import type { Power } from '../environment/machine.ts';
 import type { FaultAction } from '../nemesis/action.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Call } from '../history.ts';
+import type { Call } from '../clients/history.ts';
 import type { RunOptions } from '../options.ts';
 import type { Execute, RunResult } from '../run.ts';
 import { EventLog } from './event-log.ts';

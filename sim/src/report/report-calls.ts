@@ -2,7 +2,7 @@ import { answerOf, operationsOf } from '../checkers/operations.ts';
 import { checkLinearizability } from '../checkers/linearizability.ts';
 import { registerModel } from '../checkers/register.ts';
 import type { Failure } from '../checkers/checker.ts';
-import { type Call, History } from '../history.ts';
+import { type Call, History } from '../clients/history.ts';
 import type { RegisterChange, ReportCall } from './report-data.ts';
 import type { RunEvent } from './run-event.ts';
 import { describeEnd } from './summarise.ts';

@@ -1,5 +1,5 @@
 import type { FailureKind } from '../checkers/checker.ts';
-import type { Power } from '../machine.ts';
+import type { Power } from '../environment/machine.ts';
 
 /** Who takes part: a lane of the sequence diagram. */
 export type Party =

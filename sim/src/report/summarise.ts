@@ -1,6 +1,6 @@
 import type { KernelState } from '@kimberlite/kernel';
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
-import type { Call, CallEnd } from '../history.ts';
+import type { Call, CallEnd } from '../clients/history.ts';
 import type { CallSummary, ReplicaSummary } from './run-event.ts';
 
 export function summariseReplica(state: Replica<KernelState>): ReplicaSummary {

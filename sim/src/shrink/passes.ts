@@ -1,6 +1,6 @@
 import type { Failure } from '../checkers/checker.ts';
 import type { FaultAction } from '../nemesis/action.ts';
-import type { WorkloadOptions } from '../workload.ts';
+import type { WorkloadOptions } from '../workloads/workload.ts';
 import { type Candidate, isOfHistories, type Size } from './candidate.ts';
 import {
   amongClients,

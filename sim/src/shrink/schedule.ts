@@ -4,7 +4,7 @@ import type { FaultAction } from '../nemesis/action.ts';
 import { faultKinds } from '../options.ts';
 import { brokenWays, type RunPlan } from '../plan.ts';
 import type { RunResult } from '../run.ts';
-import type { WorkloadOptions } from '../workload.ts';
+import type { WorkloadOptions } from '../workloads/workload.ts';
 import type { Candidate, Size } from './candidate.ts';
 import { flag, listOf, number, objectOf, oneOf, optional, type Shape, text, whole } from './json-shape.ts';
 import { readAction } from './read-action.ts';

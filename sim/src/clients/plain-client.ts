@@ -24,8 +24,8 @@ import {
 } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
 import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
-import { randomHex128 } from './random.ts';
-import type { Scheduled, Scheduler } from './scheduler.ts';
+import { randomHex128 } from '../random.ts';
+import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 
 type RequestEnd =
   | { readonly type: 'outcome'; readonly op: number; readonly body: Uint8Array }

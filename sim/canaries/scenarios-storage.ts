@@ -11,7 +11,7 @@ import {
   steady,
   viewOf,
   watchPrepare,
-} from './ploys.ts';
+} from './scenarios.ts';
 
 // Schedules about what is on the disks when somebody goes down. The letters are those of `ploys.ts`.
 

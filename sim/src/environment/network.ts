@@ -1,8 +1,8 @@
 import { type RandomState, randomChance } from '@kimberlite/base';
 import { FrameArchive } from './frame-archive.ts';
-import { randomExponential } from './random.ts';
+import { randomExponential } from '../random.ts';
 import type { Scheduler } from './scheduler.ts';
-import { digestBytes, type Trace } from './trace.ts';
+import { digestBytes, type Trace } from '../trace.ts';
 
 /** What one link does to frames. */
 export interface LinkFaults {

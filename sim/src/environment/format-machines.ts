@@ -8,7 +8,7 @@ import {
   type Membership,
   replacedDurableState,
 } from '@kimberlite/vsr';
-import { simHeaderSlots } from './checkers/platters.ts';
+import { simHeaderSlots } from '../checkers/durable-bytes.ts';
 import type { Cluster } from './cluster.ts';
 
 // What `kimberlite format`, `recover` and the adding of a member leave in an empty directory.

@@ -1,5 +1,5 @@
 import type { Stage } from '@kimberlite/sim';
-import { cast, commitOf, headOf, type Steps, steady } from './ploys.ts';
+import { cast, commitOf, headOf, type Steps, steady } from './scenarios.ts';
 
 // Schedules around a change of the group.
 

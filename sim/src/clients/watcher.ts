@@ -2,8 +2,8 @@ import { type ClientId, type Hasher, randomU32 } from '@kimberlite/base';
 import { type WatchInput, WatchSession } from '@kimberlite/client';
 import { type Codec, encodeChangeFilter, type WatchedChange } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
-import { shuffled } from './random.ts';
-import type { Scheduled, Scheduler } from './scheduler.ts';
+import { shuffled } from '../random.ts';
+import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { endpointOf, SessionLinks } from './session-links.ts';
 
 /** What a watcher was told at once: all changes up to `through` that it had not been told before. */

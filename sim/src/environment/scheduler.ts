@@ -1,5 +1,5 @@
 import { assert, type RandomState, seedRandom } from '@kimberlite/base';
-import { digestText } from './trace.ts';
+import { digestText } from '../trace.ts';
 
 /** Something that will happen at a virtual time. Cancelled ones stay in the heap until their time. */
 export interface Scheduled {

@@ -1,7 +1,7 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
 import type { CommandInput, Query, Row } from '@kimberlite/kernel';
-import type { Fail } from './checkers/checker.ts';
-import type { ClusterClient } from './cluster-client.ts';
+import type { Fail } from '../checkers/checker.ts';
+import type { ClusterClient } from '../clients/cluster-client.ts';
 
 const table = 'accounts';
 const accounts = 4;

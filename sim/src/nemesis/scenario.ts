@@ -2,13 +2,13 @@ import { assert, crc32, type RandomState, randomInt } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import { fileName, inspectOp, type OpInspection } from '@kimberlite/log';
 import { type Membership, type Message, primaryIn, type Replica } from '@kimberlite/vsr';
-import type { Cluster } from './cluster.ts';
-import { noFaults } from './disk.ts';
-import { formatJoining } from './format-machines.ts';
-import { destroyRecord } from './nemesis/apply-disk.ts';
-import { Atlas, headerRecordBytes } from './nemesis/atlas.ts';
-import { peekDisk } from './nemesis/peek-disk.ts';
-import type { Workload } from './workload.ts';
+import type { Cluster } from '../environment/cluster.ts';
+import { noFaults } from '../environment/disk.ts';
+import { formatJoining } from '../environment/format-machines.ts';
+import { destroyRecord } from './apply-disk.ts';
+import { Atlas, headerRecordBytes } from './damage-budget.ts';
+import { peekDisk } from './peek-disk.ts';
+import type { Workload } from '../workloads/workload.ts';
 
 /** What becomes of a message between replicas: it goes on, is lost, or is kept until `release`. */
 export type MessageVerdict = 'pass' | 'lose' | 'hold';

@@ -1,8 +1,8 @@
 import type { RandomState } from '@kimberlite/base';
-import { calmLink, type LinkFaults, randomLatencyUs } from './network.ts';
-import type { RunObserver } from './report/observer.ts';
-import type { Scheduler } from './scheduler.ts';
-import { digestBytes, type Trace } from './trace.ts';
+import { calmLink, type LinkFaults, randomLatencyUs } from '../environment/network.ts';
+import type { RunObserver } from '../report/observer.ts';
+import type { Scheduler } from '../environment/scheduler.ts';
+import { digestBytes, type Trace } from '../trace.ts';
 
 /** The client's end of a connection. */
 export interface ClientEnd {

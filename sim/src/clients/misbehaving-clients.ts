@@ -9,9 +9,9 @@ import {
 } from '@kimberlite/base';
 import type { ClientReply } from '@kimberlite/vsr';
 import { type ClientMessage, encodeCommands } from '@kimberlite/wire';
-import type { Cluster } from './cluster.ts';
-import { randomHex128 } from './random.ts';
-import { simTenant } from './workload.ts';
+import type { Cluster } from '../environment/cluster.ts';
+import { randomHex128 } from '../random.ts';
+import { simTenant } from '../workloads/workload.ts';
 
 // Clients that break the rules or ask for too much. Their commands touch rows that nobody else knows, so that only what
 // they do to the others counts.

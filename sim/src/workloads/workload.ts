@@ -1,11 +1,11 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
 import type { CommandInput } from '@kimberlite/kernel';
-import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
-import { type Call, type CallEnd, History } from './history.ts';
+import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
+import { type Call, type CallEnd, History } from '../clients/history.ts';
 import { Leases, leaseTable } from './leases.ts';
 import { createProjections } from './projections.ts';
-import type { Scheduler } from './scheduler.ts';
-import type { Fail } from './checkers/checker.ts';
+import type { Scheduler } from '../environment/scheduler.ts';
+import type { Fail } from '../checkers/checker.ts';
 import { openAccounts, Transfers } from './transfers.ts';
 
 export interface WorkloadOptions {

@@ -23,26 +23,26 @@ import {
   type StateMachine,
 } from '@kimberlite/vsr';
 import { type Codec, createCodec, createKernelStateMachine, type MemberAddress } from '@kimberlite/wire';
-import type { Checker, Ending, Fail, Failure, FailureKind, World } from './checkers/checker.ts';
-import { Observer } from './checkers/observer.ts';
-import { ClientLinks } from './client-links.ts';
+import type { Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
+import { Observer } from '../checkers/observer.ts';
+import { ClientLinks } from '../clients/client-links.ts';
 import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
-import { Flips } from './flips.ts';
+import { Flips } from '../nemesis/memory-flips.ts';
 import { simCluster } from './format-machines.ts';
-import type { Call } from './history.ts';
+import type { Call } from '../clients/history.ts';
 import { Machine, type MachineOutlets } from './machine.ts';
 import { SimNetwork } from './network.ts';
-import type { RunOptions } from './options.ts';
-import { Progress } from './progress.ts';
-import { randomHex128 } from './random.ts';
+import type { RunOptions } from '../options.ts';
+import { Progress } from '../progress.ts';
+import { randomHex128 } from '../random.ts';
 import { Releases } from './releases.ts';
-import type { RunObserver } from './report/observer.ts';
+import type { RunObserver } from '../report/observer.ts';
 import { Scheduler } from './scheduler.ts';
-import { endpointOf } from './session-links.ts';
+import { endpointOf } from '../clients/session-links.ts';
 import { Supervisor } from './supervisor.ts';
-import { createTrace, digestText, type Trace } from './trace.ts';
-import type { ToldChanges } from './watcher.ts';
+import { createTrace, digestText, type Trace } from '../trace.ts';
+import type { ToldChanges } from '../clients/watcher.ts';
 
 export interface ClusterSetup {
   readonly seed: number;

@@ -1,6 +1,6 @@
 import type { Stage } from '@kimberlite/sim';
 import { decodeBatch } from '@kimberlite/vsr';
-import { cast, commitOf, isPrimary, leads, settle, type Steps, steady, viewOf } from './ploys.ts';
+import { cast, commitOf, isPrimary, leads, settle, type Steps, steady, viewOf } from './scenarios.ts';
 
 // Schedules about sessions and clients. The letters are those of `ploys.ts`.
 

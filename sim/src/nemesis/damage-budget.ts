@@ -1,7 +1,7 @@
 import { crc32 } from '@kimberlite/base';
 import { fileName, inspectOp, inspectSuperblock, listLog, type OpInspection } from '@kimberlite/log';
 import type { Group } from '@kimberlite/vsr';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster } from '../environment/cluster.ts';
 import { isCheckpoint } from './kinds.ts';
 import { peekDisk } from './peek-disk.ts';
 

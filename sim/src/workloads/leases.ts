@@ -1,7 +1,7 @@
 import { type RandomState, randomChance, randomInt } from '@kimberlite/base';
 import type { CommandInput } from '@kimberlite/kernel';
-import type { ClusterClient, CommandEnd } from './cluster-client.ts';
-import type { Scheduler } from './scheduler.ts';
+import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
+import type { Scheduler } from '../environment/scheduler.ts';
 
 /** Rows that expire: whoever inserts one holds it. */
 export const leaseTable = 'leases';

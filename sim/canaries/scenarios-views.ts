@@ -10,7 +10,7 @@ import {
   steady,
   viewOf,
   watchPrepare,
-} from './ploys.ts';
+} from './scenarios.ts';
 
 // Schedules about what a new view inherits. The letters are those of `ploys.ts`.
 

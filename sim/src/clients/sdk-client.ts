@@ -4,8 +4,8 @@ import type { CommandInput, KernelError, Query } from '@kimberlite/kernel';
 import { type Codec, encodeCommand, encodeQuery } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
 import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
-import { shuffled } from './random.ts';
-import type { Scheduled, Scheduler } from './scheduler.ts';
+import { shuffled } from '../random.ts';
+import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { endpointOf, SessionLinks } from './session-links.ts';
 
 export interface SdkClientOptions {
