@@ -61,6 +61,9 @@ importers:
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../node
+      '@kimberlite/replay':
+        specifier: workspace:*
+        version: link:../replay
       '@kimberlite/sim':
         specifier: workspace:*
         version: link:../../sim
@@ -109,6 +112,9 @@ importers:
       '@kimberlite/log':
         specifier: workspace:*
         version: link:../log
+      '@kimberlite/replay':
+        specifier: workspace:*
+        version: link:../replay
       '@kimberlite/vsr':
         specifier: workspace:*
         version: link:../vsr
@@ -205,6 +211,24 @@ importers:
         version: 4.6.7
 
   packages/packaging: {}
+
+  packages/replay:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/log':
+        specifier: workspace:*
+        version: link:../log
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
 
   packages/vsr:
     dependencies:

@@ -5,7 +5,7 @@ import { configDefaults, defineConfig } from 'vitest/config';
 // Tests run from source, so that a failing line is the line somebody wrote; the built output is
 // exercised by the end-to-end tests, which start the same `kimberlite` an operator would.
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const rooms = ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'client', 'node', 'dashboard', 'drill', 'cli'];
+const rooms = ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'replay', 'client', 'node', 'dashboard', 'drill', 'cli'];
 
 // These look at memory, processor time or pauses: a neighbour would be measured with them.
 const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts', 'test/failover/failover.test.ts'];

@@ -14,15 +14,20 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   log: { path: 'packages/log', may: ['base'], pure: true },
   wire: { path: 'packages/wire', may: ['base', 'kernel', 'vsr'], pure: true },
   host: { path: 'packages/host', may: ['base', 'vsr', 'log', 'wire'], pure: true },
+  replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire'], pure: false },
   sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'client'], pure: false },
   node: { path: 'packages/node', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host'], pure: false },
-  dashboard: { path: 'packages/dashboard', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'client'], pure: false },
+  dashboard: {
+    path: 'packages/dashboard',
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'replay', 'client'],
+    pure: false,
+  },
   // wire: a probe has to ask one particular replica, which the SDK by design does not.
   drill: { path: 'packages/drill', may: ['base', 'wire', 'client', 'node', 'sim'], pure: false },
   cli: {
     path: 'packages/cli',
-    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'client', 'sim', 'node', 'dashboard', 'drill'],
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'replay', 'client', 'sim', 'node', 'dashboard', 'drill'],
     pure: false,
   },
 };

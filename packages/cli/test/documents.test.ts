@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { op, type PrepareHeader, view } from '@kimberlite/base';
 import type { ClusterStatus, ReplicaStatus } from '@kimberlite/client';
-import { committedAtLeast, endOfLog } from '@kimberlite/dashboard';
+import { committedAtLeast, endOfLog } from '@kimberlite/replay';
 import type { HeaderRecord } from '@kimberlite/log';
 import { type DurableState, initialDurableState } from '@kimberlite/vsr';
 import picocolors from 'picocolors';

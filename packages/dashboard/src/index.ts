@@ -1,4 +1,4 @@
 export { dashboardPage } from './page.ts';
-export { committedAtLeast, endOfLog, type ReplayedLog, replayLog } from './replay/replay-log.ts';
 export { replayPage } from './replay/page.ts';
-export type { Until } from './replay/stop-at.ts';
+// Released programs import these from this package.
+export { committedAtLeast, endOfLog, type ReplayedLog, replayLog, type Until } from '@kimberlite/replay';

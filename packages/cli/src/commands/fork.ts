@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { Until } from '@kimberlite/dashboard';
+import type { Until } from '@kimberlite/replay';
 import type { Command } from 'commander';
 import { type Context, examples, wholeNumber } from '../context.ts';
 import { type DevCluster, nodesOf, planStart, wipeUnfinished, writeCluster, writeConfigs } from '../dev/layout.ts';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { replayLog } from '@kimberlite/dashboard';
+import { replayLog } from '@kimberlite/replay';
 import { checkpointFile, type InspectOptions, type LogProblem, type VerifyReport, verifyLog } from '@kimberlite/log';
 import { isDirectoryLocked, nodeDecodeText } from '@kimberlite/node';
 import type { Command } from 'commander';

@@ -1,4 +1,4 @@
-import { committedAtLeast, endOfLog } from '@kimberlite/dashboard';
+import { committedAtLeast, endOfLog } from '@kimberlite/replay';
 import { type InspectOptions, type LogReader, openLogReader } from '@kimberlite/log';
 import { decodeDurableState, type DurableState } from '@kimberlite/vsr';
 import { fail } from '../failure.ts';

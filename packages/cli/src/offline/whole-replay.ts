@@ -1,4 +1,4 @@
-import { replayLog, type ReplayedLog, type Until } from '@kimberlite/dashboard';
+import { replayLog, type ReplayedLog, type Until } from '@kimberlite/replay';
 import { fileName, type InspectOptions } from '@kimberlite/log';
 import { nodeDecodeText } from '@kimberlite/node';
 import type { Replay } from '@kimberlite/vsr';

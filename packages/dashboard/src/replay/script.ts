@@ -3,7 +3,7 @@ import { type InspectOptions, type LogReader, openLogReader } from '@kimberlite/
 import { decodeDurableState } from '@kimberlite/vsr';
 import { compareHash, type Said } from './compare-hash.ts';
 import { fileListDisk } from './file-list-disk.ts';
-import { committedAtLeast, endOfLog, replayLog } from './replay-log.ts';
+import { committedAtLeast, endOfLog, replayLog } from '@kimberlite/replay';
 
 // The script of the replay page: the node's own log reader, replica and kernel over chosen files. Everything shown is
 // set as text.

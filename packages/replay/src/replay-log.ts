@@ -50,11 +50,13 @@ export function endOfLog(durable: DurableState, headers: ReadonlyMap<number, Hea
 export const committedAtLeast = (durable: DurableState, head: number): number =>
   Math.max(durable.commit, head - pipelineMax, 0);
 
+/* oxlint-disable no-restricted-globals -- Replay awaits one read at a time, so these promises add no concurrency. */
 const readPrepare = (reader: LogReader, op: number): Promise<Prepare | null> =>
   new Promise((resolve) => reader.read(op, resolve));
 
 const readPart = (reader: LogReader, ref: CheckpointRef, part: number): Promise<Uint8Array | null> =>
   new Promise((resolve) => reader.readCheckpointPart(ref, part, resolve));
+/* oxlint-enable no-restricted-globals */
 
 /** Begins at that checkpoint; says what is wrong with it. */
 async function restoreFrom(replay: Replay, reader: LogReader, ref: CheckpointRef): Promise<string | null> {
