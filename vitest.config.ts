@@ -17,6 +17,7 @@ export default defineConfig({
         find: new RegExp(`^@kimberlite/${room}$`),
         replacement: source(`./packages/${room}/src/index.ts`),
       })),
+      { find: '@kimberlite/wire/client', replacement: source('./packages/wire/src/client/index.ts') },
       { find: /^@kimberlite\/sim$/, replacement: source('./sim/src/index.ts') },
     ],
   },

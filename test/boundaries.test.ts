@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -101,7 +102,7 @@ describe.each(Object.entries(rooms))('%s', (name, room) => {
           ? join(dirname(file), specifier).startsWith(`${join(room.path, 'src')}/`) && specifier.endsWith('.ts')
           : specifier.startsWith('node:')
             ? !room.pure
-            : declared.some((d) => specifier === d || (specifier.startsWith(`${d}/`) && workspaceName(d) === null));
+            : declared.some((d) => specifier === d || specifier.startsWith(`${d}/`));
         if (!inside) strays.push(`${file}: ${specifier}`);
       }
     }
@@ -126,6 +127,15 @@ describe.each(Object.entries(rooms))('%s', (name, room) => {
     const pulls = files.filter((file) => /^\s*\/\/\/\s*<reference|@ts-(ignore|expect-error|nocheck)/m.test(text(file)));
     expect(pulls).toEqual([]);
   });
+});
+
+it('the SDK loads neither the replica nor the log', () => {
+  const { buildSync } = createRequire(join(root, 'sim/package.json'))('esbuild');
+  const entryPoints = ['packages/client/dist/index.js'];
+  const options = { absWorkingDir: root, bundle: true, write: false, metafile: true, platform: 'node', format: 'esm' };
+  const loaded = Object.keys(buildSync({ entryPoints, ...options }).metafile.inputs);
+  const names = new Set(loaded.flatMap((file) => /^packages\/(\w+)/.exec(file)?.[1] ?? []));
+  expect([...names].sort()).toEqual(['base', 'client', 'kernel', 'wire']);
 });
 
 describe('the base configuration', () => {

@@ -13,3 +13,5 @@ export * from './recovered.ts';
 export * from './result.ts';
 export * from './sha256.ts';
 export * from './utf8.ts';
+export { type Quorums, quorumsOf } from './quorums.ts';
+export { type BackoffLimits, backoffMs } from './backoff.ts';

@@ -4,7 +4,7 @@ import {
   type RegisterInput,
   type RegisterOutput,
   registerModel,
-} from '@kimberlite/sim';
+} from '@kimberlite/sim/linearizability';
 import { type HashesAtOp, isDiverged } from './hashes.ts';
 import type { Recorded } from './load.ts';
 

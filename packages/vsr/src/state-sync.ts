@@ -1,4 +1,4 @@
-import { assert, type CheckpointRef, checkpointParts, type Checksum } from '@kimberlite/base';
+import { backoffMs, assert, type CheckpointRef, checkpointParts, type Checksum } from '@kimberlite/base';
 import { advanceApply } from './apply.ts';
 import { giveUpWritten, isRecent, onCheckpointDurable, ownMark, serveRef, setFetched, trimTo } from './checkpoint.ts';
 import type { CheckpointContent } from './checkpoint-content.ts';
@@ -129,7 +129,7 @@ export function onSyncTimer<S>(r: Replica<S>): void {
   if (r.stateLoaded && s.phase === 'asking' && isLogEnough) return endSync(r);
   const silentMs = (r.now - s.heardUs) / 1000;
   const waitsForPeers = s.phase === 'manifest' || s.phase === 'fetching';
-  if (waitsForPeers && silentMs > patience * 2 ** Math.min(s.silences, 5) * r.timing.repairTimeoutMs) {
+  if (waitsForPeers && silentMs > backoffMs(patience * r.timing.repairTimeoutMs, s.silences, { doublingsMax: 5 })) {
     r.syncing = { ...s, silences: s.silences + 1 };
     return beginSync(r);
   }

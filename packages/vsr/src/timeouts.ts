@@ -1,4 +1,4 @@
-import { randomFloat } from '@kimberlite/base';
+import { backoffMs, randomFloat } from '@kimberlite/base';
 import type { Replica } from './replica.ts';
 
 /** Durations of the protocol, in milliseconds. They change how soon things happen, never what happens. */
@@ -84,7 +84,7 @@ export function jittered<S>(r: Replica<S>, delayMs: number): number {
 
 /** Doubles per attempt, up to the ceiling, with jitter. */
 export function backedOff<S>(r: Replica<S>, delayMs: number, ceilingMs: number, attempts: number): number {
-  return jittered(r, Math.min(ceilingMs, delayMs * 2 ** Math.min(attempts, 16)));
+  return jittered(r, backoffMs(delayMs, attempts, { maxMs: ceilingMs }));
 }
 
 /** Adaptive: a machine that stalls now and then is not taken for a dead one, within the ceiling. */

@@ -23,7 +23,7 @@ import {
   validate,
   validateQuery,
   type WatchedChange,
-} from '@kimberlite/wire';
+} from '@kimberlite/wire/client';
 import { beginWatch } from '../watch/begin-watch.ts';
 import { isBuilding, untilBuilt } from './await-build.ts';
 import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';

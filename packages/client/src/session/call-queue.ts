@@ -1,5 +1,5 @@
 import { assert, commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
-import { batchOverheadBytes } from '@kimberlite/wire';
+import { batchOverheadBytes } from '@kimberlite/wire/client';
 import type { CallId, Level } from './session-types.ts';
 
 /** One call of the SDK: a command or a query, until it is settled. */

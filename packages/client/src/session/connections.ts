@@ -1,5 +1,5 @@
-import type { ClientId, ClusterId, ReplicaId, View } from '@kimberlite/base';
-import type { ServerMessage } from '@kimberlite/wire';
+import { backoffMs, type ClientId, type ClusterId, type ReplicaId, type View } from '@kimberlite/base';
+import type { ServerMessage } from '@kimberlite/wire/client';
 import type { EndpointBook } from './reconnect-policy.ts';
 import { HeldUp } from './process-stall.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
@@ -223,7 +223,11 @@ export class Links {
   }
 
   private dialShortcut(active: Link, nowMs: number): void {
-    if (nowMs - this.shortcutMs < this.timing.redialMaxMs * 2 ** Math.min(this.shortcuts, shortcutDoublingsMax)) return;
+    if (
+      nowMs - this.shortcutMs <
+      backoffMs(this.timing.redialMaxMs, this.shortcuts, { doublingsMax: shortcutDoublingsMax })
+    )
+      return;
     this.shortcuts += 1;
     this.shortcutMs = nowMs;
     const endpoint = this.book.shortcut(active.endpoint);
@@ -250,8 +254,10 @@ export class Links {
       return;
     }
     // One of them may be gone for good: while the primary is reached there is no hurry, and less and less.
-    const factor = isBehind || !this.isPrimary(active) ? 1 : 10 * 2 ** Math.min(this.askedInVain, 4);
-    if (nowMs - this.askedMs < this.timing.resendMs * factor) return;
+    const { resendMs } = this.timing;
+    const intervalMs =
+      isBehind || !this.isPrimary(active) ? resendMs : backoffMs(10 * resendMs, this.askedInVain, { doublingsMax: 4 });
+    if (nowMs - this.askedMs < intervalMs) return;
     this.askedMs = nowMs;
     this.askedInVain += 1;
     this.askStatus(nowMs);
@@ -350,8 +356,8 @@ export class Links {
     if (!doubt || active === null || nowMs - active.heardMs <= this.timing.deadLinkMs) return false;
     // Nothing is heard before a large request has arrived, and on another connection it would begin anew. The time runs from
     // the question behind it: further requests, after callers gave up the first, do not put it off.
-    const slowMs =
-      Math.floor(this.flight.largestSent() / slowLineBytes) * 1000 * 2 ** Math.min(this.silences, silencesMax);
+    const transferMs = Math.floor(this.flight.largestSent() / slowLineBytes) * 1000;
+    const slowMs = backoffMs(transferMs, this.silences, { doublingsMax: silencesMax });
     return nowMs - Math.max(active.heardMs, active.askedMs) >= slowMs;
   }
 

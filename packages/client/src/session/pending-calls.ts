@@ -1,5 +1,5 @@
 import { assert, requestBodyBytesMax } from '@kimberlite/base';
-import { batchOverheadBytes } from '@kimberlite/wire';
+import { batchOverheadBytes } from '@kimberlite/wire/client';
 import { type Call, CallQueue } from './call-queue.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { pendingBytesMax, pendingCallsMax } from './limits.ts';

@@ -1,5 +1,5 @@
-import { assert, epochOf, randomFloat, type RandomState, type ReplicaId } from '@kimberlite/base';
-import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire';
+import { backoffMs, assert, epochOf, randomFloat, type RandomState, type ReplicaId } from '@kimberlite/base';
+import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire/client';
 import { type ClientTiming, endpointsMax } from './limits.ts';
 
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
@@ -158,7 +158,7 @@ export class EndpointBook {
     if (entry === undefined) return;
     entry.trouble = trouble;
     const { redialMs, redialMaxMs } = this.timing;
-    const pauseMs = Math.min(redialMaxMs, redialMs * 2 ** Math.min(entry.failures, 16));
+    const pauseMs = backoffMs(redialMs, entry.failures, { maxMs: redialMaxMs });
     if (entry.failures === 0) entry.failingSinceMs = nowMs;
     entry.failures++;
     entry.nextTryMs = nowMs + pauseMs * (0.5 + randomFloat(this.random));

@@ -1,5 +1,5 @@
-import { randomFloat, type RandomState } from '@kimberlite/base';
-import type { ServerMessage } from '@kimberlite/wire';
+import { backoffMs, randomFloat, type RandomState } from '@kimberlite/base';
+import type { ServerMessage } from '@kimberlite/wire/client';
 import type { ClientErrorCode } from './failure.ts';
 import { type ClientTiming, tickMs } from './limits.ts';
 
@@ -79,9 +79,10 @@ export class Refusals {
     if (this.isPaused(nowMs)) return;
     const { pauseMaxMs, unsettledMs } = this.timing;
     const full = refusal.reason === 'overloaded' || refusal.reason === 'window-full';
-    const factor = full ? 2 ** Math.min(this.count, 6) : 1;
     // A replica that is on its way somewhere is asked again soon: writes stand still until it answers.
-    const wantedMs = full ? refusal.retryAfterMs * factor : Math.min(refusal.retryAfterMs, unsettledMs);
+    const wantedMs = full
+      ? backoffMs(refusal.retryAfterMs, this.count, { doublingsMax: 6 })
+      : Math.min(refusal.retryAfterMs, unsettledMs);
     const pauseMs = Math.min(pauseMaxMs, Math.max(tickMs / 2, wantedMs));
     this.pausedUntilMs = nowMs + pauseMs * (0.75 + randomFloat(this.random) / 2);
     this.count++;

@@ -1,5 +1,5 @@
 import { assert, type Checksum, type Hasher, type RequestNumber } from '@kimberlite/base';
-import { joinCommands } from '@kimberlite/wire';
+import { joinCommands } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
+import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
 import type { Call } from './call-queue.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax } from './limits.ts';
 import { certainlyNotAdmitted, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
@@ -155,7 +155,7 @@ export class RequestsInFlight {
     let isUnderWay = false;
     const due = ({ sentMs, arrivedMs, attempts }: Request | QueryInFlight): boolean => {
       const waitedMs = nowMs - sentMs;
-      const patienceMs = Math.min(resendMaxMs, resendMs * 2 ** Math.min(attempts - 1, 16));
+      const patienceMs = backoffMs(resendMs, attempts - 1, { maxMs: resendMaxMs });
       isUnderWay ||= arrivedMs > nowMs && waitedMs > patienceMs / 2;
       // A copy would take as long to arrive: the answer is given that time too.
       return waitedMs > Math.max(patienceMs, 2 * (arrivedMs - sentMs));

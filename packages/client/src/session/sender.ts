@@ -1,5 +1,5 @@
 import { assert, type SessionNumber, sessionNumber } from '@kimberlite/base';
-import type { ClientMessage } from '@kimberlite/wire';
+import type { ClientMessage } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
 import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
 import type { Links } from './connections.ts';

@@ -1,6 +1,6 @@
 import type { ClientId, ClusterId, Hasher, RandomState } from '@kimberlite/base';
 import type { Outcome } from '@kimberlite/kernel';
-import type { Codec, MemberAddress, TypedAnswer } from '@kimberlite/wire';
+import type { ClientCodec, MemberAddress, TypedAnswer } from '@kimberlite/wire/client';
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';
 
@@ -19,7 +19,7 @@ export interface SessionOptions {
   readonly endpoints: readonly string[];
   /** Random, 128 bits, never used by another client or an earlier run of this one (pitfall 7). */
   readonly client: ClientId;
-  readonly codec: Codec;
+  readonly codec: ClientCodec;
   readonly hasher: Hasher;
   /** For jitter; advanced by the session. */
   readonly random: RandomState;

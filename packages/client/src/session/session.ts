@@ -1,5 +1,5 @@
 import { type RequestNumber, type SessionNumber, speaks, unreachable } from '@kimberlite/base';
-import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire';
+import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
 import { EndpointBook } from './reconnect-policy.ts';
 import { type ClientErrorCode, failure } from './failure.ts';

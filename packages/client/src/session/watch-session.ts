@@ -1,4 +1,5 @@
 import {
+  backoffMs,
   type ClientId,
   type ClusterId,
   randomInt,
@@ -8,12 +9,12 @@ import {
 } from '@kimberlite/base';
 import {
   type ClientMessage,
-  type Codec,
+  type ClientCodec,
   decodeChanges,
   type MemberAddress,
   type ServerMessage,
   type WatchedChange,
-} from '@kimberlite/wire';
+} from '@kimberlite/wire/client';
 import { EndpointBook } from './reconnect-policy.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { HeldUp } from './process-stall.ts';
@@ -29,7 +30,7 @@ export interface WatchSessionOptions {
   readonly endpoints: readonly string[];
   /** Another one than that of the calls: a client has one connection. */
   readonly client: ClientId;
-  readonly codec: Codec;
+  readonly codec: ClientCodec;
   readonly random: RandomState;
   /** The cluster whose positions these are. */
   readonly cluster: ClusterId | null;
@@ -204,14 +205,14 @@ export class WatchSession {
     link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
     const quietMs = nowMs - link.heardMs;
     if (!link.isReady) {
-      const welcomeMs = timing.greetingTimeoutMs * 2 ** Math.min(this.unwelcomed, unwelcomedMax);
+      const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.unwelcomed, { doublingsMax: unwelcomedMax });
       if (quietMs <= welcomeMs) return;
       this.unwelcomed += 1;
       return this.drop(link, `no welcome within ${welcomeMs} ms`, nowMs);
     }
     if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
     // On a slow line a large message is as quiet until all of it is there, and would begin anew on the next connection.
-    const patienceMs = timing.deadLinkMs * 2 ** Math.min(this.silences, silencesMax);
+    const patienceMs = backoffMs(timing.deadLinkMs, this.silences, { doublingsMax: silencesMax });
     if (quietMs > 2 * patienceMs) {
       this.silences += 1;
       this.silentMs = nowMs;

@@ -1,5 +1,5 @@
 import { protocolVersion, protocolVersionOldest } from '@kimberlite/base';
-import { createCodec, type StatusRow } from '@kimberlite/wire';
+import { createClientCodec, type StatusRow } from '@kimberlite/wire/client';
 import { timerMsMax } from '../transport/driver.ts';
 import { randomClientId } from '../random-client-id.ts';
 import { awaitsDnsText, lookupWaitMaxMs, type Platform } from '../transport/socket.ts';
@@ -18,7 +18,7 @@ export function requestStatus(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<StatusAnswer> {
-  const codec = createCodec({ hasher: platform.hasher, crc32: platform.crc32 });
+  const codec = createClientCodec({ crc32: platform.crc32 });
   return new Promise((resolve) => {
     let done = false;
     const end = (answer: StatusAnswer): void => {

@@ -1,5 +1,5 @@
 import { replicasMax } from '@kimberlite/base';
-import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire';
+import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire/client';
 import type { Platform } from '../transport/socket.ts';
 import { requestStatus, type StatusAnswer } from './status-request.ts';
 

@@ -1,5 +1,5 @@
 import type { ClusterId } from '@kimberlite/base';
-import { clusterHealth, type StatusRow } from '@kimberlite/wire';
+import { clusterHealth, type StatusRow } from '@kimberlite/wire/client';
 import { platform } from '../transport/socket.ts';
 import { type Survey, survey } from './status-survey.ts';
 

@@ -1,5 +1,5 @@
 import { assert, seedRandom } from '@kimberlite/base';
-import { createCodec } from '@kimberlite/wire';
+import { createClientCodec } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import { HeldUp } from '../session/process-stall.ts';
 import type { ClientTiming } from '../session/limits.ts';
@@ -129,7 +129,7 @@ export class Driver {
     this.session = createClientSession({
       endpoints,
       client: randomClientId(),
-      codec: createCodec({ hasher, crc32 }),
+      codec: createClientCodec({ crc32 }),
       hasher,
       random: seedRandom(seed),
       timing,

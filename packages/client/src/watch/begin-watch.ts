@@ -1,6 +1,6 @@
 import { isNatural } from '@kimberlite/base';
 import type { ChangeFilter, Query } from '@kimberlite/kernel';
-import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire';
+import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire/client';
 import type { QueryResult } from '../api/database.ts';
 import { type Driver, invalidOption } from '../transport/driver.ts';
 import { KimberliteError } from '../session/failure.ts';

@@ -1,5 +1,5 @@
 import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
-import { createCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire';
+import { createClientCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
 import { randomClientId } from '../random-client-id.ts';
 import type { CallFailure } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
@@ -39,10 +39,10 @@ export class WatchDriver {
 
   constructor({ platform, endpoints, reached, cluster, members, timing }: WatchDriverOptions) {
     this.members = members;
-    const { hasher, crc32 } = platform;
+    const { crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'one number was asked for');
-    const codec = createCodec({ hasher, crc32 });
+    const codec = createClientCodec({ crc32 });
     const random = seedRandom(seed);
     this.session = new WatchSession({
       endpoints,

@@ -1,5 +1,5 @@
 import type { Row, Where } from '@kimberlite/kernel';
-import type { WatchedChange } from '@kimberlite/wire';
+import type { WatchedChange } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { WatchDriver, WatchListener } from './watch-driver.ts';
 import type { WatchId } from '../session/watch-session.ts';

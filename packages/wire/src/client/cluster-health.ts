@@ -1,4 +1,4 @@
-import { quorumsOf } from '@kimberlite/vsr';
+import { quorumsOf } from '@kimberlite/base';
 import type { StatusRow } from './client-message.ts';
 import { lagOpsMax } from '../limits.ts';
 

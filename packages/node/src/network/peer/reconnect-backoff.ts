@@ -1,4 +1,4 @@
-import { randomFloat, type RandomState } from '@kimberlite/base';
+import { backoffMs, randomFloat, type RandomState } from '@kimberlite/base';
 
 /** First wait: a node that was restarted is back within a few of these. */
 const firstMs = 10;
@@ -16,6 +16,6 @@ const otherMaxMs = 1000;
 export function redialDelayMs(options: { failures: number; connectionRefused: boolean; random: RandomState }): number {
   const { failures, connectionRefused, random } = options;
   const cap = connectionRefused ? refusedMaxMs : otherMaxMs;
-  const full = Math.min(cap, firstMs * 2 ** Math.min(failures, 16));
+  const full = backoffMs(firstMs, failures, { maxMs: cap });
   return full * (0.5 + randomFloat(random) / 2);
 }

@@ -1,0 +1,10 @@
+// `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
+export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
+export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
+export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
+export { type ClientCodec, createClientCodec } from './client-codec.ts';
+export type * from './client-message.ts';
+export { forwardingVersion, replicaUrl } from './client-url.ts';
+export { clusterHealth } from './cluster-health.ts';
+export { batchOverheadBytes, encodeCommand, encodeQuery, joinCommands } from './commands.ts';
+export { decodeOutcomes } from './outcomes.ts';
