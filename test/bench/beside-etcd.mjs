@@ -52,9 +52,9 @@ try {
 }
 report();
 
-/** etcd's load generator, compiled from the sources beside this repository. */
+/** etcd's load generator, compiled from the source beside this file. */
 function buildLoad() {
-  const source = fileURLToPath(new URL('../../../shared/peers/etcd-load.go', import.meta.url));
+  const source = fileURLToPath(new URL('./etcd-load.go', import.meta.url));
   const target = join(directory, 'etcd-load');
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: '/usr/share/gocode', GOCACHE: join(directory, 'go-cache') };
   const built = existsSync(source) ? spawnSync('go', ['build', '-o', target, source], { env, encoding: 'utf8' }) : null;
