@@ -1,54 +1,86 @@
 import { availableParallelism } from 'node:os';
+import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
 
-// Tests run from source, so that a failing line is the line somebody wrote; the built output is
-// exercised by the end-to-end tests, which start the same `kimberlite` an operator would.
-const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const rooms = ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'replay', 'client', 'node', 'dashboard', 'drill', 'cli'];
+const root = dirname(fileURLToPath(import.meta.url));
 
-// These look at memory, processor time or pauses: a neighbour would be measured with them.
+/** These replace modules, which works only on source that Vitest loads itself. */
+const mocking = [
+  'packages/kernel/test/small-limits.test.ts',
+  'packages/node/test/format-node.test.ts',
+  'packages/wire/test/stored-reply.test.ts',
+  'sim/test/performance-phase.test.ts',
+];
+
+/** These observe memory, CPU time or pauses, so they run alone. */
 const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts', 'test/failover/failover.test.ts'];
 
-export default defineConfig({
-  resolve: {
-    alias: [
-      ...rooms.map((room) => ({
-        find: new RegExp(`^@kimberlite/${room}$`),
-        replacement: source(`./packages/${room}/src/index.ts`),
-      })),
-      { find: '@kimberlite/wire/client', replacement: source('./packages/wire/src/client/index.ts') },
-      { find: /^@kimberlite\/sim$/, replacement: source('./sim/src/index.ts') },
-    ],
+/** Long randomized or exhaustive tests, which `npm run test:unit` leaves out. */
+const exhaustive = [
+  'sim/test/**/*.test.ts',
+  'packages/log/test/{*crash,damage,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
+  'packages/kernel/test/{bounds,checkpoint,flipped-state,histories/*,memory,properties}.test.ts',
+  'packages/client/test/session-chaos.test.ts',
+  'packages/vsr/test/{walk,damaged-restarts,rotting-walks,member-mishaps,failover}.test.ts',
+];
+
+/** The source file that an import of workspace code names, or null for any other import. */
+function sourceOf(specifier: string, importer: string): string | null {
+  if (specifier === '@kimberlite/wire/client') return `${root}/packages/wire/src/client/index.ts`;
+  const name = /^@kimberlite\/(\w+)$/.exec(specifier)?.[1];
+  if (name !== undefined) return `${root}/${name === 'sim' ? 'sim' : `packages/${name}`}/src/index.ts`;
+  const path = specifier.startsWith('.') ? resolve(dirname(importer), specifier) : '';
+  return /^\/(sim|packages\/\w+)\/src\/.*\.ts$/.test(path.slice(root.length)) ? path : null;
+}
+
+/**
+ * `npx vitest` loads workspace code from source, so it needs no build. `npm test` has just built, and lets Node load the
+ * output directly: that is faster than Vitest's loader, and it is the code that ships.
+ */
+const workspace = (fromBuild: boolean) => ({
+  name: 'workspace',
+  enforce: 'pre' as const,
+  resolveId(specifier: string, importer = root): string | null {
+    const source = sourceOf(specifier, importer);
+    if (source === null || !fromBuild) return source;
+    return root + source.slice(root.length).replace('/src/', '/dist/').replace(/\.ts$/, '.js');
   },
+});
+
+function project(name: string, test: object, fromBuild = process.env['TEST_FROM_BUILD'] === '1') {
+  return {
+    plugins: [workspace(fromBuild)],
+    test: {
+      name,
+      testTimeout: 120_000,
+      hookTimeout: 60_000,
+      maxWorkers: availableParallelism(),
+      server: { deps: { external: [/\/dist\/.*\.js$/] } },
+      ...test,
+    },
+  };
+}
+
+const without = (...files: string[]): string[] => [...configDefaults.exclude, ...files];
+
+export default defineConfig({
   test: {
-    testTimeout: 120_000,
-    hookTimeout: 60_000,
     projects: [
-      {
-        extends: true,
-        test: {
-          name: 'rooms',
-          include: ['packages/*/test/**/*.test.ts', 'sim/test/**/*.test.ts'],
-          maxWorkers: availableParallelism(),
-          sequence: { groupOrder: 0 },
-        },
-      },
-      {
-        // Whole clusters of real processes. Most of their time they wait, for an election or a disk: two at once.
-        extends: true,
-        test: {
-          name: 'house',
-          include: ['test/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ...measuring],
-          maxWorkers: 2,
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        extends: true,
-        test: { name: 'alone', include: measuring, maxWorkers: 1, sequence: { groupOrder: 2 } },
-      },
+      project('unit', {
+        include: ['packages/*/test/**/*.test.ts'],
+        exclude: without(...mocking, ...exhaustive),
+      }),
+      project('mocking', { include: mocking }, false),
+      project('exhaustive', { include: exhaustive, exclude: without(...mocking) }),
+      // Clusters of real processes.
+      project('end-to-end', {
+        include: ['test/**/*.test.ts'],
+        exclude: without(...measuring),
+        maxWorkers: 2,
+        sequence: { groupOrder: 1 },
+      }),
+      project('measuring', { include: measuring, maxWorkers: 1, sequence: { groupOrder: 2 } }),
     ],
   },
 });

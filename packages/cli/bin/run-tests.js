@@ -55,7 +55,8 @@ export async function runTests(vitestArgs) {
   try {
     const report = join(directory, 'report.json');
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-    const code = run(node, ['node_modules/vitest/vitest.mjs', 'run', ...reporters, ...vitestArgs], {});
+    const env = { ...process.env, TEST_FROM_BUILD: '1' };
+    const code = run(node, ['node_modules/vitest/vitest.mjs', 'run', ...reporters, ...vitestArgs], { env });
     const total = countTests(readReport(report));
     // An error outside every test (an unhandled rejection, a crash of the runner) shows in the exit code only.
     if (code !== 0 && total.failed === 0) total.failed += 1;
