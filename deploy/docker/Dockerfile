@@ -13,9 +13,9 @@ RUN mkdir -p /var/lib/kimberlite && chown node:node /var/lib/kimberlite
 USER node
 VOLUME /var/lib/kimberlite
 EXPOSE 7001 7011 7021
-# A primary hands over when it is told to stop; give it longer than stopGraceMs.
+# A primary hands over on SIGTERM. Use a stop timeout longer than stopGraceMs.
 STOPSIGNAL SIGTERM
-# State lives on the heap: three bytes for each of its budget, which is 1 GiB until SetBudget says otherwise.
+# State is held in memory. Set the heap to three times the budget (1 GiB unless changed with SetBudget).
 ENTRYPOINT ["node", "--max-old-space-size=3072", "/app/packages/cli/bin/kimberlite.js"]
 CMD ["start"]
 HEALTHCHECK --interval=5s --timeout=2s --start-period=30s \

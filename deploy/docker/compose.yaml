@@ -1,8 +1,8 @@
-# Three nodes on one machine, to try. Make the cluster once:
+# Runs a trial cluster of three nodes on one machine. Create the cluster once:
 #   export KIMBERLITE_CLUSTER_ID=$(node -p "crypto.randomBytes(16).toString('hex')")
 #   export KIMBERLITE_PEER_SECRET=$(node -p "crypto.randomBytes(24).toString('base64url')")
 #   for i in 0 1 2; do docker compose run --rm node-$i format; done
-# Keep both values (an .env file beside this one), then: docker compose up
+# Save both values in an .env file in this directory, then run: docker compose up
 x-node: &node
   image: kimberlite
   build: { context: ../.., dockerfile: deploy/docker/Dockerfile }

@@ -1,9 +1,10 @@
-# Three nodes. Before the first apply, make the cluster's two values:
+# Runs three nodes. Before the first apply, create the cluster id and peer secret:
 #   kubectl create secret generic kimberlite \
 #     --from-literal=clusterId=$(node -p "crypto.randomBytes(16).toString('hex')") \
 #     --from-literal=peerSecret=$(node -p "crypto.randomBytes(24).toString('base64url')")
 # First start: apply with FORMAT "once" below, wait until all three are ready, set it to "never" and apply again.
-# Leave it at "never": a pod whose volume was lost must stay down until a person has looked (runbook.md).
+# Leave it at "never": a pod whose volume was lost must stay down until an operator recovers it
+# (deploy/runbook.md#lost-node).
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +12,7 @@ metadata:
   labels: { app: kimberlite }
 spec:
   clusterIP: None
-  # Replicas find each other before they are ready; becoming ready needs a majority.
+  # Replicas must resolve each other before they are ready, because readiness needs a majority.
   publishNotReadyAddresses: true
   selector: { app: kimberlite }
   ports:
@@ -34,14 +35,14 @@ metadata:
 spec:
   serviceName: kimberlite
   replicas: 3
-  # All at once: the first could never become ready alone.
+  # Start all pods together, because the first cannot become ready alone.
   podManagementPolicy: Parallel
   selector: { matchLabels: { app: kimberlite } }
   template:
     metadata:
       labels: { app: kimberlite }
     spec:
-      # Otherwise a variable KIMBERLITE_SERVICE_HOST and its like appear in every container.
+      # Keep Kubernetes from setting variables such as KIMBERLITE_SERVICE_HOST.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
       securityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000, runAsNonRoot: true }
@@ -64,12 +65,12 @@ spec:
             - { name: KIMBERLITE_CLUSTER_ID, valueFrom: { secretKeyRef: { name: kimberlite, key: clusterId } } }
             - { name: KIMBERLITE_PEER_SECRET, valueFrom: { secretKeyRef: { name: kimberlite, key: peerSecret } } }
             - { name: KIMBERLITE_REPLICAS, value: "kimberlite-0.kimberlite:7011,kimberlite-1.kimberlite:7011,kimberlite-2.kimberlite:7011" }
-            # Below the mount point, which holds lost+found.
+            # Use a subdirectory, because the mount point contains lost+found.
             - { name: KIMBERLITE_DATA_DIR, value: /var/lib/kimberlite/node }
             - { name: KIMBERLITE_CLIENT, value: "0.0.0.0:7001" }
             - { name: KIMBERLITE_PEER, value: "0.0.0.0:7011" }
             - { name: KIMBERLITE_ADMIN, value: "0.0.0.0:7021" }
-            # Clients may begin at ws://kimberlite:7001, the service; any other name they use belongs here too.
+            # Clients can connect to the service at ws://kimberlite:7001. Add any other host names they use.
             - { name: KIMBERLITE_ALLOWED_HOSTS, value: "kimberlite" }
             - { name: KIMBERLITE_ADVERTISED_CLIENT, value: "ws://$(POD_NAME).kimberlite:7001" }
             - { name: KIMBERLITE_ADVERTISED_ADMIN, value: "http://$(POD_NAME).kimberlite:7021" }
@@ -88,7 +89,7 @@ spec:
           startupProbe:
             httpGet: { path: /startupz, port: admin }
             periodSeconds: 2
-            # Reading a long log takes a while.
+            # Allow ten minutes to read a long log.
             failureThreshold: 300
           livenessProbe:
             httpGet: { path: /livez, port: admin }

@@ -2,14 +2,14 @@ groups:
   - name: kimberlite
     rules:
       - alert: KimberliteNoPrimary
-        # Where every node is down there is nothing to sum up.
+        # vector(0) covers the case in which all nodes are down and the sum is empty.
         expr: (sum(kimberlite_replica_is_primary * on (instance) kimberlite_replica_status{status="normal"}) or vector(0)) < 1
         for: 10s
         labels: { severity: page }
         annotations: { summary: "No primary: writes and linearizable reads wait. runbook.md: no primary" }
       - alert: KimberliteNoMajority
         # An isolated primary keeps its role, so KimberliteNoPrimary stays silent. A node of protocol version 1 does not
-        # report quorum contact; its clock offset stands in, which disappears when it reaches no majority.
+        # report quorum contact; use its clock offset instead, which is absent without a majority.
         expr: absent((kimberlite_replica_has_quorum or on (instance) (0 * kimberlite_clock_offset_seconds + 1)) == 1)
         for: 10s
         labels: { severity: page }
@@ -22,7 +22,7 @@ groups:
             unless on (instance) kimberlite_cluster_can_commit)
         for: 15s
         labels: { severity: page }
-        annotations: { summary: "The primary cannot commit writes; `kimberlite status` says why" }
+        annotations: { summary: "The primary cannot commit writes; `kimberlite status` shows the cause" }
       - alert: KimberliteNoRedundancy
         expr: kimberlite_cluster_can_lose == 0 and kimberlite_cluster_can_commit == 1 and kimberlite_cluster_voters > 2
         for: 5m
@@ -32,7 +32,7 @@ groups:
         expr: kimberlite_replica_has_quorum * kimberlite_replica_caught_up == 0
         for: 2m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} is isolated or does not catch up; see its /readyz" }
+        annotations: { summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz" }
       - alert: KimberliteWarning
         expr: kimberlite_warning == 1
         for: 1m
@@ -47,7 +47,7 @@ groups:
         expr: up{job="kimberlite"} == 0 or kimberlite_replica_up == 0
         for: 1m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} is down: one failure less can be survived. runbook.md: lost node" }
+        annotations: { summary: "{{ $labels.instance }} is down: the cluster tolerates one failure fewer. runbook.md: lost node" }
       - alert: KimberliteQuarantined
         expr: kimberlite_replica_status{status="quarantined"} == 1
         labels: { severity: page }
@@ -61,11 +61,11 @@ groups:
         expr: scalar(max(kimberlite_replica_commit_op)) - kimberlite_replica_commit_op > 1000
         for: 2m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} is {{ $value }} ops behind and does not catch up" }
+        annotations: { summary: "{{ $labels.instance }} is {{ $value }} ops behind and is not catching up" }
       - alert: KimberlitePeerRefused
         expr: increase(kimberlite_peer_refusals_total{reason!~"replaced|stopping"}[5m]) > 0
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }}: a replica is refused ({{ $labels.reason }}); the log says why" }
+        annotations: { summary: "{{ $labels.instance }}: a peer connection was refused ({{ $labels.reason }}); see the node's log" }
       - alert: KimberlitePeerApart
         expr: kimberlite_peer_connected == 0
         for: 1m
@@ -77,11 +77,11 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "The clock of {{ $labels.instance }} is {{ $value }} s off" }
       - alert: KimberliteClockAlone
-        # From a second on there is no offset: the clock is outvoted.
+        # A node reports no offset once its clock differs from the majority by a second or more.
         expr: kimberlite_replica_up == 1 unless on (instance) kimberlite_clock_offset_seconds
         for: 1m
         labels: { severity: ticket }
-        annotations: { summary: "The clock of {{ $labels.instance }} agrees with no majority. runbook.md: clocks" }
+        annotations: { summary: "The clock of {{ $labels.instance }} does not agree with a majority. runbook.md: clocks" }
       - alert: KimberliteClockJumped
         # A restart of a majority would adopt the jump, and log time cannot go back.
         expr: kimberlite_clock_jump_seconds >= 60
@@ -99,11 +99,11 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "Log time is {{ $value }} s ahead of the clock of {{ $labels.instance }}. docs/operations/clocks.md" }
       - alert: KimberliteDiskFillsUp
-        # Checkpoints bound the log; they and the log of one interval grow with the state.
+        # Checkpoints bound the log, but both grow with the state. Adjust 8e9 to the size of your disk.
         expr: kimberlite_disk_used_bytes + 3 * 86400 * deriv(kimberlite_disk_used_bytes[6h]) > 8e9
         for: 30m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} will have used 8 GB within three days: set this to your disk" }
+        annotations: { summary: "{{ $labels.instance }} is projected to use 8 GB of disk within three days" }
       - alert: KimberliteDamage
         expr: kimberlite_damage_found_total - kimberlite_damage_repaired_total > 0
         for: 10m
@@ -113,12 +113,12 @@ groups:
         expr: kimberlite_disk_full == 1
         for: 10s
         labels: { severity: page }
-        annotations: { summary: "The disk of {{ $labels.instance }} is full: it takes no writes until there is room" }
+        annotations: { summary: "The disk of {{ $labels.instance }} is full: free space so that it can accept writes" }
       - alert: KimberliteDiskLow
         expr: kimberlite_disk_low == 1
         for: 1m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.instance }} has no room for the next file of its log" }
+        annotations: { summary: "{{ $labels.instance }} has too little disk space for its next log file and checkpoint" }
       - alert: KimberliteEventLoopLag
         expr: nodejs_eventloop_lag_p99_seconds{job="kimberlite"} > 0.2
         for: 1m

@@ -1,4 +1,4 @@
-# Into prometheus.yml. Names must be ones the node answers to: in `replicas`, advertised, or in `allowedHosts`.
+# Add this to prometheus.yml. Each host name must appear in the node's `replicas`, advertised URLs or `allowedHosts`.
 scrape_configs:
   - job_name: kimberlite
     scrape_interval: 5s

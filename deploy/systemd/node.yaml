@@ -1,4 +1,4 @@
-# /etc/kimberlite/node.yaml; the same on every machine but for `replica` and the two advertised URLs.
+# /etc/kimberlite/node.yaml. Only `replica` and the two advertised URLs differ between machines.
 # Check it with: kimberlite config check /etc/kimberlite/node.yaml
 clusterId: 00000000000000000000000000000000   # node -p "crypto.randomBytes(16).toString('hex')"
 replica: 0
