@@ -30,7 +30,7 @@ describe('kimberlite sim', () => {
 
   it('prints what there is on Ctrl-C', async () => {
     const campaign = kimberlite(['sim', ...small, '--minutes', '10', '--jobs', '2']);
-    await until('the campaign has begun', () => campaign.err.includes('at once; Ctrl-C'), 60_000);
+    await until('the campaign has begun', () => campaign.err.includes('in parallel; Ctrl-C'), 60_000);
     campaign.signalGroup('SIGINT');
     const { code } = await campaign.ended;
     const report = JSON.parse(campaign.out) as Report;

@@ -206,7 +206,7 @@ describe('through the CLI', () => {
       intact: true,
       requests: [{ commands: [{ type: 'CreateTenant', tenantId: 1 }, {}, {}] }],
     });
-    expect((await cli(['inspect', 'checkpoint', node])).out).toMatch(/none/);
+    expect((await cli(['inspect', 'checkpoint', node])).out).toMatch(/No checkpoints/);
     expect((await cli(['inspect', 'op', '999999', node])).code).toBe(1);
   });
 
@@ -217,7 +217,7 @@ describe('through the CLI', () => {
       env: { ...process.env, XDG_STATE_HOME: directory.path },
     });
     expect(out).toMatch(/7 +Eva/);
-    expect(err).toContain('help shows what is');
+    expect(err).toContain('Type help to list the commands');
     expect(code).toBe(1);
   });
 
@@ -297,7 +297,7 @@ it('a node that is killed comes back by itself, with the same state', async () =
 it('says what is wrong with a second cluster in the same place', async () => {
   const same = await cli(['dev', '--data-dir', dev.directory, '--base-port', String(await freeBasePort())]);
   expect(same.code).toBe(1);
-  expect(same.err).toMatch(/runs in .* already/);
+  expect(same.err).toMatch(/already running in /);
   const elsewhere = join(directory.path, 'other');
   const busy = await cli(['dev', '--data-dir', elsewhere, '--base-port', String(dev.basePort)]);
   expect(busy.code).toBe(1);

@@ -181,7 +181,7 @@ test('a backup of a running node begins another cluster, which has all of it and
     for (let replica = 0; replica < 3; replica++) {
       const config = join(elsewhere, `node-${replica}.json`);
       rmSync(join(elsewhere, `node-${replica}`), { recursive: true });
-      expect((await cli(['restore', part, '--config', config])).err).toContain('the copy is not whole');
+      expect((await cli(['restore', part, '--config', config])).err).toContain('the copy is incomplete');
       const restored = await cli(['restore', backup, '--config', config, '--json']);
       const { ok, stateHash } = JSON.parse(restored.out) as { ok: boolean; stateHash: string };
       expect(ok).toBe(true);

@@ -16,12 +16,12 @@ it('a command whose output does not fit onto the disk fails', async () => {
   try {
     // The last write is cut short, with no error: so does a disk that becomes full.
     const cut = await shell(`ulimit -f 1; ${help} > '${file}'`);
-    expect(cut).toEqual({ code: 1, err: expect.stringContaining('not whole: EFBIG') });
+    expect(cut).toEqual({ code: 1, err: expect.stringContaining('incomplete: EFBIG') });
     expect(readFileSync(file, 'utf8')).toMatch(/^Usage: /);
   } finally {
     directory.remove();
   }
-  expect(await shell(`${help} > /dev/full`)).toEqual({ code: 1, err: expect.stringContaining('not whole: ENOSPC') });
+  expect(await shell(`${help} > /dev/full`)).toEqual({ code: 1, err: expect.stringContaining('incomplete: ENOSPC') });
 });
 
 it('a reader that leaves early is no failure', async () => {

@@ -43,7 +43,7 @@ export class Diagram {
     this.sizer.append(this.canvas);
     this.box.append(this.sizer);
     const context = this.canvas.getContext('2d', { alpha: false });
-    if (context === null) throw new Error('this browser draws on no canvas');
+    if (context === null) throw new Error('this browser does not support the 2D canvas');
     this.context = context;
     this.palette = readPalette();
     this.underWay = new UnderWay(this.model);

@@ -42,7 +42,7 @@ function start(): void {
     picture.mark(model.events[row]?.atUs ?? 0);
   };
   const count = (): void => {
-    const omitted = data.omitted === 0 ? '' : `, ${data.omitted} earlier ones are not in this page`;
+    const omitted = data.omitted === 0 ? '' : `, ${data.omitted} earlier events omitted`;
     byId('count').textContent = `${diagram.shownCount} of ${model.events.length} events shown${omitted}`;
   };
   const diagram: Diagram = new Diagram({ model, box: byId('diagram'), filter: firstFilter, selectedChanged });

@@ -13,7 +13,7 @@ const kindTexts: { readonly [Kind in PageEvent['kind']]: string } = {
   'disk-failed': 'disk call failed',
   synced: 'synced to disk',
   timer: 'timer fires',
-  turn: 'turn',
+  turn: 'event-loop iteration',
   booted: 'power',
   opened: 'power',
   paused: 'power',
@@ -23,12 +23,12 @@ const kindTexts: { readonly [Kind in PageEvent['kind']]: string } = {
   returned: 'return',
   connection: 'connection',
   fault: 'fault',
-  journal: 'journal',
+  journal: 'log message',
   note: 'note',
   failure: 'failure',
 };
 
-const laneName = (model: Model, lane: number): string => model.lanes[lane] ?? 'everybody';
+const laneName = (model: Model, lane: number): string => model.lanes[lane] ?? 'cluster';
 
 function facts(pairs: readonly (readonly [string, string])[]): HTMLElement {
   const list = element('dl', {});
@@ -53,7 +53,7 @@ function messageFacts(model: Model, event: PageEvent): readonly (readonly [strin
     ['sent', sent === undefined ? '' : timeText(sent.atUs)],
     ['arrives', arrivals.length === 0 ? 'never' : arrivals.join(', ')],
     ['size', bytes === 0 ? '' : `${bytes} B`],
-    ['says', detail],
+    ['content', detail],
   ];
 }
 
@@ -96,10 +96,10 @@ export function showDetails(model: Model, row: number): void {
   byId('details').replaceChildren(
     element('h3', isFailure ? { class: 'bad' } : {}, text),
     facts([
-      ['what', kindTexts[kind]],
+      ['event', kindTexts[kind]],
       ['at', `${timeText(atUs)} s`],
-      ['who', message === null && lane >= 0 ? laneName(model, lane) : ''],
-      ['lasts', kind === 'fault' && number > 0 ? durationText(number) : ''],
+      ['actor', message === null && lane >= 0 ? laneName(model, lane) : ''],
+      ['duration', kind === 'fault' && number > 0 ? durationText(number) : ''],
       ...messageFacts(model, event),
       ['changes', state === null ? '' : changesOf(model, event)],
     ]),

@@ -167,7 +167,7 @@ export class RegisterPicture {
   }
 
   private drawStrip(picture: SVGElement, scale: (us: number) => number, widthPx: number): void {
-    picture.append(svg('text', { x: 4, y: stripPx / 2 + 4, class: 'name' }, 'by the log'));
+    picture.append(svg('text', { x: 4, y: stripPx / 2 + 4, class: 'name' }, 'log value'));
     const changes = this.data.changes.filter(({ register }) => register === this.register);
     const initial: RegisterChange = { register: this.register, atUs: 0, value: null, position: 0 };
     const values = [initial, ...changes];

@@ -55,7 +55,7 @@ test('replays the directory of a node to the state hash of that node', async () 
   const { page, complaints } = await browser.visit(`${status.adminUrl}/replay`, '#directory');
   await page.locator('#expected').fill(status.stateHash);
   await page.locator('#directory').setInputFiles(join(directory.path, 'node-0'));
-  expect(await verdict(page)).toEqual({ kind: 'good', text: 'The same state, to the bit.' });
+  expect(await verdict(page)).toEqual({ kind: 'good', text: 'The state hashes match.' });
   await expect(page.locator('#facts').textContent()).resolves.toContain(status.stateHash);
 
   // A hash may also be written down afterwards.

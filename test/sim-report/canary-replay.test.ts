@@ -45,5 +45,5 @@ test('the printed commands of a canary give the same traces again, of the run as
 test('only one canary is looked into at a time', () => {
   const { code, text } = type('kimberlite sim canaries --only 42,49 --seed 1');
   expect(code).not.toBe(0);
-  expect(text).toContain('name it with --only');
+  expect(text).toContain('Pass its id to --only');
 });

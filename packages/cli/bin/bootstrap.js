@@ -15,7 +15,7 @@ function requireNode() {
 }
 
 function install(is) {
-  note(`installing what is missing (pnpm ${pnpmVersion}, first run only; needs the network) …`);
+  note(`installing dependencies with pnpm ${pnpmVersion} (needs network access) …`);
   // Without a terminal pnpm would otherwise refuse to replace a node_modules of another shape.
   const flags = ['--frozen-lockfile', '--reporter=append-only', '--config.confirmModulesPurge=false'];
   // pnpm would otherwise run the root's `prepare` script, which calls this file again.
@@ -27,7 +27,7 @@ function install(is) {
     return;
   }
   throw new BootstrapError(
-    `Installing the dependencies failed (npx pnpm@${pnpmVersion} install ended with ${code}); the reason is above.`,
+    `Installing the dependencies failed (npx pnpm@${pnpmVersion} install exited with code ${code}); the reason is above.`,
     'The first start and every change of the lockfile need the npm registry. Check the connection\n' +
       '(`npm ping`; behind a proxy set HTTPS_PROXY, with a mirror set npm_config_registry) and run the command again.',
   );

@@ -24,7 +24,7 @@ export function run(command, args, { env = process.env }) {
   if (result.error !== undefined) {
     throw new BootstrapError(
       `Cannot run ${command}: ${result.error.message}.`,
-      'npm comes with Node; is it on the PATH?',
+      'Check that Node and npm are on the PATH.',
     );
   }
   if (result.signal !== null) return 128;

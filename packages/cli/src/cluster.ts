@@ -15,7 +15,7 @@ export async function connectTo(endpoints: Endpoints): Promise<Database> {
   } catch (error) {
     if (error instanceof KimberliteError && error.code === 'ConnectFailed') {
       const fix =
-        '`kimberlite dev` (`npm start` in a checkout) starts a local cluster; --endpoints or KIMBERLITE_ENDPOINTS names another one.';
+        'Start a local cluster with `kimberlite dev` (`npm start` in a checkout), or select another with --endpoints or KIMBERLITE_ENDPOINTS.';
       throw fail('ConnectFailed', error.message, fix);
     }
     throw error;
@@ -35,11 +35,11 @@ export async function withClient<T>(endpoints: Endpoints, work: (client: Databas
 /** A JSON argument, or all of stdin where it is `-`. Malformed JSON is wrong usage: nothing was sent. */
 export async function readArgument(context: Context, argument: string): Promise<unknown> {
   const text = argument === '-' ? textOf(await readWhole(context.stdin())) : argument;
-  if (text === null) throw new UsageFailure(`What came from stdin ${notText}`);
+  if (text === null) throw new UsageFailure(`The input on stdin ${notText}`);
   const value = parseJson(text);
   if (value.ok) return value.value;
   const where = argument === '-' ? 'stdin.' : 'the argument; in a shell, put JSON between single quotes.';
-  throw new UsageFailure(`${value.error}\nIt came from ${where}`);
+  throw new UsageFailure(`${value.error}\n` + `Check the JSON from ${where}`);
 }
 
 /** Anything goes to the SDK as it is: what is no command is rejected there, with the place in it that is wrong. */

@@ -22,7 +22,7 @@ export interface ClusterOptions {
 }
 
 export const withJson = (command: Command, prints = 'one JSON document'): Command =>
-  command.option('--json', `${prints} on stdout, nothing else there`);
+  command.option('--json', `print only ${prints} on stdout`);
 
 export const withCluster = (command: Command, prints?: string): Command =>
   withJson(command.option('--endpoints <list>', endpointsHelp), prints);

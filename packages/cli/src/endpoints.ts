@@ -6,7 +6,7 @@ import { UsageFailure } from './failure.ts';
 export type Endpoints = readonly string[];
 
 export const endpointsHelp =
-  'ws://host:port of one or more nodes, separated by commas (default: KIMBERLITE_ENDPOINTS, else the local dev cluster)';
+  'connect to these comma-separated ws://host:port endpoints (default: KIMBERLITE_ENDPOINTS, else the local dev cluster)';
 const devDirectory = '.kimberlite';
 const devBasePort = 7001;
 const devNodes = 3;
@@ -20,23 +20,25 @@ export function parseEndpoints(text: string, where: string): Endpoints {
     .split(',')
     .map((part) => part.trim())
     .filter((part) => part !== '');
-  if (parts.length === 0) throw new UsageFailure(`${where} names no endpoint. Example: ws://127.0.0.1:7001`);
+  if (parts.length === 0) throw new UsageFailure(`${where} contains no endpoint. Example: ws://127.0.0.1:7001`);
   return parts.map((part) => checkEndpoint(part, where));
 }
 
 function checkEndpoint(text: string, where: string): string {
   const wanted = 'Example: ws://127.0.0.1:7001';
   if (!/^wss?:\/\//i.test(text)) {
-    throw new UsageFailure(`${where}: "${text}" is no ws:// or wss:// URL. ${wanted}`);
+    throw new UsageFailure(`${where}: "${text}" is not a ws:// or wss:// URL. ${wanted}`);
   }
   let url: URL;
   try {
     url = new URL(text);
   } catch {
-    throw new UsageFailure(`${where}: "${text}" cannot be read as a URL. ${wanted}`);
+    throw new UsageFailure(`${where}: "${text}" is not a valid URL. ${wanted}`);
   }
   if (url.username !== '' || url.password !== '' || url.pathname !== '/' || url.search !== '' || url.hash !== '') {
-    throw new UsageFailure(`${where}: "${text}" has parts that an endpoint does not have. ${wanted}`);
+    throw new UsageFailure(
+      `${where}: "${text}" must not contain credentials, a path, a query or a fragment. ${wanted}`,
+    );
   }
   return url.href.replace(/\/$/, '');
 }

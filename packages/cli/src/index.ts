@@ -6,7 +6,7 @@ export type { ExecRow } from './commands/exec.ts';
 export type { QueryDocument } from './commands/query.ts';
 export type { StatusDocument } from './status-document.ts';
 
-/** The whole program: what `bin/kimberlite.js` runs with its arguments. */
+/** Runs the CLI and sets `process.exitCode`. `argv` holds the arguments after the program name. */
 export async function main(argv: readonly string[]): Promise<void> {
   const terminal = processTerminal();
   const code = await runCli(argv, {
@@ -20,6 +20,6 @@ export async function main(argv: readonly string[]): Promise<void> {
   const lost = terminal.lost();
   // The reader of a pipe may leave early (`| head`); that is no error of ours.
   if (lost === null || lost.code === 'EPIPE') return;
-  line(terminal.err, `${terminal.colors.red('error:')} The output is not whole: ${lost.message}`);
+  line(terminal.err, `${terminal.colors.red('error:')} The output is incomplete: ${lost.message}`);
   if (code === 0) process.exitCode = 1;
 }

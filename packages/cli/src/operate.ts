@@ -18,7 +18,7 @@ export async function statusOf(endpoints: Endpoints): Promise<StatusDocument> {
   throw fail(
     'ConnectFailed',
     `No node answered at ${endpoints.join(', ')}.`,
-    'Name the client endpoints of nodes that run with --endpoints.',
+    'Pass the client endpoints of running nodes to --endpoints.',
   );
 }
 
@@ -32,7 +32,7 @@ export function newestOf(rows: readonly ReplicaRow[]): AnsweredRow {
 export async function askPrimary(endpoints: Endpoints, path: string): Promise<Answer> {
   const { cluster, primary, replicas } = await statusOf(endpoints);
   const row = replicas.find(({ replica }) => replica === primary);
-  if (row?.reachable !== true) return { ok: false, reason: 'there is no primary just now', again: true };
+  if (row?.reachable !== true) return { ok: false, reason: 'there is currently no primary', again: true };
   const { via, replica, adminUrl, versionNewest } = row;
   const problems = new Set<string>();
   // A balancer may pick a node that is down, so allow one attempt per member.
@@ -45,9 +45,9 @@ export async function askPrimary(endpoints: Endpoints, path: string): Promise<An
     if (result.type === 'answered') return JSON.parse(result.json) as Answer;
     if (result.type === 'unknown')
       return { ok: false, reason: `the primary did not answer at ${via}: ${result.reason}` };
-    problems.add(`${via} did not take the request: ${result.reason}`);
+    problems.add(`${via} did not accept the request: ${result.reason}`);
   }
-  if (adminUrl === null) return { ok: false, reason: 'the primary names no admin port', again: true };
+  if (adminUrl === null) return { ok: false, reason: 'the primary advertises no admin port', again: true };
   return askAdminPort(adminUrl, cluster, path, [...problems]);
 }
 

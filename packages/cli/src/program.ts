@@ -19,13 +19,13 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
     entries: [
       {
         name: 'dev',
-        summary: 'a local cluster in one terminal',
+        summary: 'run a local cluster in this terminal',
         load: async () => (await import('./commands/dev.ts')).addDev,
       },
-      { name: 'start', summary: 'one node', load: async () => (await import('./commands/start.ts')).addStart },
+      { name: 'start', summary: 'run one node', load: async () => (await import('./commands/start.ts')).addStart },
       {
         name: 'format',
-        summary: 'prepare a data directory, once',
+        summary: 'initialize a new data directory',
         load: async () => (await import('./commands/format.ts')).addFormat,
       },
       {
@@ -36,11 +36,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
     ],
   },
   {
-    title: 'Use it:',
+    title: 'Use a cluster:',
     entries: [
       {
         name: 'status',
-        summary: 'a row a node, and how many more may be lost',
+        summary: 'show node status and how many more failures the cluster tolerates',
         load: async () => (await import('./commands/status.ts')).addStatus,
       },
       {
@@ -55,47 +55,47 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
       },
       {
         name: 'watch',
-        summary: 'changes of a table as they commit',
+        summary: 'print changes as they commit',
         load: async () => (await import('./commands/watch.ts')).addWatch,
       },
       {
         name: 'tables',
-        summary: 'the tables there are',
+        summary: 'list tables',
         load: async () => (await import('./commands/tables.ts')).addTables,
       },
       {
         name: 'describe',
-        summary: 'columns, primary key and indexes of a table',
+        summary: "show a table's columns, primary key, indexes and projections",
         load: async () => (await import('./commands/tables.ts')).addDescribe,
       },
       {
         name: 'export',
-        summary: 'tables as JSON lines',
+        summary: 'export tables as JSON lines',
         load: async () => (await import('./commands/export.ts')).addExport,
       },
       {
         name: 'import',
-        summary: 'commands from JSON lines',
+        summary: 'import commands from JSON lines',
         load: async () => (await import('./commands/import.ts')).addImport,
       },
       {
         name: 'repl',
-        summary: 'an interactive prompt',
+        summary: 'open an interactive prompt',
         load: async () => (await import('./commands/repl.ts')).addRepl,
       },
     ],
   },
   {
-    title: 'Look closer:',
+    title: 'Operate and test:',
     entries: [
       {
         name: 'bench',
-        summary: 'load, then throughput and latency percentiles',
+        summary: 'measure throughput and latency',
         load: async () => (await import('./commands/bench.ts')).addBench,
       },
       {
         name: 'drill',
-        summary: 'practise failover on a cluster of its own',
+        summary: 'test failover under load',
         load: async () => (await import('./commands/drill.ts')).addDrill,
       },
       {
@@ -105,42 +105,42 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
       },
       {
         name: 'member',
-        summary: 'who belongs to the cluster: list, add, promote, replace, remove',
+        summary: 'list, add, promote, replace or remove cluster members',
         load: async () => (await import('./commands/member.ts')).addMember,
       },
       {
         name: 'recover',
-        summary: 'give an empty machine the place of a lost one',
+        summary: 'replace a node whose data is lost',
         load: async () => (await import('./commands/recover.ts')).addRecover,
       },
       {
         name: 'backup',
-        summary: 'copy the data of a node, also while it runs',
+        summary: 'back up a running or stopped node',
         load: async () => (await import('./commands/backup.ts')).addBackup,
       },
       {
         name: 'restore',
-        summary: 'begin a new cluster with a backup',
+        summary: 'create a new cluster from a backup',
         load: async () => (await import('./commands/restore.ts')).addRestore,
       },
       {
         name: 'fork',
-        summary: 'a scratch copy of the data, now or as it was',
+        summary: 'run a temporary copy of current or past data',
         load: async () => (await import('./commands/fork.ts')).addFork,
       },
       {
         name: 'inspect',
-        summary: 'look into a data directory',
+        summary: 'show the contents of a data directory',
         load: async () => (await import('./commands/inspect.ts')).addInspect,
       },
       {
         name: 'verify',
-        summary: 'check a data directory, byte by byte',
+        summary: 'check a data directory for damage',
         load: async () => (await import('./commands/verify.ts')).addVerify,
       },
       {
         name: 'sim',
-        summary: 'the deterministic simulator',
+        summary: 'run the deterministic simulator',
         load: async () => (await import('./commands/sim.ts')).addSim,
       },
     ],
@@ -153,10 +153,10 @@ const namedIn = (argv: readonly string[]): string | undefined => (argv[0] === 'h
 /** The whole list, with the one command `argv` names in full. */
 export async function buildProgram(context: Context, argv: readonly string[]): Promise<Command> {
   const program = new Command('kimberlite')
-    .description('A replicated, multi-tenant table store.')
+    .description('Run and use Kimberlite, a replicated, multi-tenant table store.')
     .version(version, '-V, --version', 'print the version')
-    .helpOption('-h, --help', 'how to use it')
-    .helpCommand('help [command]', 'how to use a command')
+    .helpOption('-h, --help', 'show this help')
+    .helpCommand('help [command]', 'show help for a command')
     .showSuggestionAfterError(true);
   const named = namedIn(argv);
   for (const { title, entries } of groups) {
@@ -174,11 +174,11 @@ export async function buildProgram(context: Context, argv: readonly string[]): P
 
 const startHere = `
 Start here:
-  $ kimberlite dev                     a cluster of three nodes in this terminal
-  $ kimberlite status                  in another one: how it is
-  $ kimberlite exec --help             how to write to it
+  $ kimberlite dev                     run three nodes in this terminal
+  $ kimberlite status                  check them from another terminal
+  $ kimberlite exec --help             learn how to write data
 
-Exit codes: 0 done, 1 the operation failed, 2 wrong usage.
+Exit codes: 0 success, 1 the operation failed, 2 wrong usage.
 `;
 
 /** A sentence may end a line, and a list is indented. Any other line ends where the source's did, which is not where the terminal's does. */
@@ -205,7 +205,7 @@ export async function runCli(argv: readonly string[], context: Context): Promise
     process.exitCode = 0;
     const program = await buildProgram(context, argv);
     if (argv.length === 0)
-      throw new UsageFailure(`Say what to do, as in: kimberlite dev\n\n${program.helpInformation()}`);
+      throw new UsageFailure(`Missing command. Example: kimberlite dev\n\n${program.helpInformation()}`);
     await program.parseAsync([...argv], { from: 'user' });
   } catch (error) {
     process.exitCode = explain(error, context, json);
@@ -213,7 +213,7 @@ export async function runCli(argv: readonly string[], context: Context): Promise
   return Number(process.exitCode);
 }
 
-const seeHelp = '`kimberlite --help` and `kimberlite <command> --help` show what there is.';
+const seeHelp = 'Run `kimberlite --help` or `kimberlite <command> --help` for usage.';
 
 function explain(thrown: unknown, context: Context, json: boolean): number {
   if (thrown instanceof CommanderError && thrown.exitCode === 0) return 0;

@@ -1,15 +1,15 @@
 import type { ClusterStatus, ReplicaStatus } from '@kimberlite/client';
 import { clusterHealth, primaryRow } from '@kimberlite/wire';
 
-/** One replica in `status --json`: its own row and how far it is behind, or all we know of one that did not answer. */
+/** One replica in `status --json`. `lag` is in ops, and is null if the replica is unreachable. */
 export type ReplicaRow = ReplicaStatus & { readonly lag: number | null };
 
 export interface StatusDocument {
   readonly cluster: string;
   readonly view: number;
-  /** Null while nobody is primary in normal status. */
+  /** The primary's replica number, or null if no primary is in normal status. */
   readonly primary: number | null;
-  /** How many more nodes may be lost before writes stop; 0 too when they have stopped already. */
+  /** How many more nodes can fail without stopping writes. Also 0 if writes have already stopped. */
   readonly canLose: number;
   /** Whether the primary is in contact with enough voters to commit. An isolated primary keeps its role. */
   readonly hasQuorum: boolean;

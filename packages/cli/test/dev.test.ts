@@ -93,7 +93,7 @@ describe('what a start of dev finds', () => {
     expect(code(() => wipe(root))).toBe('DataDirectoryDamaged');
     writeCluster(root, cluster);
     const lock = await lockDirectory(join(root, 'node-0'));
-    await expect(requireStopped(root, false)).rejects.toThrow(/A node runs on .*node-0/);
+    await expect(requireStopped(root, false)).rejects.toThrow(/A node is running on .*node-0/);
     if (lock.ok) setTimeout(() => void lock.value.release(), 50);
     await requireStopped(root, true);
   });
@@ -159,7 +159,7 @@ it('a fork leaves a directory alone in which another one is being prepared', asy
   makeNodes(0);
   const lock = takeLock(root);
   const { err } = await run(['fork', join(root, 'nowhere'), '--data-dir', root, '--base-port', '21001']);
-  expect(err).toContain('runs in');
+  expect(err).toContain('already running in');
   expect(readdirSync(root)).toEqual(['cluster.json', 'dev.lock', 'node-0']);
   lock.release();
 });

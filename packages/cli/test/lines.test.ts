@@ -66,7 +66,7 @@ it('a table is described with what is derived from it, and a query says how it f
   expect(out).toContain('perRaw');
   expect((await on('describe', 'perRaw')).err).toContain('a projection of the table "values"');
   const query = { tenantId: 1, table: 'values', where: { raw: null }, explain: true };
-  expect((await on('query', JSON.stringify(query))).err).toContain('Found by the index byRaw: 1 looked at');
+  expect((await on('query', JSON.stringify(query))).err).toContain('Found by the index byRaw: 1 examined');
 });
 
 it('a script at the prompt runs to its end or to exit, and says by its exit code whether all went well', async () => {
@@ -111,7 +111,7 @@ it('an import whose index failed behind it says so, and again when it is gone on
   for (const more of [[], ['--resume']]) {
     const ran = await on('import', 'slots.jsonl', ...more);
     expect(ran.code).toBe(1);
-    expect(ran.err).toMatch(/All lines are in, but the index "by_slot" was given up/);
+    expect(ran.err).toMatch(/All lines were imported, but the index "by_slot" was given up/);
   }
 });
 
@@ -158,7 +158,7 @@ describe('export and import', () => {
     expect(perRaw).toMatchObject({ rows: [{ raw: null }, { raw: 'AAEC/w==', rows: 1_666, highest: 2_498 }] });
 
     const again = await on('import', 'all.jsonl');
-    expect(again.err).toContain('2505 lines are in; 5 of them were there already');
+    expect(again.err).toContain('2505 lines imported; 5 already existed');
   });
 
   it('carry what a tenant may have and keep, also where it has more or writes faster than it may', async () => {
@@ -207,7 +207,7 @@ describe('export and import', () => {
     expect((await on('import', 'some.jsonl')).err).toContain('Line 5');
     // Which tenants those were is known behind the interruption too.
     write({ type: 'CreateTenant', tenantId: 3, name: 'third' });
-    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('7 lines are in; 1 of them');
+    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('7 lines imported; 1 already existed');
     const select = ['tenantId', 'quotaRows', 'retainSeconds'];
     const { out } = await on('query', JSON.stringify({ tenantId: 0, table: '$tenants', select }), '--json');
     expect(JSON.parse(out)).toMatchObject({
@@ -260,8 +260,10 @@ describe('export and import', () => {
     expect((await on('export', 'value', '--out', 'all.jsonl')).err).toContain('There is no table "value"');
     expect((await on('export', 'values', '--out', 'all.jsonl')).code).toBe(0);
     // Nor is anybody sent back and forth between a file that is complete and --resume.
-    expect((await on('export', '--out', 'all.jsonl')).err).toMatch(/exists already\.\nName another file/);
-    expect((await on('export', '--out', 'all.jsonl', '--resume')).err).toContain('To begin anew, name another file');
+    expect((await on('export', '--out', 'all.jsonl')).err).toMatch(/already exists\.\nChoose another file/);
+    expect((await on('export', '--out', 'all.jsonl', '--resume')).err).toContain(
+      'omit --resume and choose another file',
+    );
   });
 
   it('an export ends when its reader has left', async () => {
@@ -280,7 +282,7 @@ describe('export and import', () => {
     expect(first.err).toContain('--resume');
     // A page that was cut short.
     writeFileSync(join(directory, 'part.jsonl'), `${inFile('part.jsonl')}{"type":"Ups`);
-    expect((await on('export', '--out', 'part.jsonl')).err).toMatch(/exists already.*--resume/s);
+    expect((await on('export', '--out', 'part.jsonl')).err).toMatch(/already exists.*--resume/s);
     expect((await on('export', '--out', 'part.jsonl', '--resume')).code).toBe(0);
     expect(inFile('part.jsonl')).toBe(inFile('whole.jsonl'));
     expect(existsSync(join(directory, 'part.jsonl.progress'))).toBe(false);
@@ -292,8 +294,8 @@ describe('export and import', () => {
     expect((await on('export', '--out', 'all.jsonl')).code).toBe(0);
     const whole = inFile('all.jsonl');
     writeFileSync(join(directory, 'all.jsonl'), `${whole}{}`);
-    expect((await on('import', 'all.jsonl')).err).toContain('go on with --resume');
-    expect((await on('export', '--out', 'all.jsonl')).err).toMatch(/exists already\.\nName another file/);
+    expect((await on('import', 'all.jsonl')).err).toContain('continue with --resume');
+    expect((await on('export', '--out', 'all.jsonl')).err).toMatch(/already exists\.\nChoose another file/);
     expect((await on('export', '--out', 'all.jsonl', '--resume')).err).toContain('No interrupted export');
     expect(inFile('all.jsonl')).toBe(`${whole}{}`);
 
@@ -316,10 +318,10 @@ describe('export and import', () => {
     expect(JSON.parse(failed.out)).toMatchObject({ ok: false, error: { code: 'TypeMismatch', line: 3 } });
     writeFileSync(join(directory, 'some.jsonl'), [row(1), '', row(2), row(4)].join('\n'));
     const before = hash();
-    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('4 lines are in');
+    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('4 lines imported');
     expect(hash()).not.toBe(before);
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('No interrupted import');
-    expect((await on('import', 'nowhere.jsonl')).err).toContain('There is no');
+    expect((await on('import', 'nowhere.jsonl')).err).toContain('nowhere.jsonl does not exist');
   });
 
   // Those behind it were under way by then. To send them again was an error at each, with the advice to correct it.
@@ -334,7 +336,7 @@ describe('export and import', () => {
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('Line 4');
     // That one is taken out: the others move up.
     write(1, 2, 3, 5, 6, 7);
-    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('6 lines are in');
+    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('6 lines imported');
     const { out } = await on(
       'query',
       '{"tenantId":1,"table":"values","where":{"id":{"gt":0}},"select":["id"]}',
@@ -349,7 +351,7 @@ describe('export and import', () => {
     const texts = ['a\u2028b', 'c\u2029\u0085d', 'Köln'];
     const lines = texts.map((text) => JSON.stringify({ type: 'Insert', tenantId: 1, table: 'notes', row: { text } }));
     writeFileSync(join(directory, 'notes.jsonl'), `\ufeff${lines.join('\r\n')}\r\n`);
-    expect((await on('import', 'notes.jsonl')).err).toContain('3 lines are in');
+    expect((await on('import', 'notes.jsonl')).err).toContain('3 lines imported');
     const { out } = await on('query', '{"tenantId":1,"table":"notes"}', '--json');
     expect(JSON.parse(out)).toMatchObject({ rows: texts.toSorted().map((text) => ({ text })) });
     writeFileSync(join(directory, 'latin1.jsonl'), Buffer.from(lines.join('\n'), 'latin1'));
@@ -366,8 +368,8 @@ describe('export and import', () => {
     writeFileSync(join(directory, 'some.jsonl'), [row(1), row('two')].join('\n'));
     // In the way, also of a root user.
     for (const name of ['many', 'some']) mkdirSync(join(directory, `${name}.jsonl.progress.new`));
-    expect((await on('import', 'many.jsonl')).err).toContain('8200 lines are in');
-    const byHand = 'Correct it, and import what is behind line 1.';
+    expect((await on('import', 'many.jsonl')).err).toContain('8200 lines imported');
+    const byHand = 'Correct it, and import the lines after line 1.';
     expect((await on('import', 'some.jsonl')).err).toMatch(new RegExp(`Line 2: .*${byHand}`, 's'));
     const stdin = `${row(1)}\n{`;
     const piped = await run(['import', '-', '--endpoints', server.endpoint], { directory, stdin });
@@ -380,7 +382,7 @@ describe('export and import', () => {
       JSON.stringify({ type: 'Upsert', tenantId: 1, table: 'values', row: { id } }),
     );
     writeFileSync(join(directory, 'many.jsonl'), lines.join('\n'));
-    expect((await interrupted(on('import', 'many.jsonl'))).err).toContain('go on with --resume');
+    expect((await interrupted(on('import', 'many.jsonl'))).err).toContain('continue with --resume');
     expect((await on('import', 'many.jsonl', '--resume')).code).toBe(0);
     const counted = await on('query', '{"tenantId":1,"table":"$tables"}', '--json');
     expect(JSON.parse(counted.out)).toMatchObject({ rows: [{ rows: 5_001 }] });

@@ -79,5 +79,5 @@ it('nobody is made to hand over for the sake of a node that has no vote', async 
   await ask('member', 'add', '--config', configOf(1, 2), '--endpoints', endpoint);
   await start(configOf(1, 2));
   const { error } = (await ask('transfer', '--to', '1', '--endpoints', endpoint)) as { error: { message: string } };
-  expect(error.message).toMatch(/has no vote.*member promote 1/s);
+  expect(error.message).toMatch(/is not a voter.*member promote 1/s);
 }, 60_000);

@@ -60,7 +60,7 @@ describe('statements', () => {
   ])('%s has more in it than can be done', (text) => {
     expect(parseStatement(text, 1)).toMatchObject({
       type: 'mistake',
-      message: expect.stringContaining('does not know'),
+      message: expect.stringContaining('Unexpected argument'),
     });
   });
 

@@ -93,7 +93,7 @@ describe('a failed run', () => {
     const healed = collecting();
     expect(replaySchedule(healed.context, `${base}.json`, sound, {})).toBe(0);
     expect(healed.out()).toMatch(
-      /^✓ passed\ntrace [0-9a-f]{16}, not [0-9a-f]{16} in the file\nthe file has persistence/,
+      /^✓ passed\ntrace [0-9a-f]{16}, not [0-9a-f]{16} in the file\nthe file expects persistence/,
     );
   });
 });
@@ -102,7 +102,7 @@ test('a run that passes the second time says so', async () => {
   const { context, err } = collecting();
   const failing = { seed: 1, options: { nodes: 3, seconds: 1, faults: [] }, execute: sound, replay: '' };
   await reportFailure(context, failing, { out: 'none' });
-  expect(err()).toContain('seed 1 passed this time');
+  expect(err()).toContain('seed 1 passed when repeated');
 });
 
 test('a failure that only the seed shows is told as it was, not as the run that its list of faults gives', async () => {
@@ -110,7 +110,7 @@ test('a failure that only the seed shows is told as it was, not as the run that 
   const onlyDrawn: Execute = (seed, options) => (options.script === undefined ? sick : sound)(seed, options);
   const failing = { seed: 7, options: { nodes: 3, seconds: 1, faults: [] }, execute: onlyDrawn, replay: '' };
   await reportFailure(context, failing, { out: 'drawn', shrinkSeconds: 0 });
-  expect(err()).toMatch(/another run \(passes\): only the seed shows this failure\n/);
+  expect(err()).toMatch(/a different result \(passes\); use the seed to reproduce this failure\n/);
   expect(err()).toMatch(/ {2}0\.\d{6} failure persistence: .*\ntrace: .*seed-7-persistence\.txt/);
   expect(readdirSync(join(directory, 'drawn'))).toEqual(['seed-7-persistence.txt']);
 });
@@ -126,6 +126,6 @@ describe('kimberlite sim --replay', () => {
     writeFileSync(join(directory, 'bad.json'), '{"format": "kimberlite-schedule-1", "seed": "x"}');
     const { code, err } = await run(['sim', '--replay', 'bad.json'], { directory });
     expect(code).toBe(1);
-    expect(err).toContain('is no schedule of a run: seed is not a whole number');
+    expect(err).toContain('is not a valid schedule: seed is not a whole number');
   });
 });

@@ -2,8 +2,8 @@ import { script } from './script.ts';
 import { style } from './style.ts';
 
 /**
- * The page a node serves at `/`, complete in itself: no file beside it, nothing fetched from elsewhere. It asks its own
- * node for `/status`, learns from the answer where the other members' admin ports are, and asks those too.
+ * The self-contained HTML page that a node serves at `/`. It polls that node's `/status`, then the admin ports of
+ * the other members listed there.
  */
 export const dashboardPage: string = `<!doctype html>
 <html lang="en">
@@ -18,7 +18,7 @@ export const dashboardPage: string = `<!doctype html>
 <body>
 <header>
 <h1>Kimberlite</h1>
-<p id="summary" role="status" aria-live="polite">Asking this node…</p>
+<p id="summary" role="status" aria-live="polite">Loading status…</p>
 </header>
 <main>
 <ul id="warnings" aria-label="Warnings"></ul>
@@ -34,7 +34,7 @@ export const dashboardPage: string = `<!doctype html>
 <tbody id="replicas"></tbody>
 </table>
 <p id="seen" class="quiet"></p>
-<noscript><p>This page asks the nodes with JavaScript. Without it, see <a href="/status">/status</a>.</p></noscript>
+<noscript><p>This page needs JavaScript. Without it, see <a href="/status">/status</a>.</p></noscript>
 </main>
 <footer class="quiet">
 <a href="/status">status</a> <a href="/metrics">metrics</a> <a href="/readyz">readyz</a> <a href="/replay">replay a log</a>

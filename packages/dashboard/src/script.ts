@@ -35,14 +35,14 @@ function divergent(rows) {
 }
 
 // A primary that lost the others goes on calling itself one, and a backup goes on waiting for it.
-const fewer = 'less than a majority: writes wait, unless more are up that this browser cannot reach';
+const fewer = 'less than a majority: writes wait, unless this browser cannot reach some running nodes';
 
 /** An admin port is often closed to this browser while the node behind it works: that it is silent here says little. */
 function withoutPrimary(rows, normal, quorum) {
   const latest = normal.sort((a, b) => b.view - a.view)[0];
   const answers = !latest || latest.primary === undefined || rows.some((row) => row && row.replica === latest.primary);
-  if (answers) return ['bad', 'No primary: nothing commits now.'];
-  const silent = 'Replica ' + latest.primary + ' should be primary in view ' + latest.view + ', and does not answer this browser';
+  if (answers) return ['bad', 'No primary: writes cannot commit.'];
+  const silent = 'Replica ' + latest.primary + ' should be primary in view ' + latest.view + ', but does not answer this browser';
   if (normal.length < quorum) return ['wait', silent + '; ' + normal.length + ' of ' + rows.length + ' are normal, ' + fewer + '.'];
   return ['wait', silent + ': it is down, or its admin port cannot be reached from here.'];
 }
@@ -59,13 +59,13 @@ function summarize(rows, count) {
   const primary = rows.filter((row) => row?.status === 'normal' && row.role === 'primary').sort((a, b) => b.view - a.view)[0];
   const quorum = Math.floor(count / 2) + 1;
   const bad = divergent(rows);
-  if (bad !== null) return ['bad', 'State hashes differ at op ' + bad + ': whoever is wrong steps aside within seconds. If this stays, stop writing and look at the logs.'];
+  if (bad !== null) return ['bad', 'State hashes differ at op ' + bad + ': the diverged replica should be quarantined within seconds. If this persists, stop writing and check the logs.'];
   if (!primary || normal.some((row) => row.view > primary.view)) return withoutPrimary(rows, normal, quorum);
   // A version 1 primary gives no verdict.
   const writes = primary.health?.writes;
   if (writes?.problem) return ['bad', 'Writes cannot commit: ' + writes.problem + '.'];
   const canLose = writes ? Math.min(writes.canLose, Math.max(0, normal.length - quorum)) : normal.length - quorum;
-  const more = canLose < 0 ? fewer : canLose === 0 ? 'no more node may be lost' : canLose === 1 ? 'one more node may be lost' : canLose + ' more nodes may be lost';
+  const more = canLose < 0 ? fewer : canLose === 0 ? 'writes will stop if another node fails' : canLose === 1 ? 'one more node can fail' : canLose + ' more nodes can fail';
   return [canLose <= 0 && count > 1 ? 'wait' : 'good', 'Replica ' + primary.replica + ' is primary in view ' + primary.view + '; ' + normal.length + ' of ' + count + ' are normal, ' + more + '.'];
 }
 
@@ -108,7 +108,7 @@ function draw(seats, head) {
     cell(line, 'Replica', replica + (address ? ' · ' + address : ''), '', 'th');
     if (!row) {
       cell(line, 'Role', '–');
-      cell(line, 'Status', member && member.adminUrl ? 'not reachable from this browser' : 'never met', 'bad');
+      cell(line, 'Status', member && member.adminUrl ? 'not reachable from this browser' : 'admin address unknown', 'bad');
       for (const label of ['Reaches', 'View', 'Op', 'Commit', 'Behind', 'State hash', 'Clock', 'Disk', 'Version']) cell(line, label, '–');
     } else {
       cell(line, 'Role', row.role || '–', row.role === 'primary' ? condition(row)[0] : '');
@@ -169,7 +169,7 @@ async function look() {
   draw(seats, Math.max(...seats.map(({ row }) => row ? row.commit : 0)));
   const voting = seats.filter(({ replica }) => mine.voters.includes(replica)).map(({ row }) => row);
   tell(...summarize(voting, voting.length));
-  byId('seen').textContent = timeNow() + ', asked through replica ' + mine.replica + '.';
+  byId('seen').textContent = timeNow() + ', via replica ' + mine.replica + '.';
 }
 
 async function loop() {

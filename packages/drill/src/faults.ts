@@ -81,7 +81,7 @@ export const pausePrimary: Inject = async (stage) => {
     const last = probe.askAll();
     await cluster.signal(primary, 'SIGCONT');
     await waitFor(
-      `an answer or a refusal, from the woken node ${primary}, to all that waited for it`,
+      `resumed node ${primary} to answer or refuse all pending queries`,
       async () => !probe.waits(last) || undefined,
       stage,
     );
@@ -110,7 +110,11 @@ async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number 
   const { cluster } = stage;
   for (let attempt = 1; attempt <= stopAttemptsMax; attempt++) {
     const primary = await cluster.primary();
-    await waitFor('a probe at the primary', async () => probeAt(stage, primary).connected || undefined, stage);
+    await waitFor(
+      'the probe to connect to the primary',
+      async () => probeAt(stage, primary).connected || undefined,
+      stage,
+    );
     const others = cluster.members.map((member) => member.replica).filter((replica) => replica !== primary);
     try {
       await Promise.all(others.map((replica) => cluster.signal(replica, 'SIGSTOP')));

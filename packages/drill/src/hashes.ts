@@ -1,10 +1,10 @@
-/** The state hash of each replica, by replica, all at one op. */
+/** The state hashes of all replicas at the same op, in replica order. */
 export interface HashesAtOp {
   readonly op: number;
   readonly hashes: readonly string[];
 }
 
-/** The part of a status row that says what a replica's state is, and whether it is done for now. */
+/** The status fields needed to compare a replica's state and to check that it is idle. */
 export interface HashStatus {
   readonly status: string;
   readonly op: number;
@@ -12,7 +12,10 @@ export interface HashStatus {
   readonly stateHashOp: number;
 }
 
-/** Undefined: nothing to say yet. A replica is missing or still opens its log, the ops differ, or work goes on. */
+/**
+ * Returns the hashes once all replicas are idle, or have diverged, at the same op. Returns undefined if a replica
+ * is unreachable, still opening its log, at a different op or still busy.
+ */
 export function compareHashes(rows: readonly (HashStatus | undefined)[]): HashesAtOp | undefined {
   const present = rows.flatMap((row) => (row === undefined || row.stateHash === '' ? [] : [row]));
   const [first] = present;

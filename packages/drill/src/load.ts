@@ -6,10 +6,10 @@ export interface Recorded {
   readonly kind: 'insert' | 'write' | 'read';
   /** Register name, or the id of an inserted row. */
   readonly key: string;
-  /** What was written, or what the read returned; null: no row. */
+  /** The value written or read. Null if a read found no row or failed. */
   readonly value: number | null;
   readonly invokedAt: number;
-  /** Infinity: no answer is known. */
+  /** When the call returned, or Infinity if its outcome is unknown. */
   readonly returnedAt: number;
   readonly outcome: 'ok' | 'not-applied' | 'unknown';
   /** Position of an acknowledged write. */
@@ -24,22 +24,22 @@ const errorOf = (error: unknown): { code?: string; error: string } =>
 
 export interface LoadOptions {
   readonly endpoints: readonly string[];
-  /** SDK clients, each with a session of its own. */
+  /** Number of SDK clients, each with its own session. */
   readonly clients: number;
   /** Calls each client keeps in flight. */
   readonly concurrency: number;
   readonly registers: number;
-  /** Made for the drill: nobody else may write there. */
+  /** The drill's tenant. No other client may write to it. */
   readonly tenantId: number;
-  /** Gives up on connecting. */
+  /** Aborts connection attempts. */
   readonly signal?: AbortSignal;
 }
 
 export const registerName = (index: number): string => `r${index}`;
 
 /**
- * Several SDK clients that insert rows, write and read registers, and remember everything they were told.
- * Every value is written once, so that a value read names the write it came from.
+ * Runs SDK clients that insert rows, write and read registers, and record every result. Each value is written once,
+ * so a read identifies the write that it observed.
  */
 export class Load {
   readonly history: Recorded[] = [];
@@ -57,7 +57,10 @@ export class Load {
     return this.history.filter(({ outcome }) => outcome === 'ok').length;
   }
 
-  /** Moments at which writes were acknowledged, ascending. Reads may go on while writes wait. */
+  /**
+   * Times at which writes were acknowledged, in ascending milliseconds. Excludes reads, which may succeed while
+   * writes stall.
+   */
   get writtenAt(): number[] {
     return this.history.flatMap((call) => (call.kind !== 'read' && call.outcome === 'ok' ? [call.returnedAt] : []));
   }
@@ -88,7 +91,7 @@ export class Load {
     );
   }
 
-  /** Lets the calls in flight end; their outcomes are recorded. */
+  /** Stops the load and waits for calls in flight, recording their outcomes. */
   async stop(): Promise<void> {
     this.running = false;
     await Promise.all(this.loops);
@@ -99,7 +102,7 @@ export class Load {
     await Promise.all(this.clients.map((client) => client.close()));
   }
 
-  /** Registers with an acknowledged write that began after `at`. */
+  /** Counts the registers with an acknowledged write that began after `at`, in milliseconds. */
   writtenSince(at: number): number {
     const names = new Set<string>();
     // In the order of return: what returned before `at` began before it, and so did all that lies in front of it.
@@ -121,7 +124,7 @@ export class Load {
 
   private first(): Database {
     const [db] = this.clients;
-    if (db === undefined) throw new Error('prepare() comes first');
+    if (db === undefined) throw new Error('call prepare() first');
     return db;
   }
 

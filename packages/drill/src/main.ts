@@ -10,20 +10,20 @@ import { isScenario, scenarios, workloads } from './scenario.ts';
 
 const usage = `usage: node packages/drill/dist/main.js SCENARIO [options]
 
-A failover drill: a cluster of real processes under load, faults from outside, and in the end a verdict on
-everything the clients were told.
+Run a failover drill: start a cluster, apply load, inject faults with signals, then check
+every result that the clients received.
 
 scenarios: ${Object.keys(scenarios).join(', ')}
-  --rounds N           faults to inject (default ${roundsDefault})
-  --nodes N            3 or 5 (default 3; kill-two needs 5)
-  --acknowledged N     acknowledged writes and reads, each, before and after every fault (default ${acknowledgedMinDefault})
-  --workload NAME      ${workloads.join(' or ')} (default plain); mixed uses transactions, watches, timers and locks too
-  --clients N          SDK clients (default 4)
-  --concurrency N      calls each keeps in flight (default 8)
-  --pause-ms N         how long a stopped process stays stopped at least
-  --bin FILE           the kimberlite.js to start nodes with (default: this repository's)
+  --rounds N           inject this many faults (default ${roundsDefault})
+  --nodes N            start 3 or 5 nodes (default 3; kill-two needs 5)
+  --acknowledged N     wait for N writes and N reads before and after each fault (default ${acknowledgedMinDefault})
+  --workload NAME      select ${workloads.join(' or ')} (default plain); mixed uses transactions, watches, timers and locks too
+  --clients N          run this many SDK clients (default 4)
+  --concurrency N      keep this many calls in flight per client (default 8)
+  --pause-ms N         pause a process for at least this long
+  --bin FILE           start nodes with this kimberlite.js (default: this repository's)
   --out DIR            keep data and node logs there (default: a temporary directory, removed after a pass)
-  --json               one JSON document on stdout`;
+  --json               print one JSON document on stdout`;
 
 function parse() {
   return parseArgs({
@@ -83,11 +83,11 @@ async function main(): Promise<number> {
   }
   const { nodesMin } = scenarios[name];
   if (numbers['nodes'] !== undefined && numbers['nodes'] < nodesMin) {
-    return misused(`${name} needs --nodes ${nodesMin}: fewer cannot go on after it`);
+    return misused(`${name} needs --nodes ${nodesMin}: a smaller cluster would lose its quorum`);
   }
   const bin = values.bin ?? join(dirname(fileURLToPath(import.meta.url)), '../../cli/bin/kimberlite.js');
   if (!existsSync(bin)) {
-    process.stderr.write(`there is no ${bin}; name one with --bin\n`);
+    process.stderr.write(`${bin} does not exist; pass the path of kimberlite.js to --bin\n`);
     return 2;
   }
   const abort = new AbortController();

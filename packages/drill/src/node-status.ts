@@ -1,6 +1,6 @@
 import type { StatusRow } from '@kimberlite/wire';
 
-/** What a node says of itself at its admin port, which it has. */
+/** A node's status, as served by its admin port. */
 export type NodeStatus = StatusRow & { readonly adminUrl: string };
 
 /** Undefined while the node does not answer. */

@@ -31,13 +31,13 @@ interface StatusWaiter {
 }
 
 /**
- * Asks one node, and only that one, for registers at the default consistency, whatever the node thinks of itself:
- * a client that has not heard of any other primary. A node that answers although it is no primary any more gives
- * itself away here (pitfall 41); an SDK client would long be somewhere else.
+ * Sends linearizable register reads to one fixed node, whatever its role. This detects a deposed primary that still
+ * answers queries (pitfall 41 in sim/PITFALLS.md). An SDK client would miss that, because it moves to the new
+ * primary.
  */
 export class Probe {
   readonly history: Recorded[] = [];
-  /** What the node said that no node may say. */
+  /** Protocol violations by the node. */
   readonly problems: string[] = [];
   private readonly endpoint: string;
   private readonly registers: number;
@@ -47,7 +47,7 @@ export class Probe {
   private waiters: StatusWaiter[] = [];
   private socket: WebSocket | null = null;
   private welcomed = false;
-  /** What the node has agreed on. */
+  /** The negotiated protocol version. */
   private version: number = protocolVersion;
   private timer: NodeJS.Timeout | null = null;
   private asked = 0;
@@ -66,25 +66,25 @@ export class Probe {
     }, probeEveryMs);
   }
 
-  /** True while the node can be asked. */
+  /** Whether the connection is open and the handshake is complete. */
   get connected(): boolean {
     return this.welcomed && this.socket?.readyState === WebSocket.OPEN;
   }
 
-  /** One query for every register, sent before this returns. Gives the number of the last. */
+  /** Sends one query per register immediately. Returns the number of the last query. */
   askAll(): number {
     for (let i = 0; i < this.registers; i++) this.ask();
     return this.asked;
   }
 
-  /** True while a query up to that number may still be answered. */
+  /** Whether any query up to this number is still pending. */
   waits(query: number): boolean {
     // In the order of asking: the first is the oldest.
     const [oldest] = this.open.keys();
     return oldest !== undefined && oldest <= query;
   }
 
-  /** The node's own status row, asked on this connection. Rejects when there is no answer in time. */
+  /** Requests the node's status on this connection. Rejects after `timeoutMs` milliseconds without an answer. */
   async status(timeoutMs: number): Promise<StatusRow> {
     let timer: NodeJS.Timeout | undefined;
     const answered = new Promise<StatusRow>((resolve, reject) => {
@@ -132,7 +132,7 @@ export class Probe {
   private forget(): void {
     this.welcomed = false;
     this.open.clear();
-    for (const { reject } of this.waiters) reject(new Error(`${this.endpoint} has gone`));
+    for (const { reject } of this.waiters) reject(new Error(`the connection to ${this.endpoint} closed`));
     this.waiters = [];
   }
 

@@ -11,16 +11,16 @@ import { waitFor } from './wait.ts';
 import { Waker } from './waker.ts';
 
 export interface ProcessClusterOptions {
-  /** The `kimberlite.js` whose `format` and `start` are run: the shipped one, or a patched copy's. */
+  /** Path of the `kimberlite.js` that formats and starts the nodes. */
   readonly bin: string;
   readonly nodes: number;
-  /** An empty directory: data, configuration and logs go below it. */
+  /** A new or empty directory for data, configuration files and logs. */
   readonly directory: string;
-  /** Further keys of every node's configuration. */
+  /** Additional configuration keys for every node. */
   readonly settings?: Readonly<Record<string, string | number>>;
-  /** Further variables of a node's environment. */
+  /** Returns additional environment variables for a node. */
   readonly environment?: (replica: number) => Readonly<Record<string, string>>;
-  /** Ends every wait. */
+  /** Aborts all waits. */
   readonly signal?: AbortSignal;
 }
 
@@ -67,8 +67,8 @@ function format(bin: string, config: string): Promise<void> {
 }
 
 /**
- * A cluster of real processes on loopback, started as an operator would start it. Faults come from outside:
- * signals. Owns the processes; `close` leaves none behind.
+ * Runs a cluster of real processes on loopback through the CLI, and injects faults with signals. `close` kills all
+ * its processes.
  */
 export class ProcessCluster implements StruckCluster {
   readonly members: readonly Member[];
@@ -124,11 +124,11 @@ export class ProcessCluster implements StruckCluster {
     return this.members.map((member) => `ws://127.0.0.1:${member.client}`);
   }
 
-  /** `bin`: of another build than the cluster's own. */
+  /** Starts a node. Pass `bin` to run a different build from the rest of the cluster. */
   start(replica: number, bin = this.options.bin): void {
     const member = this.member(replica);
     if (this.closed) throw new Error('the cluster is closed');
-    if (member.process !== null) throw new Error(`node ${replica} runs already`);
+    if (member.process !== null) throw new Error(`node ${replica} is already running`);
     const log = openSync(member.logFile, 'a');
     const child = spawn(process.execPath, [...heapFlags(), bin, 'start', '--config', member.config], {
       stdio: ['ignore', log, log, 'ipc'],
@@ -157,7 +157,7 @@ export class ProcessCluster implements StruckCluster {
   /** Sends the signal; for KILL, TERM and INT waits until the process is gone. */
   async signal(replica: number, signal: FaultSignal | 'SIGTERM' | 'SIGINT'): Promise<void> {
     const child = this.member(replica).process;
-    if (child === null) throw new Error(`node ${replica} does not run`);
+    if (child === null) throw new Error(`node ${replica} is not running`);
     if (signal === 'SIGSTOP' && child.pid !== undefined) this.waker.add(child.pid);
     if (signal === 'SIGSTOP' || signal === 'SIGCONT') child.kill(signal);
     if (signal === 'SIGCONT' && child.pid !== undefined) this.waker.delete(child.pid);
@@ -167,7 +167,7 @@ export class ProcessCluster implements StruckCluster {
     await gone;
   }
 
-  /** Undefined while the node does not answer. */
+  /** Returns the node's status, or undefined if it does not answer. */
   async status(replica: number): Promise<NodeStatus | undefined> {
     return askStatus(`http://127.0.0.1:${this.member(replica).admin}`);
   }
@@ -176,7 +176,7 @@ export class ProcessCluster implements StruckCluster {
     return Promise.all(this.members.map((member) => this.status(member.replica)));
   }
 
-  /** The replica that is normal and primary in the highest view. */
+  /** Waits for a primary in normal status, and returns the one with the highest view. */
   async primary(timeoutMs = 30_000): Promise<number> {
     return waitFor(
       'a primary in normal status',
@@ -186,14 +186,14 @@ export class ProcessCluster implements StruckCluster {
   }
 
   /**
-   * Waits until every node is normal and has applied the same op, and gives their state hashes. Hashes that differ at
-   * one op are given at once, whatever else goes on: waiting longer makes them no better.
+   * Waits until every node is normal and has applied the same op, and returns their state hashes. Returns immediately
+   * if hashes differ at the same op, because waiting cannot undo a divergence.
    */
   async settled(timeoutMs = 60_000): Promise<HashesAtOp> {
     let last: (NodeStatus | undefined)[] = [];
     try {
       return await waitFor(
-        'all nodes normal, with nothing left to apply',
+        'all nodes to be normal and to apply every op',
         async () => {
           last = await this.statuses();
           return compareHashes(last);
@@ -206,7 +206,7 @@ export class ProcessCluster implements StruckCluster {
     }
   }
 
-  /** The op at which all came to rest, and their hash; throws when there are two. */
+  /** Waits for the nodes to settle, and returns their op and state hash. Throws if the hashes differ. */
   async converged(timeoutMs = 60_000): Promise<{ op: number; hash: string }> {
     const found = await this.settled(timeoutMs);
     if (isDiverged(found)) throw new Error(`state hashes differ at one op: ${JSON.stringify(found)}`);
@@ -218,7 +218,7 @@ export class ProcessCluster implements StruckCluster {
     return readFileSync(this.member(replica).logFile, 'utf8').split('\n').slice(-lines).join('\n');
   }
 
-  /** Ends every process, however it is; none can be started any more. */
+  /** Kills every process, including paused ones. No node can be started afterwards. */
   async close(): Promise<void> {
     this.closed = true;
     await Promise.all(

@@ -1,13 +1,13 @@
 import type { KindVerdict } from './mixed/findings.ts';
 import type { DrillReport } from './scenario.ts';
 
-/** A report for a person: the verdict, the counts, the write gap, and a line for every problem. */
+/** Formats a report as text: the verdict, counts, write gap and one line per problem. */
 export function describeReport(report: DrillReport): string {
   const { writeGapMs: gap } = report;
   return [
     `${report.scenario}: ${report.verdict.toUpperCase()} after ${report.faults.length} faults`,
     `  acknowledged ${report.acknowledged} · lost ${report.lost} · duplicated ${report.duplicated} · unknown ${report.unknown} · not applied ${report.notApplied}`,
-    `  linearizable ${report.linearizable ? 'yes' : 'NO'} (${report.probeReads} reads straight from single nodes among them)`,
+    `  linearizable ${report.linearizable ? 'yes' : 'NO'} (including ${report.probeReads} direct reads from individual nodes)`,
     `  write gap: median ${gap.p50.toFixed(0)} ms, worst ${gap.max.toFixed(0)} ms`,
     ...report.kinds.map(describeKind),
     ...report.problems.map((problem) => `  ! ${problem}`),
@@ -16,5 +16,5 @@ export function describeReport(report: DrillReport): string {
 
 function describeKind({ kind, violations, seen }: KindVerdict): string {
   const counts = Object.entries(seen).map(([name, count]) => `${name} ${count}`);
-  return `  ${kind} ${violations === 0 ? 'kept' : `BROKEN, ${violations} times`}: ${counts.join(' · ')}`;
+  return `  ${kind} ${violations === 0 ? 'passed' : `FAILED, ${violations} violation(s)`}: ${counts.join(' · ')}`;
 }

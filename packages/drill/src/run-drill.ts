@@ -15,11 +15,25 @@ import {
 } from './scenario.ts';
 
 export interface DrillOptions extends Omit<ScenarioOptions, 'directory' | 'nodes' | 'rounds' | 'acknowledgedMin'> {
-  /** Default: as few as the scenario can do with. */
+  /**
+   * Number of nodes.
+   * @default the scenario's `nodesMin`
+   */
   readonly nodes?: number;
+  /**
+   * Number of faults to inject.
+   * @default 3
+   */
   readonly rounds?: number;
+  /**
+   * Number of acknowledged writes, and of reads, to wait for before and after each fault.
+   * @default 1000
+   */
   readonly acknowledgedMin?: number;
-  /** Empty or new: data and node logs go there and stay. Default: a temporary directory, removed after a pass. */
+  /**
+   * A new or empty directory in which to keep data and node logs.
+   * @default a temporary directory, removed after a pass
+   */
   readonly out?: string;
 }
 
@@ -28,12 +42,12 @@ export const acknowledgedMinDefault = 1000;
 
 const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-/** The drill could not be held: there is no verdict. */
+/** Thrown when a drill cannot run, so there is no verdict. */
 export class DrillError extends Error {
   override readonly name = 'DrillError';
 }
 
-/** One drill in a directory of its own. `kept`: where data and node logs are, null when they are gone. */
+/** Runs one drill on a new cluster. `kept` is the directory with data and node logs, or null if it was removed. */
 export async function runDrill(
   name: ScenarioName,
   options: DrillOptions,
@@ -56,16 +70,24 @@ export async function runDrill(
       keep = out !== undefined;
       throw error;
     }
-    throw new DrillError(`the drill ${name} could not be held: ${reasonOf(error)}\nData and node logs: ${directory}`);
+    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}\nData and node logs: ${directory}`);
   } finally {
     if (!keep) rmSync(directory, { recursive: true, force: true });
   }
 }
 
 export interface RunningDrillOptions extends Omit<RoundsOptions, 'rounds' | 'acknowledgedMin'> {
-  /** Of one or more nodes of the cluster. */
+  /** Client endpoints of one or more nodes of the cluster. */
   readonly endpoints: readonly string[];
+  /**
+   * Number of faults to inject.
+   * @default 3
+   */
   readonly rounds?: number;
+  /**
+   * Number of acknowledged writes, and of reads, to wait for before and after each fault.
+   * @default 1000
+   */
   readonly acknowledgedMin?: number;
 }
 
@@ -74,8 +96,8 @@ const tenantIdMin = 1_000_000_000;
 const cleanUpMsMax = 10_000;
 
 /**
- * One drill on a cluster that runs already, in a tenant of its own. `keptTenant`: what was written there stays after a
- * failure, to be looked at; null when it is gone.
+ * Runs one drill on a running cluster, in a new tenant. After a failure the tenant is kept for inspection and
+ * `keptTenant` is its id. Otherwise `keptTenant` is null.
  */
 export async function runDrillOnRunning(
   name: ScenarioName,
@@ -95,7 +117,7 @@ export async function runDrillOnRunning(
     return { report, keptTenant: isFailure ? tenantId : null };
   } catch (error) {
     if (signal?.aborted === true) throw error;
-    throw new DrillError(`the drill ${name} could not be held: ${reasonOf(error)}`);
+    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}`);
   } finally {
     if (hasBegun && !isFailure) await deleteTenant(endpoints, tenantId, onProgress);
   }
@@ -113,6 +135,6 @@ async function deleteTenant(
   } catch (error) {
     // The drill may have ended before there was one.
     if (error instanceof KimberliteError && error.code === 'TenantNotFound') return;
-    onProgress?.(`the drill's tenant ${tenantId} may still be there, and can be deleted: ${reasonOf(error)}`);
+    onProgress?.(`the drill's tenant ${tenantId} may still exist: ${reasonOf(error)}; remove it with DeleteTenant`);
   }
 }

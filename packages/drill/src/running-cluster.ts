@@ -55,7 +55,7 @@ export class RunningCluster implements StruckCluster {
       .map(strikable);
     if (members.length < nodesMin) {
       throw new Error(
-        `the cluster has ${members.length} voting nodes, and with fewer than ${nodesMin} cannot go on after it`,
+        `the cluster has ${members.length} voting nodes, but this scenario needs at least ${nodesMin} to keep a quorum`,
       );
     }
     // Nodes of one machine can share neither; those of several, or of containers, often have both in common.
@@ -76,7 +76,7 @@ export class RunningCluster implements StruckCluster {
     // Somebody else may have ended it, and it runs again since.
     if (!isNode(node)) node.pid = (await askStatus(node.adminUrl))?.pid ?? node.pid;
     const { pid } = node;
-    if (!isNode(node)) throw new Error(`node ${replica} does not run as process ${pid} any more`);
+    if (!isNode(node)) throw new Error(`node ${replica} is no longer running as process ${pid}`);
     if (this.closed) throw new Error('the drill is over');
     if (signal === 'SIGSTOP') {
       this.waker.add(pid);
@@ -86,7 +86,7 @@ export class RunningCluster implements StruckCluster {
     if (signal === 'SIGSTOP') return;
     this.waker.delete(pid);
     this.stopped.delete(node);
-    if (signal === 'SIGKILL') await waitFor(`the end of node ${replica}`, async () => !isNode(node) || undefined);
+    if (signal === 'SIGKILL') await waitFor(`node ${replica} to exit`, async () => !isNode(node) || undefined);
   }
 
   async restart(replicas: readonly number[]): Promise<void> {
@@ -117,7 +117,7 @@ export class RunningCluster implements StruckCluster {
       caughtUpAt ??= performance.now();
       return performance.now() - caughtUpAt < othersWriteMs ? undefined : { op: committed, hashes: [] };
     };
-    return waitFor('all nodes normal and caught up', look, this.patience(timeoutMs));
+    return waitFor('all nodes to be normal and caught up', look, this.patience(timeoutMs));
   }
 
   async close(): Promise<void> {
@@ -132,7 +132,7 @@ export class RunningCluster implements StruckCluster {
       const row = await askStatus(node.adminUrl);
       return row === undefined || row.pid === node.pid ? undefined : row.pid;
     };
-    const what = `node ${node.replica} to be started again, by what started it before or by you`;
+    const what = `node ${node.replica} to be restarted by its supervisor or by you`;
     node.pid = await waitFor(what, again, this.patience(restartMsMax));
   }
 
@@ -148,27 +148,26 @@ export class RunningCluster implements StruckCluster {
 }
 
 const notHere = (why: string): string =>
-  `the nodes are not all within reach of a signal (${why}): ` +
-  'run the drill on the machine that has all of them (Linux), outside of containers, as their user';
+  `cannot send signals to all nodes (${why}); run the drill on the Linux machine that hosts them all, outside containers, as the nodes' user`;
 
 type Reachable = Extract<ReplicaStatus, { reachable: true }>;
 
 function well(row: ReplicaStatus): Reachable {
   const { replica } = row;
   if (!row.reachable) {
-    throw new Error(`node ${replica} does not answer (${row.trouble}): a drill begins with all nodes up`);
+    throw new Error(`node ${replica} does not answer (${row.trouble}); start all nodes before the drill`);
   }
   if (row.status === 'normal') return row;
-  throw new Error(`node ${replica} is in status ${row.status}: a drill begins with all normal`);
+  throw new Error(`node ${replica} is in status ${row.status}; wait until all nodes are normal`);
 }
 
 function strikable({ replica, endpoint, adminUrl, dataDir, pid }: Reachable): RunningNode {
   if (endpoint === null || adminUrl === null) {
-    throw new Error(`node ${replica} names no client and admin port to be asked at`);
+    throw new Error(`node ${replica} must advertise both a client and an admin port`);
   }
   const node = { replica, endpoint, adminUrl, dataDir, pid };
   if (isNode(node)) return node;
-  throw new Error(notHere(`process ${pid} has no ${dataDir} open`));
+  throw new Error(notHere(`process ${pid} has no open file in ${dataDir}`));
 }
 
 /**

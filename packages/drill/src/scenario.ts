@@ -18,31 +18,47 @@ import { ProcessCluster } from './process-cluster.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { type FinalState, judge, type Verdict } from './verdict.ts';
 
-/** plain: inserts, and writes and reads of registers. mixed: transactions, watches, rows that expire and locks as well. */
+/**
+ * `plain` inserts rows and writes and reads registers. `mixed` adds transactions, watches, expiring rows and locks.
+ */
 export const workloads = ['plain', 'mixed'] as const;
 export type WorkloadName = (typeof workloads)[number];
 
-/** How it is done, on whatever cluster. */
+/** Options shared by drills on new and running clusters. */
 export interface RoundsOptions {
   readonly rounds: number;
-  /** Acknowledged writes and reads, each, before and after every fault. */
+  /** Number of acknowledged writes, and of reads, to wait for before and after each fault. */
   readonly acknowledgedMin: number;
+  /**
+   * Number of SDK clients.
+   * @default 4
+   */
   readonly clients?: number;
+  /**
+   * Number of calls that each client keeps in flight.
+   * @default 8
+   */
   readonly concurrency?: number;
-  /** Default `plain`. */
+  /**
+   * The operations that the clients run.
+   * @default 'plain'
+   */
   readonly workload?: WorkloadName;
-  /** How long a stopped process stays stopped at least. */
+  /**
+   * Minimum time that a process stays paused, in milliseconds.
+   * @default 10000 for `pause-primary`, 0 for `kill-primary`
+   */
   readonly pauseMs?: number;
-  /** One line for a person. */
+  /** Called with each line of progress output. */
   readonly onProgress?: (line: string) => void;
-  /** Ends the drill, with everything it started; its promise rejects with the signal's reason. */
+  /** Aborts the drill and stops everything it started. The drill rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
 export interface ScenarioOptions extends RoundsOptions {
-  /** The `kimberlite.js` to start nodes with. */
+  /** Path of the `kimberlite.js` that formats and starts the nodes. */
   readonly bin: string;
-  /** Empty or new; data, configurations and logs go below it. */
+  /** A new or empty directory for data, configuration files and logs. */
   readonly directory: string;
   readonly nodes: number;
 }
@@ -50,7 +66,7 @@ export interface ScenarioOptions extends RoundsOptions {
 export interface Fault {
   readonly kind: FaultKind;
   readonly replicas: readonly number[];
-  /** Longest interval around the fault without an acknowledged write, over all clients. */
+  /** Longest interval around the fault in which no client had a write acknowledged, in milliseconds. */
   readonly writeGapMs: number;
 }
 
@@ -58,17 +74,17 @@ export interface DrillReport extends Verdict {
   readonly scenario: ScenarioName;
   readonly writeGapMs: { readonly p50: number; readonly max: number };
   readonly faults: readonly Fault[];
-  /** Of all replicas, after the last round. */
+  /** The replicas' state hash after the last round. Empty if hashes were not compared. */
   readonly stateHash: string;
-  /** Answers from single nodes that were asked whatever they think of themselves. */
+  /** Number of reads answered to probes, which each query one node whatever its role. */
   readonly probeReads: number;
-  /** Of a mixed workload: what came of each kind of use. */
+  /** One verdict per feature of the mixed workload. Empty for the plain workload. */
   readonly kinds: readonly KindVerdict[];
 }
 
 interface Scenario {
   readonly inject: Inject;
-  /** Fewer cannot go on after the fault. */
+  /** The smallest cluster that the scenario supports. */
   readonly nodesMin: 3 | 5;
   readonly about: string;
 }
@@ -77,11 +93,11 @@ export const scenarios = {
   'kill-primary': {
     inject: pauseThenKill,
     nodesMin: 3,
-    about: 'kill -9 of the primary, after it was paused and deposed',
+    about: 'pause the primary until it is deposed, then kill -9 the new primary',
   },
-  'kill-all': { inject: killAll, nodesMin: 3, about: 'kill -9 of all nodes at once' },
-  'kill-two': { inject: killTwo, nodesMin: 5, about: 'kill -9 of the primary and the node after it, of five' },
-  'pause-primary': { inject: pausePrimary, nodesMin: 3, about: 'the primary stands still for ten seconds' },
+  'kill-all': { inject: killAll, nodesMin: 3, about: 'kill -9 all nodes at once' },
+  'kill-two': { inject: killTwo, nodesMin: 5, about: 'kill -9 the primary and the next node (needs five nodes)' },
+  'pause-primary': { inject: pausePrimary, nodesMin: 3, about: 'pause the primary for ten seconds' },
 } as const satisfies Record<string, Scenario>;
 
 export type ScenarioName = keyof typeof scenarios;
@@ -93,7 +109,7 @@ const registers = 24;
 /** Until processes that were started are up and have caught up, on a machine that has much else to do. */
 const startMsMax = 240_000;
 
-/** On a cluster of its own. */
+/** Runs a scenario on a new cluster in `options.directory`. */
 export async function runScenario(name: ScenarioName, options: ScenarioOptions): Promise<DrillReport> {
   mkdirSync(options.directory, { recursive: true });
   options.signal?.throwIfAborted();
@@ -203,7 +219,7 @@ async function runRounds(stage: Stage, name: ScenarioName, options: RoundsOption
     done.faults.push(fault);
     const hashes = await stage.cluster.settled(startMsMax);
     done.hashes.push(hashes);
-    const compared = hashes.hashes.length > 0 ? '' : '; states not compared, as others keep writing';
+    const compared = hashes.hashes.length > 0 ? '' : '; states not compared, because other clients are writing';
     say(`gap ${fault.writeGapMs.toFixed(0)} ms, ${stage.load.acknowledged} acknowledged${compared}`);
     if (isDiverged(hashes)) return;
   }

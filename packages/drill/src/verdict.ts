@@ -22,11 +22,11 @@ export interface FinalState {
 
 export interface Evidence {
   readonly history: readonly Recorded[];
-  /** What is there in the end; null: nobody could read it. */
+  /** The final table contents, or null if they could not be read. */
   readonly final: FinalState | null;
-  /** State hashes at equal ops, as often as they were compared. */
+  /** The state hashes from each comparison. */
   readonly hashes: readonly HashesAtOp[];
-  /** What went wrong beyond that, in words. */
+  /** Descriptions of other failures. */
   readonly troubles: readonly string[];
 }
 
@@ -35,20 +35,20 @@ export interface Verdict {
   readonly acknowledged: number;
   readonly notApplied: number;
   readonly unknown: number;
-  /** Acknowledged writes that are not there. */
+  /** Number of acknowledged writes that are missing. */
   readonly lost: number;
   /** Writes that took effect more than once, or although they were reported as not applied. */
   readonly duplicated: number;
   readonly linearizable: boolean;
   /** Times that replicas had different state hashes at one op. */
   readonly diverged: number;
-  /** One line a problem, the first few of all. */
+  /** Descriptions of the first 20 problems. */
   readonly problems: readonly string[];
 }
 
 const problemsMax = 20;
 
-/** Holds what clients were told against what is there. Every problem is a broken promise, none is noise. */
+/** Checks the clients' history against the final state. Any problem fails the verdict. */
 export function judge({ history, final, hashes, troubles }: Evidence): Verdict {
   const problems = troubles.slice(0, problemsMax);
   const say = (problem: string): void => {
@@ -58,7 +58,7 @@ export function judge({ history, final, hashes, troubles }: Evidence): Verdict {
   const duplicated = judgeInserts(history, final, say) + (final === null ? 0 : judgeVersions(history, final, say));
   const diverged = judgeHashes(hashes, say);
   const linearizable = [judgeOrder(history, final, say), judgePositions(history, say)].every((kept) => kept);
-  if (!history.some(isAcknowledgedWrite)) say('no write was acknowledged, so nothing was shown');
+  if (!history.some(isAcknowledgedWrite)) say('no write was acknowledged, so nothing was checked');
   const count = (outcome: Recorded['outcome']): number => history.filter((call) => call.outcome === outcome).length;
   return {
     verdict: problems.length === 0 ? 'pass' : 'fail',
@@ -86,7 +86,7 @@ function judgeLost(history: readonly Recorded[], final: FinalState, say: Say): n
     const isThere = row !== undefined && (call.kind !== 'insert' || row.value === call.value);
     if (!isThere) gone.set(`${table} ${call.key}`, call);
   }
-  for (const [name, { position }] of gone) say(`${name} was acknowledged at position ${position} and is not there`);
+  for (const [name, { position }] of gone) say(`${name} was acknowledged at position ${position} but is missing`);
   return gone.size;
 }
 
@@ -104,13 +104,13 @@ function judgeInserts(history: readonly Recorded[], final: FinalState | null, sa
       say(`the insert of row ${call.key} ran twice: ${call.error}`);
     } else if (call.outcome === 'not-applied' && row !== undefined) {
       wrong++;
-      say(`row ${call.key} was reported as not applied (${call.error}) and is there, at position ${row.version}`);
+      say(`row ${call.key} was reported as not applied (${call.error}) but was written at position ${row.version}`);
     }
   }
   for (const key of rows.keys()) {
     if (tried.has(key)) continue;
     wrong++;
-    say(`row ${key} is there and nobody inserted it`);
+    say(`row ${key} exists but no client inserted it`);
   }
   return wrong;
 }
@@ -158,7 +158,7 @@ function judgePositions(history: readonly Recorded[], say: Say): boolean {
     }
     if (position > highest) continue;
     isKept = false;
-    say(`the ${kind} of ${key} has position ${position}, and ${highest} had been acknowledged before it began`);
+    say(`the ${kind} of ${key} has position ${position}, but ${highest} had been acknowledged before it began`);
   }
   return isKept;
 }

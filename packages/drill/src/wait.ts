@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Waits until `condition` gives something other than undefined; asks again every `everyMs`. */
+/**
+ * Polls `condition` every `everyMs` (default 20) until it returns a value other than undefined. Rejects after
+ * `timeoutMs` (default 30000).
+ */
 export async function waitFor<T>(
   what: string,
   condition: () => Promise<T | undefined>,
@@ -13,7 +16,7 @@ export async function waitFor<T>(
     const value = await condition();
     signal?.throwIfAborted();
     if (value !== undefined) return value;
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain for: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
     await sleep(everyMs);
   }
 }

@@ -50,8 +50,8 @@ describe('transactions', () => {
   it.each([
     ['a sum that nobody may see', 'ok', moved, balanceOfAll - 5, /a query saw 7995 in all accounts/],
     ['one that was acknowledged and is gone', 'ok', bank([], []), balanceOfAll, /transfer 1 was acknowledged/],
-    ['one that was refused and is there', 'not-applied', moved, balanceOfAll, /transfer 1 was refused and is there/],
-    ['half of one', 'unknown', bank([transfer], [[0, balance - 5]]), balanceOfAll, /account 1 has 1000, and .* 1005/],
+    ['one that was refused and is there', 'not-applied', moved, balanceOfAll, /transfer 1 was refused but took effect/],
+    ['half of one', 'unknown', bank([transfer], [[0, balance - 5]]), balanceOfAll, /account 1 has 1000, but .* 1005/],
     ['an account more', 'unknown', bank([], [[99, 0]]), balanceOfAll, /there are 9 accounts/],
   ] as const)('are broken by %s', (_name, outcome, found, sum, problem) => {
     fails(record(outcome, sum).judge(withOwn(found)), problem);
@@ -96,18 +96,28 @@ describe('watches', () => {
   });
 
   it.each([
-    ['a batch that comes twice', [first, first, second], 5, /position 3 behind 3/],
+    ['a batch that comes twice', [first, first, second], 5, /position 3 after 3/],
     [
       'changes in another order',
       [{ position: 5, changes: [change(5, 7, 8), change(3, null, 7)] }],
       5,
-      /position 3 behind 5/,
+      /position 3 after 5/,
     ],
-    ['a change left out in the middle', [first, batch(change(6, 8, 9))], 6, /had been .*8.*, and it was .*7/],
-    ['a change left out at the end', [first], 5, /last at position 3, and it was written at 5/],
-    ['a row that is not there', [first], null, /not there/],
-    ['a write that was acknowledged otherwise', [batch(change(3, null, 6))], 3, /not told that r1 became 7 at 3/],
-    ['a position before its changes', [{ position: 3, changes: second.changes }], null, /position 5 behind 0, up to 3/],
+    ['a change left out in the middle', [first, batch(change(6, 8, 9))], 6, /previous value .* as .*8.*, expected .*7/],
+    ['a change left out at the end', [first], 5, /last saw .* at position 3, but it was written at 5/],
+    ['a row that is not there', [first], null, /row is missing/],
+    [
+      'a write that was acknowledged otherwise',
+      [batch(change(3, null, 6))],
+      3,
+      /missed the change of r1 to 7 at position 3/,
+    ],
+    [
+      'a position before its changes',
+      [{ position: 3, changes: second.changes }],
+      null,
+      /position 5 after 0, in a batch ending at 3/,
+    ],
   ])('are broken by %s', (_name, batches, version, problem) => {
     expect(judge(batches, version).problems.join('\n')).toMatch(problem);
   });
@@ -149,17 +159,21 @@ describe('timers', () => {
   it.each([
     ['one that fires early', [inserted, expired(1_009_000)], /row 1 expired 1 ms early/],
     ['one that forgets its new time', [inserted, prolonged, expired(1_012_000)], /expired 13 ms early/],
-    ['one that fires twice', [inserted, expired(1_010_000), expired(1_010_000)], /row 1 expired and was not there/],
+    ['one that fires twice', [inserted, expired(1_010_000), expired(1_010_000)], /row 1 expired but did not exist/],
     ['one that does not fire', [inserted], /row 1 has not expired/],
-    ['a row that was acknowledged and never seen', [], /row 1 was acknowledged and never seen/],
-    ['a row that goes otherwise', [inserted, { ...expired(0), change: 'delete' } as const], /row 1 went by a delete/],
+    ['a row that was acknowledged and never seen', [], /row 1 was acknowledged but never seen/],
+    [
+      'a row that goes otherwise',
+      [inserted, { ...expired(0), change: 'delete' } as const],
+      /row 1 was removed by a delete/,
+    ],
   ])('are broken by %s', (_name, changes, problem) => {
     expect(judge(changes).problems.join('\n')).toMatch(problem);
   });
 
   it('that nobody waited for have not failed', () => {
     const { problems } = judge([inserted], false);
-    expect(problems).toEqual([expect.stringContaining('nothing was shown')]);
+    expect(problems).toEqual([expect.stringContaining('nothing was checked')]);
   });
 });
 
@@ -197,6 +211,6 @@ describe('locks', () => {
       record.ended('a', 2, 'released');
       record.taken('a', 2);
     });
-    fails(same, /"a" was given with token 2 after 2/);
+    fails(same, /"a" was granted with token 2 after 2/);
   });
 });

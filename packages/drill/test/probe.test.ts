@@ -118,7 +118,7 @@ describe('a probe', () => {
   it('waits for nothing any more when the connection is gone, and comes back', async () => {
     const last = probe.askAll();
     const asked = probe.status(5000);
-    const gone = expect(asked).rejects.toThrow(/has gone/);
+    const gone = expect(asked).rejects.toThrow(/connection to .* closed/);
     node.socket?.terminate();
     await gone;
     expect(probe.waits(last)).toBe(false);

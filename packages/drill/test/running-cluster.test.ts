@@ -62,7 +62,7 @@ const endpoint = (): string => `ws://127.0.0.1:${(server.address() as AddressInf
 const find = (nodesMin: number): Promise<RunningCluster> => RunningCluster.find({ endpoints: [endpoint()], nodesMin });
 
 it('strikes no process that only has the number of a node', async () => {
-  await expect(find(1)).rejects.toThrow(/within reach of a signal \(process \d+ has no \/data open\)/);
+  await expect(find(1)).rejects.toThrow(/cannot send signals to all nodes \(process \d+ has no open file in \/data\)/);
 });
 
 it('takes a process for one node at most, as where each has its own machine and they all look alike', async () => {

@@ -106,7 +106,7 @@ describe('a history without fault', () => {
 
 describe('lost', () => {
   it('is an acknowledged row that is not there', () => {
-    fails(evidence(history, {}, registers), /rows 1 was acknowledged at position 1 and is not there/, { lost: 1 });
+    fails(evidence(history, {}, registers), /rows 1 was acknowledged at position 1 but is missing/, { lost: 1 });
   });
 
   it('is what an acknowledged row had in it', () => {
@@ -145,13 +145,13 @@ describe('duplicated', () => {
   it('is what was reported as not applied and is there', () => {
     const more = [...history, refused('insert', '7', 7, [40, 50])];
     const there = { ...rows, 7: row(7, 4) };
-    fails(evidence(more, there, registers), /row 7 was reported as not applied \(Timeout it was\) and is there/, {
+    fails(evidence(more, there, registers), /row 7 was reported as not applied \(Timeout it was\) but was written/, {
       duplicated: 1,
     });
   });
 
   it('is a row that nobody inserted', () => {
-    fails(evidence(history, { ...rows, 8: row(8, 4) }, registers), /row 8 is there and nobody/, { duplicated: 1 });
+    fails(evidence(history, { ...rows, 8: row(8, 4) }, registers), /row 8 exists but no client/, { duplicated: 1 });
   });
 });
 
@@ -189,7 +189,7 @@ describe('not linearizable', () => {
   it('is a write that took effect before one that had been acknowledged when it began, whatever they are of', () => {
     const more = [...history, insert(8, [40, 50], 6), insert(9, [51, 60], 5)];
     const there = { ...rows, 8: row(8, 6), 9: row(9, 5) };
-    const problem = /insert of 9 has position 5, and 6 had been acknowledged before it began/;
+    const problem = /insert of 9 has position 5, but 6 had been acknowledged before it began/;
     fails(evidence(more, there, registers), problem, { linearizable: false });
   });
 });

@@ -43,7 +43,7 @@ export async function runBench(options: BenchOptions): Promise<BenchDocument> {
   try {
     for (let i = 0; i < options.connections; i++) clients.push(await connectTo(options.endpoints));
     const [first] = clients;
-    if (first === undefined) throw new Error('a benchmark has at least one connection');
+    if (first === undefined) throw new Error('a benchmark needs at least one connection');
     const tenantId = tenantIdMin + randomInt(1_000_000_000);
     try {
       await first.createTenant({ tenantId, name: `bench ${tenantId}` }, { signal: patience });
@@ -64,8 +64,8 @@ async function deleteTenant(client: Database, tenantId: number, onTrouble: (text
     const { code, message } = reportOf(error);
     if (code === 'TenantNotFound') return;
     onTrouble(
-      `The benchmark's tenant may still be there: ${message}\n` +
-        `Once the cluster answers again: kimberlite exec '{"type":"DeleteTenant","tenantId":${tenantId}}'`,
+      `The benchmark's tenant may not have been deleted: ${message}\n` +
+        `When the cluster is available, run: kimberlite exec '{"type":"DeleteTenant","tenantId":${tenantId}}'`,
     );
   }
 }

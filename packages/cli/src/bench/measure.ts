@@ -6,7 +6,7 @@ export interface BenchDocument {
   readonly mode: BenchMode;
   readonly clients: number;
   readonly connections: number;
-  /** Measured, not asked for. */
+  /** Measured duration in seconds, excluding the warm-up. */
   readonly seconds: number;
   readonly acknowledged: number;
   readonly errors: number;
@@ -19,7 +19,7 @@ export interface BenchDocument {
   readonly valueBytes: number;
   readonly reads: number;
   readonly writes: number;
-  /** How often each code was seen. */
+  /** Number of failed calls for each error code. */
   readonly errorCodes: Readonly<Record<string, number>>;
 }
 

@@ -21,20 +21,20 @@ const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as cons
 
 export function addBackup(program: Command, context: Context): void {
   const command = withJson(program.command('backup'))
-    .summary('copy the data of a node, also while it runs')
+    .summary('back up a running or stopped node')
     .description(
-      'Copies the data directory of one node, which may be running, and verifies the copy: every byte is checked and the\n' +
-        'log replayed. The backup is what this node held: at least everything that was acknowledged when the copy began, if\n' +
-        'the node was up to date. `kimberlite verify` works on a backup; `kimberlite restore` begins a new cluster with it.',
+      "Copy a node's data directory, then verify the copy by checking every byte and replaying the log. The node may be running.\n" +
+        'If the node was up to date, the backup holds every write acknowledged before the copy began.\n' +
+        'Use `kimberlite verify` to check a backup and `kimberlite restore` to create a new cluster from it.',
     )
-    .argument('<dir>', "a node's data directory")
-    .argument('<backup>', 'where to put the copy; must not exist yet')
+    .argument('<dir>', 'copy this data directory')
+    .argument('<backup>', 'write the backup here; the path must not exist yet')
     .action((from: string, to: string, options: { json?: boolean }) =>
       backup(context, from, to, options.json === true),
     );
   examples(command, [
-    ['a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
-    ['is it whole?', 'kimberlite verify backup-today'],
+    ['back up a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
+    ['check the backup', 'kimberlite verify backup-today'],
   ]);
 }
 
@@ -43,11 +43,15 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
   const to = resolve(context.directory, toPath);
   requireDirectory(from);
   if (!existsSync(join(from, 'superblock'))) {
-    throw fail('NoSuchDirectory', `${from} is no data directory.`, 'Name one, such as .kimberlite/node-0');
+    throw fail(
+      'NoSuchDirectory',
+      `${from} is not a data directory: it has no superblock.`,
+      "Specify a node's data directory, such as .kimberlite/node-0",
+    );
   }
   if (existsSync(join(to, unfinishedSuperblock)))
-    throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or name another place.');
-  if (existsSync(to)) throw fail('BackupExists', `${to} exists already.`, 'Name another place.');
+    throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or choose another path.');
+  if (existsSync(to)) throw fail('BackupExists', `${to} already exists.`, 'Choose another path.');
   let copy: CheckedCopy | null = null;
   for (let attempt = 0; attempt < attemptsMax && problemOf(copy) !== null; attempt++) {
     rmSync(to, { recursive: true, force: true });
@@ -64,8 +68,8 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
     rmSync(to, { recursive: true, force: true });
     throw fail(
       'BackupFailed',
-      `No whole copy could be made: ${problem}.`,
-      'Run `kimberlite verify` on the directory itself, or back up another node.',
+      `Could not make an intact copy: ${problem}.`,
+      'Run `kimberlite verify` on the source directory, or back up another node.',
     );
   }
   const { document, repaired } = copy;
@@ -109,7 +113,7 @@ async function checkCopy(context: Context, path: string): Promise<CheckedCopy> {
 }
 
 function problemOf(copy: CheckedCopy | null): string | null {
-  if (copy === null) return 'the node changed its files all the while';
+  if (copy === null) return 'the node kept changing its files during the copy';
   return copy.document.problems[0]?.message ?? copy.gap;
 }
 

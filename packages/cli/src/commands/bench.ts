@@ -25,36 +25,46 @@ interface Flags extends ClusterOptions {
 
 function benchMode(text: string): BenchMode {
   if (text === 'write' || text === 'read' || text === 'mixed') return text;
-  throw new UsageFailure(`--mode is write, read or mixed, not "${text}".`);
+  throw new UsageFailure(`--mode must be write, read or mixed, not "${text}".`);
 }
 
 export function addBench(program: Command, context: Context): void {
   const command = withCluster(program.command('bench'))
-    .summary('load, throughput and latency percentiles')
+    .summary('measure throughput and latency')
     .description(
-      'Puts load on a cluster, in a tenant of its own that is deleted afterwards. Writes are upserts, each durable\n' +
-        'on a quorum before it counts; reads are linearizable. Percentiles are over acknowledged calls. The first\n' +
-        'seconds are not counted: they show how fast processes start, not how fast they are.\n' +
+      'Measure throughput and latency in a temporary tenant, which is deleted afterwards.\n' +
+        'Writes are upserts and count once they are durable on a quorum. Reads are linearizable.\n' +
+        'Percentiles cover acknowledged calls. The warm-up is excluded, because processes are slower at startup.\n' +
         'The exit code is 1 if any call failed.',
     )
-    .option('--clients <n>', 'calls in flight at a time', wholeNumber('--clients', 1, 100_000), 100)
-    .option('--connections <n>', 'connections they share', wholeNumber('--connections', 1, 1000), 1)
-    .option('--seconds <s>', 'how long to measure', wholeNumber('--seconds', 1, 86_400), 10)
-    .option('--warm-up <s>', 'the same load before that, not counted', wholeNumber('--warm-up', 0, 3600), 1)
-    .option('--value-bytes <b>', 'size of the value in a row', wholeNumber('--value-bytes', 0, 65_536), 100)
-    .option('--mode <mode>', 'write, read or mixed (half and half)', benchMode, 'write' as const)
+    .option('--clients <n>', 'keep this many calls in flight', wholeNumber('--clients', 1, 100_000), 100)
+    .option(
+      '--connections <n>',
+      'spread the calls over this many connections',
+      wholeNumber('--connections', 1, 1000),
+      1,
+    )
+    .option('--seconds <s>', 'measure for this many seconds', wholeNumber('--seconds', 1, 86_400), 10)
+    .option(
+      '--warm-up <s>',
+      'run the load for this many seconds before measuring',
+      wholeNumber('--warm-up', 0, 3600),
+      1,
+    )
+    .option('--value-bytes <b>', 'store this many bytes in each row', wholeNumber('--value-bytes', 0, 65_536), 100)
+    .option('--mode <mode>', 'select the workload: write, read or mixed (half of each)', benchMode, 'write' as const)
     .action(async (flags: Flags) => {
       if (flags.connections > flags.clients) {
         throw new UsageFailure(
-          `--connections ${flags.connections} would leave connections idle: there are ${flags.clients} --clients.`,
+          `--connections ${flags.connections} exceeds --clients ${flags.clients}, so some connections would be idle. Lower --connections or raise --clients.`,
         );
       }
       await act(context, flags);
     });
   examples(command, [
-    ['a hundred writers for ten seconds', 'kimberlite bench'],
-    ['latency of a single reader', 'kimberlite bench --mode read --clients 1'],
-    ['a thousand calls over ten connections', 'kimberlite bench --clients 1000 --connections 10 --json'],
+    ['run 100 writers for ten seconds', 'kimberlite bench'],
+    ['measure the latency of a single reader', 'kimberlite bench --mode read --clients 1'],
+    ['keep 1000 calls in flight over ten connections', 'kimberlite bench --clients 1000 --connections 10 --json'],
   ]);
 }
 
@@ -79,7 +89,7 @@ async function act(context: Context, flags: Flags): Promise<void> {
     if (document.acknowledged === 0) {
       if (abort.signal.aborted && document.errors === 0) throw stoppedEarly();
       const seen = JSON.stringify(document.errorCodes);
-      throw fail('NothingAcknowledged', `Not one call was acknowledged; errors seen: ${seen}.`);
+      throw fail('NothingAcknowledged', `No call was acknowledged. Errors: ${seen}. Check \`kimberlite status\`.`);
     }
     if (flags.json === true) printJson(context, document);
     else printBench(terminal, document);

@@ -4,11 +4,14 @@ import { type Context, examples, printJson, withJson } from '../context.ts';
 import { line } from '../terminal.ts';
 
 export function addConfig(program: Command, context: Context): void {
-  const config = program.command('config').summary('check a configuration').description('About configuration files.');
+  const config = program
+    .command('config')
+    .summary('check a configuration file')
+    .description('Check configuration files.');
   const check = withJson(config.command('check'))
     .summary('validate a configuration file')
-    .description('Validates a configuration file and says, for each problem, what to change.')
-    .argument('<file>', 'YAML or JSON')
+    .description('Validate a configuration file and show how to fix each problem.')
+    .argument('<file>', 'check this YAML or JSON file')
     .action((file: string, options: { json?: boolean }) => {
       const loaded = loadConfig({ file });
       const problems = loaded.ok ? loaded.value.warnings : loaded.error;
@@ -22,5 +25,5 @@ export function addConfig(program: Command, context: Context): void {
       }
       process.exitCode = loaded.ok ? 0 : 1;
     });
-  examples(check, [['before a deployment', 'kimberlite config check node-0.yaml']]);
+  examples(check, [['check a file before deploying it', 'kimberlite config check node-0.yaml']]);
 }

@@ -16,18 +16,18 @@ interface Flags {
 export function addDev(program: Command, context: Context): void {
   const command = program
     .command('dev')
-    .summary('a local cluster in one terminal')
+    .summary('run a local cluster in this terminal')
     .description(
-      'Starts a cluster on loopback, each node a process of its own, and stays until Ctrl-C. A node that dies is\n' +
-        'started again. With base port P, node i serves clients at P+i, peers at P+10+i and its admin page at P+20+i.\n' +
-        'Run again, it comes back with its data.',
+      'Run a cluster on loopback until Ctrl-C. Each node is a separate process and is restarted if it exits.\n' +
+        'With base port P, node i serves clients at P+i, peers at P+10+i and its admin page at P+20+i.\n' +
+        'The data is kept between runs.',
     )
-    .option('--nodes <1|3|5>', 'how many nodes, for a new cluster (default: 3)', devNodeCount)
-    .option('--data-dir <dir>', 'where the cluster keeps its data', '.kimberlite')
-    .option('--base-port <port>', 'port of the first node', wholeNumber('--base-port', 1, 65_500), 7001)
-    .option('--fresh', 'delete the data of the cluster in that directory first (only what a dev cluster put there)')
-    .option('--no-restart', 'leave a node that died down')
-    .option('--verbose', "show the nodes' whole log, not only warnings")
+    .option('--nodes <1|3|5>', 'set the number of nodes in a new cluster (default: 3)', devNodeCount)
+    .option('--data-dir <dir>', 'store the data in this directory', '.kimberlite')
+    .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 7001)
+    .option('--fresh', "delete the dev cluster's data first; fails if the directory holds other files")
+    .option('--no-restart', 'do not restart nodes that exit')
+    .option('--verbose', 'show all node log lines, not only warnings and errors')
     .action(async (flags: Flags) => {
       process.exitCode = await runDev(context, {
         nodes: flags.nodes,
@@ -36,17 +36,17 @@ export function addDev(program: Command, context: Context): void {
         fresh: flags.fresh === true,
         restart: flags.restart,
         verbose: flags.verbose === true,
-        afterwards: 'the data stays',
+        afterwards: 'the data is kept',
       });
     });
   examples(command, [
-    ['three nodes at ports 7001 to 7003', 'kimberlite dev'],
-    ['one node, without replication', 'kimberlite dev --nodes 1'],
-    ['five nodes, elsewhere', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],
+    ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],
+    ['run one node, without replication', 'kimberlite dev --nodes 1'],
+    ['run a separate cluster of five nodes', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],
     [
-      'a web application under development may connect',
+      'allow connections from a local web application',
       'KIMBERLITE_ALLOWED_ORIGINS=http://localhost:5173 kimberlite dev',
     ],
-    ['to practise: kill a node and watch it come back', 'kill -9 $(kimberlite status --json | jq ".replicas[0].pid")'],
+    ['kill a node and watch it restart', 'kill -9 $(kimberlite status --json | jq ".replicas[0].pid")'],
   ]);
 }

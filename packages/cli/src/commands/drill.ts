@@ -44,62 +44,63 @@ const scenarioList = names.map((name) => `  ${name.padEnd(15)}${scenarios[name].
 
 export function addDrill(program: Command, context: Context): void {
   const command = withJson(program.command('drill'))
-    .summary('practise failover')
+    .summary('test failover under load')
     .description(
-      'Starts a cluster of real processes on free ports, puts load on it, strikes, and holds everything the clients ' +
-        'were told against what is there: nothing acknowledged lost, nothing twice, one order, equal states. ' +
-        'Says how long writes stopped. Exit code 1 if a promise was broken.\n\n' +
-        'With --endpoints it strikes a cluster that runs already, on this machine. The load has a tenant of its own, ' +
-        'deleted after a pass; whatever started the nodes has to start them again, as dev and systemd do.\n\n' +
+      'Start a cluster on free ports, apply load and inject faults. The drill checks that no acknowledged write is lost\n' +
+        'or duplicated, that calls are linearizable and that replicas have equal states. It reports how long writes stalled.\n' +
+        'The exit code is 1 if a check fails.\n\n' +
+        'With --endpoints, the drill injects faults into a cluster that is already running on this machine. It uses its own\n' +
+        'tenant, which it deletes after a pass. A supervisor such as `kimberlite dev` or systemd must restart killed nodes.\n\n' +
         `Scenarios:\n${scenarioList}`,
     )
-    .argument('[scenario]', 'which one')
-    .option('--all', 'one after the other, each on a new cluster')
-    .option('--nodes <3|5>', 'how many nodes (default: 3, or 5 where the scenario needs them)', nodeCount)
-    .option('--rounds <n>', 'how often to strike', wholeNumber('--rounds', 1, 10_000), roundsDefault)
+    .argument('[scenario]', 'run this scenario')
+    .option('--all', 'run every scenario, each on a new cluster')
+    .option('--nodes <3|5>', 'set the number of nodes (default: 3, or 5 if the scenario needs them)', nodeCount)
+    .option('--rounds <n>', 'inject the fault this many times', wholeNumber('--rounds', 1, 10_000), roundsDefault)
     .option(
       '--acknowledged <n>',
-      'writes and reads, each, before and after every strike',
+      'wait for this many writes and this many reads before and after each fault',
       wholeNumber('--acknowledged', 1, 1_000_000),
       acknowledgedMinDefault,
     )
     .addOption(
-      new Option('--workload <name>', 'mixed: transactions, watches, timers and locks too, each with a verdict')
+      new Option('--workload <name>', 'select the workload; mixed also checks transactions, watches, timers and locks')
         .choices(workloads)
         .default('plain'),
     )
-    .option('--endpoints <list>', 'strike the running cluster that has these nodes (ws://host:port, by commas)')
-    .option('--out <dir>', 'keep data and node logs there (default: a temporary directory, gone after a pass)')
+    .option('--endpoints <list>', 'inject faults into this running cluster (comma-separated ws://host:port)')
+    .option('--out <dir>', 'keep data and node logs here (default: a temporary directory, deleted after a pass)')
     .action(async (scenario: string | undefined, flags: Flags) => {
       process.exitCode = await act(context, chosen(scenario, flags), flags);
     });
   examples(command, [
-    ['the primary is killed three times', 'kimberlite drill kill-primary'],
-    ['the same, with all that clients can use', 'kimberlite drill kill-primary --workload mixed'],
-    ['two of five nodes at once, and all files kept', 'kimberlite drill kill-two --nodes 5 --out /tmp/drill'],
-    ['the dev cluster, while you work with it', 'kimberlite drill kill-primary --endpoints ws://127.0.0.1:7001'],
-    ['every scenario, for a script', 'kimberlite drill --all --json'],
+    ['kill the primary three times', 'kimberlite drill kill-primary'],
+    ['also check transactions, watches, timers and locks', 'kimberlite drill kill-primary --workload mixed'],
+    ['kill two of five nodes at once, and keep all files', 'kimberlite drill kill-two --nodes 5 --out /tmp/drill'],
+    ['test the running dev cluster', 'kimberlite drill kill-primary --endpoints ws://127.0.0.1:7001'],
+    ['run every scenario and print JSON', 'kimberlite drill --all --json'],
   ]);
 }
 
 function chosen(scenario: string | undefined, { all, nodes, out, endpoints }: Flags): readonly ScenarioName[] {
   if (endpoints !== undefined && (nodes !== undefined || out !== undefined)) {
-    throw new UsageFailure('--endpoints means a cluster that is there: --nodes and --out are for one of its own.');
+    throw new UsageFailure('--nodes and --out apply only to a new cluster. Omit them when using --endpoints.');
   }
   if (endpoints !== undefined && all === true) {
-    throw new UsageFailure('--all needs clusters of its own: with --endpoints name one scenario.');
+    throw new UsageFailure('--all starts new clusters. With --endpoints, specify one scenario instead.');
   }
   if (all === true) {
-    if (scenario !== undefined) throw new UsageFailure(`--all means every scenario: leave out "${scenario}".`);
+    if (scenario !== undefined)
+      throw new UsageFailure(`--all runs every scenario. Omit either --all or "${scenario}".`);
     return names;
   }
   if (scenario === undefined || !isScenario(scenario)) {
-    const what = scenario === undefined ? 'Say which scenario' : `There is no scenario "${scenario}"`;
-    throw new UsageFailure(`${what}: ${names.join(', ')}, or --all.`);
+    const what = scenario === undefined ? 'Missing scenario' : `Unknown scenario "${scenario}"`;
+    throw new UsageFailure(`${what}. Choose ${names.join(', ')}, or --all.`);
   }
   const { nodesMin } = scenarios[scenario];
   if (nodes !== undefined && nodes < nodesMin) {
-    throw new UsageFailure(`${scenario} needs --nodes ${nodesMin}: fewer cannot go on after it.`);
+    throw new UsageFailure(`${scenario} needs --nodes ${nodesMin}: a smaller cluster would lose its quorum.`);
   }
   return [scenario];
 }
@@ -117,7 +118,7 @@ async function act(context: Context, chosenNames: readonly ScenarioName[], flags
     }
   } catch (error) {
     if (abort.signal.aborted) {
-      const rest = flags.endpoints === undefined ? 'its nodes are stopped' : 'the cluster is left to go on';
+      const rest = flags.endpoints === undefined ? 'its nodes are stopped' : 'the cluster is left running';
       throw fail('Interrupted', `The drill was interrupted; ${rest}.`);
     }
     if (error instanceof DrillError) throw fail('DrillFailed', error.message);
@@ -171,7 +172,7 @@ async function onRunning(
   options: Omit<RunningDrillOptions, 'endpoints'>,
 ): Promise<Held> {
   const { report, keptTenant } = await runDrillOnRunning(name, { ...options, endpoints });
-  return { report, kept: keptTenant === null ? null : `what the drill wrote is kept: tenant ${keptTenant}` };
+  return { report, kept: keptTenant === null ? null : `the drill's data is kept in tenant ${keptTenant}` };
 }
 
 function emptyDirectory(context: Context, given: string): string {
@@ -179,8 +180,8 @@ function emptyDirectory(context: Context, given: string): string {
   if (existsSync(directory) && readdirSync(directory).length > 0) {
     throw fail(
       'OutNotEmpty',
-      `${directory} is not empty: a drill starts with a cluster of its own.`,
-      'Name a new one.',
+      `${directory} is not empty, and a drill needs to create a new cluster.`,
+      'Pass a new or empty directory to --out.',
     );
   }
   return directory;

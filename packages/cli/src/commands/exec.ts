@@ -18,7 +18,7 @@ import { line, type Terminal } from '../terminal.ts';
 /** Calls in flight at a time. They take effect in the order of the array all the same: one client, one order. */
 const inFlightMax = 256;
 
-/** One line of `exec --json`. */
+/** The result of one command in the output of `exec --json`. */
 export type ExecRow =
   | {
       readonly ok: true;
@@ -34,10 +34,10 @@ export function addExec(program: Command, context: Context): void {
   const command = withCluster(program.command('exec'))
     .summary('submit a command, or an array of them in order')
     .description(
-      'Submits one command, or an array of commands in order. The array is not atomic (a Transaction is): it\n' +
-        'goes on after a rejection, and the exit code is 1 if any failed. `-` reads the JSON from stdin.',
+      'Submit one command, or an array of commands in order. An array is not atomic: later commands still run after a\n' +
+        'rejection. Use a Transaction for atomic changes. The exit code is 1 if any command failed.',
     )
-    .argument('<json>', 'a command, an array of commands, or - for stdin')
+    .argument('<json>', 'submit this command or array of commands; - reads stdin')
     .action(async (argument: string, options: ClusterOptions) => {
       const commands = commandsOf(await readArgument(context, argument));
       const rows = await withClient(endpointsOf(context, options), (client) => untilInterrupted(client, commands));
@@ -47,24 +47,24 @@ export function addExec(program: Command, context: Context): void {
       process.exitCode = code;
     });
   examples(command, [
-    ['a tenant, a table, a row', `kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'`],
+    ['create a tenant', `kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'`],
     [
-      'column types: int float text bool bytes timestamp json, with ? for nullable',
+      'create a table (types: int float text bool bytes timestamp json; append ? for nullable)',
       `kimberlite exec '{"type":"CreateTable","tenantId":1,"table":"patients","columns":{"id":"int","name":"text?"},"primaryKey":["id"]}'`,
     ],
     [
-      'ints beyond 2^53 are decimal strings, bytes are base64',
+      'insert a row (write ints beyond 2^53 as decimal strings, and bytes as base64)',
       `kimberlite exec '{"type":"Insert","tenantId":1,"table":"patients","row":{"id":1,"name":"Ada"}}'`,
     ],
     [
-      'sent twice, applied once',
+      'apply an update once, even if it is sent twice',
       `kimberlite exec '{"type":"Update","tenantId":1,"table":"patients","key":{"id":1},"set":{"name":"Ada L."},"idempotencyId":"req-7"}'`,
     ],
     [
-      'all or nothing: what must hold, then changes of rows',
+      'check conditions and change rows atomically',
       `kimberlite exec '{"type":"Transaction","tenantId":1,"if":[{"table":"patients","key":{"id":1}}],"commands":[{"type":"Delete","table":"patients","key":{"id":1}}]}'`,
     ],
-    ['a file of commands', 'kimberlite exec - < commands.json'],
+    ['submit commands from a file', 'kimberlite exec - < commands.json'],
   ]);
 }
 
@@ -75,7 +75,9 @@ export const commandsIn = (value: unknown): readonly unknown[] =>
 /** Anything may stand in the array: what is no command is rejected in its place, like any other bad command. */
 function commandsOf(value: unknown): readonly unknown[] {
   if (typeof value === 'object' && value !== null) return commandsIn(value);
-  throw new UsageFailure('A command is a JSON object such as {"type":"CreateTenant","tenantId":1,"name":"clinic"}.');
+  throw new UsageFailure(
+    'A command must be a JSON object such as {"type":"CreateTenant","tenantId":1,"name":"clinic"}.',
+  );
 }
 
 /** Ctrl-C gives up on what is not answered yet, and each command still says what became of it. */
@@ -132,13 +134,13 @@ export function printRow(terminal: Terminal, row: ExecRow): void {
     if (row.error.outcome === 'unknown') {
       line(
         terminal.out,
-        colors.yellow('  Its outcome is unknown: it may still take effect. Look before trying again.'),
+        colors.yellow('  The outcome is unknown: the command may still take effect. Check before retrying.'),
       );
     }
     return;
   }
   const when = new Date(row.timestamp / 1000).toISOString();
-  const replay = row.isReplay ? colors.dim(' (seen before: the first outcome again)') : '';
+  const replay = row.isReplay ? colors.dim(' (duplicate: showing the original result)') : '';
   line(terminal.out, `${colors.green('✓')} position ${row.position}  ${colors.dim(`op ${row.op}  ${when}`)}${replay}`);
   if (row.result !== undefined) line(terminal.out, `  ${JSON.stringify(row.result)}`);
 }

@@ -66,39 +66,50 @@ const flagOf = (bound: Bound): string => `--${bound.replace(/[A-Z]/g, (letter) =
 
 export function addExplore(sim: Command, context: Context): void {
   const command = withJson(sim.command('explore'))
-    .summary('every schedule of a small world')
+    .summary('check every schedule of a bounded model')
     .description(
-      'Visits every state that three replicas can come to within the bounds of a world, breadth-first, and prints what\n' +
-        'it visited. A violation comes with a shortest schedule. Without a world: all quick ones. Bounds without a world\n' +
-        'make one. Exit code 1 for a violation, or for a world in which something expected was never seen.\n\n' +
+      'Explore, breadth-first, every state that three replicas can reach in a world (a model with bounded requests and faults).\n' +
+        'Each violation is reported with a shortest schedule. By default all quick worlds run. Set bounds to define a custom world.\n' +
+        'The exit code is 1 if a property is violated or an expected situation is never reached.\n\n' +
         `Worlds: ${knownWorlds.map(({ world }) => world.name).join(', ')}`,
     )
-    .option('--world <name>', 'a world by its name; may be repeated', collect<string>)
-    .option('--all', 'every named world, also those that take hours')
-    .option('--resends', 'with the timers that only send again')
-    .option('--prompt-log', 'writes and reads of the log take no time')
-    .option('--prompt-superblock', 'writes of the superblock take no time')
-    .option('--states-max <n>', 'stops a world at so many states', wholeNumber('--states-max', 1, 4_000_000_000))
-    .option('--minutes <n>', 'stops a world after so long', wholeNumber('--minutes', 1, 100_000))
-    .option('--converge', 'looks for states from which the replicas can never come to agree again')
-    .option('--walks <n>', 'so many random walks instead of every schedule', wholeNumber('--walks', 1, 1_000_000_000))
-    .option('--seed <n>', 'of the walks (default: 1)', wholeNumber('--seed', 0, 2 ** 31))
-    .option('--depth <n>', `events of a walk at most (default: ${walkDepthDefault})`, wholeNumber('--depth', 1, 10_000))
-    .option('--ignore <property>', 'goes on past violations of it; may be repeated', property)
-    .option('--replay <schedule>', 'runs one schedule of a world again and shows it')
+    .option('--world <name>', 'explore this named world; may be repeated', collect<string>)
+    .option('--all', 'explore every named world, including those that take hours')
+    .option('--resends', 'include retransmission timers')
+    .option('--prompt-log', 'complete log reads and writes immediately')
+    .option('--prompt-superblock', 'complete superblock writes immediately')
+    .option('--states-max <n>', 'stop each world after this many states', wholeNumber('--states-max', 1, 4_000_000_000))
+    .option('--minutes <n>', 'stop each world after this many minutes', wholeNumber('--minutes', 1, 100_000))
+    .option('--converge', 'search for states from which the replicas can never converge')
+    .option(
+      '--walks <n>',
+      'run this many random schedules instead of all schedules',
+      wholeNumber('--walks', 1, 1_000_000_000),
+    )
+    .option('--seed <n>', 'set the seed for --walks (default: 1)', wholeNumber('--seed', 0, 2 ** 31))
+    .option(
+      '--depth <n>',
+      `limit the events in each random schedule (default: ${walkDepthDefault})`,
+      wholeNumber('--depth', 1, 10_000),
+    )
+    .option('--ignore <property>', 'ignore violations of this property; may be repeated', property)
+    .option('--replay <schedule>', 'replay and print one schedule')
     .action(async (_: unknown, self: Command) => {
       // `--json` and the like may stand in front of `explore` as well.
       process.exitCode = await act(context, self.optsWithGlobals<Flags>());
     });
   for (const [name, most] of Object.entries(worldBounds)) {
     const flag = flagOf(name as Bound);
-    command.option(`${flag} <n>`, `bound of the world: 0 to ${most}`, wholeNumber(flag, 0, most));
+    command.option(`${flag} <n>`, `set this bound of a custom world: 0 to ${most}`, wholeNumber(flag, 0, most));
   }
   examples(command, [
-    ['every quick world', 'kimberlite sim explore'],
-    ['one of the larger ones, for an hour', 'kimberlite sim explore --world two-ops-crash --minutes 60'],
-    ['a world of your own', 'kimberlite sim explore --requests 2 --view-changes 1 --crashes 1 --prompt-log'],
-    ['beyond what can be visited', 'kimberlite sim explore --requests 3 --view-changes 3 --crashes 2 --walks 10000'],
+    ['explore every quick world', 'kimberlite sim explore'],
+    ['explore a larger world for an hour', 'kimberlite sim explore --world two-ops-crash --minutes 60'],
+    ['explore a custom world', 'kimberlite sim explore --requests 2 --view-changes 1 --crashes 1 --prompt-log'],
+    [
+      'sample a world that is too large to explore fully',
+      'kimberlite sim explore --requests 3 --view-changes 3 --crashes 2 --walks 10000',
+    ],
   ]);
 }
 
@@ -111,7 +122,7 @@ function worldsOf(flags: Flags): readonly KnownWorld[] {
     const known = knownWorlds.find(({ world }) => world.name === name);
     if (known !== undefined) return known;
     throw new UsageFailure(
-      `There is no world "${name}". There are: ${knownWorlds.map((k) => k.world.name).join(', ')}`,
+      `Unknown world "${name}". Choose one of: ${knownWorlds.map((k) => k.world.name).join(', ')}`,
     );
   });
 }
@@ -120,11 +131,14 @@ function ownWorld(flags: Flags): World | null {
   const names = Object.keys(worldBounds) as Bound[];
   const given = names.some((name) => flags[name] !== undefined) || flags.promptLog === true;
   if (!given && flags.promptSuperblock !== true && flags.resends !== true) return null;
-  if (flags.world !== undefined) throw new UsageFailure('Give a world by its name or by its bounds, not both.');
+  if (flags.world !== undefined)
+    throw new UsageFailure('Specify either --world or the bounds of a custom world, not both.');
   const bound = (name: Bound, otherwise: number): number => flags[name] ?? otherwise;
   const crashes = bound('crashes', 0);
   if (bound('rot', 0) > crashes)
-    throw new UsageFailure('--rot is at most --crashes: a prepare rots while a replica is down.');
+    throw new UsageFailure(
+      `--rot must not exceed --crashes (${crashes}): a prepare is corrupted only while its replica is down.`,
+    );
   return checkWorld({
     name: 'own',
     requests: Math.max(1, bound('requests', 1)),
@@ -284,9 +298,10 @@ async function walk(
 function replay(context: Context, flags: Flags, worlds: readonly KnownWorld[], text: string): ExitCode {
   const [known] = worlds;
   if (known === undefined || worlds.length > 1)
-    throw new UsageFailure('--replay needs the one world the schedule is of.');
+    throw new UsageFailure('--replay needs exactly one world. Specify it with --world or its bounds.');
   const schedule = parseSchedule(text);
-  if (schedule === null) throw new UsageFailure('--replay takes the words that a violation was printed with.');
+  if (schedule === null)
+    throw new UsageFailure(`Invalid --replay schedule "${text}". Copy it from the violation report.`);
   const options = { world: known.world, hasher: nodeHasher, ignore: flags.ignore ?? [] };
   const { events, violation, impossible } = replaySchedule(options, schedule);
   const ok = violation === null && impossible === null;

@@ -43,28 +43,28 @@ interface Progress {
 
 export function addExport(program: Command, context: Context): void {
   const command = withCluster(program.command('export'))
-    .summary('tables as JSON lines')
+    .summary('export tables as JSON lines')
     .description(
-      'Writes tenants, tables, rows, indexes and projections as JSON lines, each a command that `kimberlite import` or `exec` takes.\n' +
-        'Rows are read a page at a time while writes go on: each page is as of its own moment, and the last line says from\n' +
-        'which position to which. For a copy of one moment, `kimberlite backup` copies a node.',
+      'Export tenants, tables, rows, indexes and projections as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
+        'Rows are read page by page while writes continue, so an export is not a snapshot. The summary shows the range of\n' +
+        'positions that were read. Use `kimberlite backup` for a consistent copy.',
     )
-    .argument('[tables...]', 'only these tables (default: all)')
-    .option('--tenant <n>', 'only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
-    .option('--out <file>', 'where to write (default: stdout)')
-    .option('--resume', 'go on with a file that an interrupted export has left')
+    .argument('[tables...]', 'export only these tables (default: all)')
+    .option('--tenant <n>', 'export only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
+    .option('--out <file>', 'write to this file (default: stdout)')
+    .option('--resume', 'continue an interrupted export')
     .action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
   examples(command, [
-    ['everything', 'kimberlite export --out all.jsonl'],
-    ['after an interruption', 'kimberlite export --out all.jsonl --resume'],
-    ['one table, looked into on the way', 'kimberlite export patients --tenant 1 | head'],
+    ['export all tenants', 'kimberlite export --out all.jsonl'],
+    ['continue after an interruption', 'kimberlite export --out all.jsonl --resume'],
+    ['preview one table', 'kimberlite export patients --tenant 1 | head'],
   ]);
 }
 
 async function act(context: Context, tables: readonly string[], flags: Flags): Promise<void> {
   const { out, resume } = flags;
   if (out === undefined && (resume === true || flags.json === true)) {
-    throw new UsageFailure('--resume and --json need --out <file>: without it the rows themselves go to stdout.');
+    throw new UsageFailure('--resume and --json need --out <file>: without it the rows go to stdout.');
   }
   const file = out === undefined ? null : resolve(context.directory, out);
   const sink = file === null ? stdoutSink(context) : fileSink(file, resume === true);
@@ -124,15 +124,21 @@ function fileSink(file: string, resume: boolean): Sink {
   const left = existsSync(file) ? (readProgress(file, 'export') as Progress | null) : null;
   const progress = resume ? left : null;
   if (resume && progress === null) {
-    const fix = existsSync(file) ? 'To begin anew, name another file.' : 'Leave --resume out to begin one.';
-    throw fail('NothingToResume', `No interrupted export has left ${file}.`, fix);
+    const fix = existsSync(file)
+      ? 'To start a new export, omit --resume and choose another file.'
+      : 'Omit --resume to start from the beginning.';
+    throw fail('NothingToResume', `No interrupted export to ${file} was found.`, fix);
   }
   if (progress !== null && statSync(file).size < progress.bytes) {
-    throw fail('NothingToResume', `${file} has lost some of what was written to it.`, 'Name another file.');
+    throw fail(
+      'NothingToResume',
+      `${file} is shorter than when the export stopped.`,
+      'Export to another file without --resume.',
+    );
   }
   if (!resume && existsSync(file)) {
-    const fix = left === null ? 'Name another file.' : 'Go on with that export: --resume. Or name another file.';
-    throw fail('FileExists', `${file} exists already.`, fix);
+    const fix = left === null ? 'Choose another file.' : 'Continue that export with --resume, or choose another file.';
+    throw fail('FileExists', `${file} already exists.`, fix);
   }
   // Of a file that had this name before: nothing may go on from there.
   if (!resume) removeProgress(file);
@@ -176,7 +182,7 @@ async function begin(
   const schema = await readSchema(client, wanted);
   const missing = wanted.tables.find((name) => !schema.tables.some(({ table }) => table === name));
   if (missing !== undefined) {
-    throw fail('TableNotFound', `There is no table "${missing}".`, '`kimberlite tables` lists what there is.');
+    throw fail('TableNotFound', `There is no table "${missing}".`, 'Run `kimberlite tables` to list the tables.');
   }
   const bytes = sink.write([...schema.tenants, ...schema.tables.map(({ create }) => create)]);
   return { tables: schema.tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0 };
@@ -208,7 +214,11 @@ const untilInterrupted = <T>(work: Promise<T>, rows: number): Promise<T> =>
 const interrupted = (rows: number): CliFailure =>
   rows === 0
     ? fail('Interrupted', 'Stopped before the first row.')
-    : fail('Interrupted', `Stopped after ${rows} rows.`, 'With --out, the same command and --resume goes on.');
+    : fail(
+        'Interrupted',
+        `Stopped after ${rows} rows.`,
+        'If you used --out, repeat the command with --resume to continue.',
+      );
 
 function columnNames({ create }: ExportedTable): string[] {
   const { columns } = create;

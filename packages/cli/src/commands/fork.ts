@@ -26,7 +26,8 @@ export function parseMoment(text: string): Until {
   if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
   // Date.parse alone finds a year in "position 4711" too.
   const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms)) throw new UsageFailure(`--at is a position such as 4711, or a time such as 2026-01-31T12:00Z.`);
+  if (Number.isNaN(ms))
+    throw new UsageFailure(`--at must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`);
   // To the end of the millisecond that was named.
   return { type: 'timestamp', timestamp: ms * 1000 + 999 };
 }
@@ -34,23 +35,23 @@ export function parseMoment(text: string): Until {
 export function addFork(program: Command, context: Context): void {
   const command = program
     .command('fork')
-    .summary('a scratch copy of the data, now or as it was')
+    .summary('run a temporary copy of current or past data')
     .description(
-      "Starts a local cluster of its own with what a node's data directory held at a position or a moment, to look around or\n" +
-        'to try commands on. The node may be running, and notices nothing. Ctrl-C ends the copy and deletes it, unless\n' +
-        '--data-dir says where to keep it. The log reaches back to the oldest checkpoint that is kept.',
+      "Start a separate local cluster from a node's data at a given position or time, to inspect it or try commands.\n" +
+        'The source node may be running and is not affected. Ctrl-C stops the copy and, unless --data-dir is set, deletes it.\n' +
+        'The oldest retained checkpoint limits how far back you can go.',
     )
-    .argument('<dir>', "a node's data directory, or a backup")
-    .option('--at <position|time>', 'as it was behind that command, or at that time (default: now)', parseMoment)
-    .option('--data-dir <dir>', 'keeps the copy there; `kimberlite dev --data-dir` goes on with it')
-    .option('--base-port <port>', 'port of the first node', wholeNumber('--base-port', 1, 65_500), 8001)
+    .argument('<dir>', 'copy this data directory or backup')
+    .option('--at <position|time>', 'copy the state after this position, or at this time (default: now)', parseMoment)
+    .option('--data-dir <dir>', 'keep the copy here; restart it with `kimberlite dev --data-dir`')
+    .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 8001)
     .action(async (path: string, flags: Flags) => {
       process.exitCode = await fork(context, resolve(context.directory, path), flags);
     });
   examples(command, [
-    ['what would this do?', 'kimberlite fork .kimberlite/node-0'],
-    ['before the accident', 'kimberlite fork .kimberlite/node-0 --at 4711'],
-    ['this morning', 'kimberlite fork backup-today --at 2026-01-31T08:00Z'],
+    ['try commands on a copy', 'kimberlite fork .kimberlite/node-0'],
+    ['inspect the data at an earlier position', 'kimberlite fork .kimberlite/node-0 --at 4711'],
+    ['inspect a backup at an earlier time', 'kimberlite fork backup-today --at 2026-01-31T08:00Z'],
   ]);
 }
 
@@ -87,7 +88,7 @@ async function fork(context: Context, from: string, { at, dataDir, basePort }: F
       fresh: false,
       restart: true,
       verbose: false,
-      afterwards: dataDir === undefined ? 'the copy goes with it' : 'the data stays',
+      afterwards: dataDir === undefined ? 'the copy is then deleted' : 'the data is kept',
     });
   } finally {
     if (kept === null) remove(directory);
@@ -108,7 +109,7 @@ async function prepare(
 ): Promise<void> {
   const { from, at, directory, basePort } = options;
   if (planStart(directory, undefined).type !== 'format') {
-    throw fail('DirectoryInUse', `There is a cluster in ${directory} already.`, 'Name another --data-dir.');
+    throw fail('DirectoryInUse', `${directory} already contains a cluster.`, 'Choose another --data-dir.');
   }
   // Of one that was killed: a directory that has something in it is not prepared.
   wipeUnfinished(directory);
@@ -124,6 +125,6 @@ async function prepare(
     }
     writeCluster(directory, { ...cluster, formatted: true });
     const when = new Date(replay.timestamp() / 1000).toISOString();
-    line(context.terminal.err, `A copy as of position ${replay.position()}, ${when}`);
+    line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
   });
 }

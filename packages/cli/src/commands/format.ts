@@ -6,10 +6,10 @@ import { withConfigFlags } from './start.ts';
 
 export function addFormat(program: Command, context: Context): void {
   const command = withConfigFlags(withJson(program.command('format')))
-    .summary('prepare a data directory, once')
+    .summary('initialize a new data directory')
     .description(
-      'Prepares the data directory of one node before its first start. It refuses a directory that is not empty;\n' +
-        '`kimberlite start` refuses one that is missing, in use, or belongs to another cluster or replica.',
+      "Initialize a node's data directory before its first start. The directory must be new or empty.\n" +
+        '`kimberlite start` refuses a directory that is missing, is in use, or belongs to another cluster or replica.',
     )
     .action(async (flags: NodeFlags & { json?: boolean }) => {
       const { config } = configFrom(context, flags);
@@ -18,5 +18,5 @@ export function addFormat(program: Command, context: Context): void {
       if (flags.json === true) printJson(context, { ok: true, dataDir, clusterId, replica });
       else line(context.terminal.out, `${dataDir} is ready for replica ${replica} of cluster ${clusterId}.`);
     });
-  examples(command, [['before the first start of a node', 'kimberlite format --config node-0.yaml']]);
+  examples(command, [['prepare a node for its first start', 'kimberlite format --config node-0.yaml']]);
 }

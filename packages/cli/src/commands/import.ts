@@ -30,21 +30,21 @@ const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
 
 export function addImport(program: Command, context: Context): void {
   const command = withCluster(program.command('import'))
-    .summary('commands from JSON lines')
+    .summary('import commands from JSON lines')
     .description(
-      'Submits the command on each line of a file, in order: what `kimberlite export` writes, or any others. It stops at the\n' +
-        'first line that is rejected and says which. Some behind it may be in by then: --resume leaves those out.\n' +
-        'Tenants, tables and indexes that are there already stay as they are, tenants with their quotas and retention.\n' +
+      'Submit the commands in a JSON lines file, such as the output of `kimberlite export`, in order.\n' +
+        'The import stops at the first rejected line and reports it. Later lines may already be applied; --resume skips them.\n' +
+        'Existing tenants, tables and indexes are left unchanged, including tenant quotas and retention.\n' +
         'The import fails if one of them conflicts with the file, such as a table with another primary key.\n' +
         'A line may hold an array of commands, which is not atomic.\n' +
-        'After an interruption some lines are sent again: an Upsert may be, an Insert would be found to be there.',
+        'After an interruption, some lines may be sent again. A repeated Upsert succeeds; a repeated Insert is rejected.',
     )
-    .argument('<file>', 'JSON lines, or - for stdin')
-    .option('--resume', 'go on where an interrupted import of this file has ended')
+    .argument('<file>', 'read this JSON lines file; - reads stdin')
+    .option('--resume', 'continue an interrupted import of this file')
     .action((file: string, flags: Flags) => act(context, file, flags));
   examples(command, [
-    ['what was exported', 'kimberlite import all.jsonl'],
-    ['out of a compressed file', 'zcat all.jsonl.gz | kimberlite import -'],
+    ['import an export', 'kimberlite import all.jsonl'],
+    ['import a compressed file', 'zcat all.jsonl.gz | kimberlite import -'],
   ]);
 }
 
@@ -72,18 +72,23 @@ const beginning: Progress = { lines: 0, tenantsThere: [], building: [], ahead: [
 
 function sourceOf(context: Context, name: string, resume: boolean): Source {
   if (name === '-') {
-    if (resume) throw new UsageFailure('--resume needs a file: what came from stdin is gone.');
+    if (resume) throw new UsageFailure('--resume needs a file, because stdin cannot be read again.');
     return { lines: () => readLines(context.stdin()), from: beginning, keep: () => false, finish: () => undefined };
   }
   const file = resolve(context.directory, name);
-  if (!existsSync(file)) throw fail('NoSuchFile', `There is no ${file}.`, 'Name a file of JSON lines, or - for stdin.');
+  if (!existsSync(file))
+    throw fail('NoSuchFile', `${file} does not exist.`, 'Specify a JSON lines file, or - for stdin.');
   if (readProgress(file, 'export') !== null) {
-    const fix = `Finish it: kimberlite export --out ${name} --resume. Or, to have what there is, remove ${progressFileOf(name)}`;
+    const fix = `Finish it with: kimberlite export --out ${name} --resume. To import the partial export, remove ${progressFileOf(name)}`;
     throw fail('ExportUnfinished', `${file} is an export that was interrupted: rows are missing.`, fix);
   }
   const progress = resume ? readProgress(file, 'import') : null;
   if (resume && progress === null) {
-    throw fail('NothingToResume', `No interrupted import of ${file} is known.`, 'Leave --resume out to begin one.');
+    throw fail(
+      'NothingToResume',
+      `No interrupted import of ${file} was found.`,
+      'Omit --resume to start from the beginning.',
+    );
   }
   return {
     lines: () => readLines(createReadStream(file)),
@@ -117,7 +122,7 @@ async function act(context: Context, name: string, flags: Flags): Promise<void> 
     await withClient(endpointsOf(context, flags), async (client) => {
       await counted.run(client, abort.signal);
       for (const derived of counted.building) {
-        progressLine.update(() => `all lines are in; the ${derived.kind} ${derived.name} is being built`);
+        progressLine.update(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
         await untilBuilt(client, derived, { signal: abort.signal }).catch(allIn);
       }
     });
@@ -131,7 +136,7 @@ async function act(context: Context, name: string, flags: Flags): Promise<void> 
   }
   const { done: lines, there } = counted;
   if (flags.json === true) return printJson(context, { ok: true, lines, alreadyThere: there });
-  line(terminal.err, `${lines} lines are in${there === 0 ? '' : `; ${there} of them were there already`}`);
+  line(terminal.err, `${lines} lines imported${there === 0 ? '' : `; ${there} already existed`}`);
 }
 
 /** A line, or one command of a line that holds an array. */
@@ -197,7 +202,7 @@ function derivedOf(command: unknown): Derived | null {
 
 function allIn(error: unknown): never {
   const { message, ...report } = reportOf(error);
-  throw new CliFailure({ ...report, message: `All lines are in, but ${message}.` });
+  throw new CliFailure({ ...report, message: `All lines were imported, but ${message}.` });
 }
 
 /** Keeps a window of commands under way, and counts the lines up to which all are in. */
@@ -254,7 +259,7 @@ class Import {
   }
 
   private interrupted(): CliFailure {
-    return fail('Interrupted', `Stopped behind line ${this.done}.`, `To finish it, ${this.keep()}.`);
+    return fail('Interrupted', `Stopped after line ${this.done}.`, `To finish it, ${this.keep()}.`);
   }
 
   /** From here an interrupted import goes on: gives back how. */
@@ -265,7 +270,7 @@ class Import {
       building: this.building,
       ahead: [...this.partOfLine, ...this.ahead],
     });
-    return isKept ? 'go on with --resume' : `import what is behind line ${this.done}`;
+    return isKept ? 'continue with --resume' : `import the lines after line ${this.done}`;
   }
 
   /** Whether it would change a tenant that was there before. */
@@ -349,8 +354,9 @@ const sentBefore: ExecRow = { ...leftOut, isReplay: true };
 function rejected({ line: number, place }: Item, { error }: Extract<ExecRow, { ok: false }>, goOn: string): CliFailure {
   const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
   // A cluster without a majority, a full disk: there is nothing wrong with the line.
-  const first = error.retryable === true || error.outcome === 'unknown' ? 'Once that is over,' : 'Correct it, and';
+  const first =
+    error.retryable === true || error.outcome === 'unknown' ? 'Once the cluster accepts writes,' : 'Correct it, and';
   const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
-  const others = place === null ? '' : ' Other commands of this line may be in too.';
-  return new CliFailure(report, `What is above it is in.${others} ${first} ${goOn}.`);
+  const others = place === null ? '' : ' Other commands on this line may also have been applied.';
+  return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${goOn}.`);
 }

@@ -31,22 +31,23 @@ type Subject =
 
 export function addInspect(program: Command, context: Context): void {
   const command = withJson(program.command('inspect'))
-    .summary('look into a data directory')
+    .summary('show the contents of a data directory')
     .description(
-      "Shows what lies in a node's data directory: `wal` a line an op, `superblock` what the replica must never forget,\n" +
-        '`op N` one prepare with its commands, `checkpoint` its checkpoints. Reads only; a node may be running on it.',
+      "Show the contents of a node's data directory. `wal` lists the ops in the log, `superblock` shows the durable replica\n" +
+        'state, `op N` shows one prepare with its commands, and `checkpoint` lists the checkpoints.\n' +
+        'The command is read-only, and the node may be running.',
     )
     .usage('[options] wal|superblock|checkpoint|op N <dir>')
-    .argument('<what>', 'wal, superblock, checkpoint or op')
-    .argument('<rest...>', 'for op its number, then the data directory')
-    .option('--last <n>', 'of wal: only the last n ops (default: 50; all with --json)')
+    .argument('<what>', 'select wal, superblock, checkpoint or op')
+    .argument('<rest...>', 'give the op number (only for op), then the data directory')
+    .option('--last <n>', 'show only the last n ops of wal (default: 50; all with --json)')
     .action(async (what: string, rest: string[], flags: Flags) =>
       show(context, parseSubject(context, what, rest, flags), flags),
     );
   examples(command, [
-    ['what a node has in its log', 'kimberlite inspect wal .kimberlite/node-0'],
-    ['the commands of op 12', 'kimberlite inspect op 12 .kimberlite/node-0'],
-    ['its view, log view and commit number', 'kimberlite inspect superblock .kimberlite/node-0'],
+    ["list the ops in a node's log", 'kimberlite inspect wal .kimberlite/node-0'],
+    ['show the commands of op 12', 'kimberlite inspect op 12 .kimberlite/node-0'],
+    ['show the view, log view and commit number', 'kimberlite inspect superblock .kimberlite/node-0'],
   ]);
 }
 
@@ -54,7 +55,9 @@ function parseSubject(context: Context, what: string, rest: readonly string[], f
   const wanted = what === 'op' ? 2 : 1;
   const path = resolve(context.directory, rest.at(-1) ?? '');
   if (rest.length !== wanted) {
-    throw new UsageFailure(`Write it as: kimberlite inspect ${what}${what === 'op' ? ' 12' : ''} .kimberlite/node-0`);
+    throw new UsageFailure(
+      `Wrong number of arguments. Example: kimberlite inspect ${what}${what === 'op' ? ' 12' : ''} .kimberlite/node-0`,
+    );
   }
   switch (what) {
     case 'wal':
@@ -69,13 +72,13 @@ function parseSubject(context: Context, what: string, rest: readonly string[], f
     case 'op':
       return { type: 'op', path, op: natural('The op', rest[0] ?? '') };
     default:
-      throw new UsageFailure(`There is no "${what}" to inspect. Choose wal, superblock, checkpoint or op N.`);
+      throw new UsageFailure(`Cannot inspect "${what}". Choose wal, superblock, checkpoint or op N.`);
   }
 }
 
 function natural(what: string, text: string): number {
   if (/^[1-9]\d{0,15}$/.test(text)) return Number(text);
-  throw new UsageFailure(`${what} is a number from 1, not "${text}".`);
+  throw new UsageFailure(`${what} must be a positive integer, not "${text}".`);
 }
 
 async function show(context: Context, subject: Subject, flags: Flags): Promise<void> {
@@ -108,7 +111,7 @@ async function showCheckpoints(context: Context, path: string, flags: Flags): Pr
   }));
   if (flags.json === true) return printJson(context, { checkpoints: rows });
   const { terminal } = context;
-  if (rows.length === 0) return line(terminal.out, 'There are none.');
+  if (rows.length === 0) return line(terminal.out, 'No checkpoints.');
   const cells = rows.map((row) => [
     String(row.op),
     row.checksum ?? '',
@@ -172,7 +175,7 @@ async function showSuperblock(context: Context, path: string, flags: Flags): Pro
   if (!found.chosen.ok) throw fail('LogUnreadable', found.chosen.error.message);
   const { cluster, replica, sequence, geometry, payload } = found.chosen.value;
   const durable = decodeDurableState(payload);
-  if (!durable.ok) throw fail('LogUnreadable', `The superblock cannot be understood: ${durable.error}.`);
+  if (!durable.ok) throw fail('LogUnreadable', `The superblock cannot be decoded: ${durable.error}.`);
   const { view, logView, commit, checkpoint, suffix } = durable.value;
   const copies = found.copies.map((copy) =>
     copy.state === 'intact' ? { state: 'intact', sequence: copy.superblock.sequence } : copy,
@@ -184,7 +187,7 @@ async function showSuperblock(context: Context, path: string, flags: Flags): Pro
   line(out, `cluster     ${cluster}`);
   line(out, `replica     ${replica}`);
   line(out, `view        ${view}   log view ${logView}`);
-  line(out, `commit      ${commit}   (at least: as of the last time the superblock was written)`);
+  line(out, `commit      ${commit}   (lower bound, from the last superblock write)`);
   line(out, `checkpoint  ${checkpoint === 0 ? 'none' : checkpoint}`);
   line(out, `sequence    ${sequence}`);
   line(out, `suffix      ${entries.map(({ op, id }) => `${op}:${id === null ? 'blank' : id.slice(0, 8)}`).join(' ')}`);

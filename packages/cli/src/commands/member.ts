@@ -39,8 +39,8 @@ const waitDefaultSeconds = 60;
 const waitMaxSeconds = 3600;
 
 const replicaNumber = wholeNumber('the replica', 0, replicasMax - 1);
-const dryRunHelp = 'only say what the cluster would be, and whether it may be done now';
-const waitHelp = 'how long to try again while it cannot be done yet';
+const dryRunHelp = 'check the change and show its result without applying it';
+const waitHelp = 'retry for this many seconds while the change is not yet possible';
 
 const withChange = (command: Command): Command =>
   withCluster(command)
@@ -50,11 +50,11 @@ const withChange = (command: Command): Command =>
 export function addMember(program: Command, context: Context): void {
   const command = program
     .command('member')
-    .summary('who belongs to the cluster: list, add, promote, replace, remove')
+    .summary('list, add, promote, replace or remove cluster members')
     .description(
-      'A cluster grows and shrinks one step at a time, while clients write. A new node first joins as a standby: it\n' +
-        'receives everything and has no vote. Once it has caught up it is promoted, or takes the place of another in a\n' +
-        'single step. What would cost the cluster its quorum is refused, with the reason and what to do first.',
+      "Change the cluster's members one at a time while clients keep writing. A new node joins as a standby, which\n" +
+        'replicates the log but does not vote. Once it has caught up, promote it or let it replace a voter in one step.\n' +
+        'A change that would cost the cluster its quorum is refused, with the reason and the fix.',
     );
   addList(command, context);
   addAdd(command, context);
@@ -62,18 +62,18 @@ export function addMember(program: Command, context: Context): void {
   addReplace(command, context);
   addRemove(command, context);
   examples(command, [
-    ['from three nodes to five: on each new machine', 'kimberlite member add --config node-3.yaml'],
-    ['start it; then, from anywhere', 'kimberlite member promote 3'],
+    ['grow the cluster: run this on each new machine', 'kimberlite member add --config node-3.yaml'],
+    ['start the new node, then promote it from any machine', 'kimberlite member promote 3'],
     ['move a node to another machine in one step', 'kimberlite member replace 1 --by 3'],
-    ['back to three', 'kimberlite member remove 4'],
+    ['shrink the cluster', 'kimberlite member remove 4'],
   ]);
 }
 
 function addList(member: Command, context: Context): void {
   const command = withCluster(member.command('list'))
-    .summary('the members, and how far each is')
+    .summary('list the members with their role, status and lag')
     .action(async (options: ClusterOptions) => list(context, endpointsOf(context, options), options.json === true));
-  examples(command, [['the local dev cluster', 'kimberlite member list']]);
+  examples(command, [['list the members of the local dev cluster', 'kimberlite member list']]);
 }
 
 async function list(context: Context, endpoints: Endpoints, json: boolean): Promise<void> {
@@ -101,12 +101,12 @@ async function list(context: Context, endpoints: Endpoints, json: boolean): Prom
 
 function addAdd(member: Command, context: Context): void {
   const command = withConfigFlags(withChange(member.command('add')))
-    .summary('on a new machine: join as a standby')
+    .summary('add this machine as a standby')
     .description(
-      'For a new node, on its own machine. Its configuration is that of the others with its own peer address at the end\n' +
-        'of `replicas` (or in the place of a replica that was removed) and `replica` the index of that. The cluster is\n' +
-        'told, and the empty directory is prepared; `kimberlite start` fetches the state, and `member promote` gives it\n' +
-        'a vote.',
+      'Add a new node as a standby and initialize its empty data directory. Run this on the new machine.\n' +
+        "Copy another node's configuration, append the new peer address to `replicas` (or reuse the entry of a removed\n" +
+        'replica), and set `replica` to the index of that entry.\n' +
+        'Then run `kimberlite start` to fetch the state, and `member promote` to make the node a voter.',
     )
     .action(async (flags: NodeFlags & ChangeOptions) => {
       const { endpoints: _endpoints, dryRun, wait, ...keys } = flags;
@@ -115,11 +115,11 @@ function addAdd(member: Command, context: Context): void {
     });
   examples(command, [
     [
-      'on the new machine',
+      'register the new machine',
       'kimberlite member add --config node-3.yaml --endpoints ws://10.0.0.1:7001,ws://10.0.0.2:7001',
     ],
-    ['then', 'kimberlite start --config node-3.yaml'],
-    ['and, from anywhere', 'kimberlite member promote 3'],
+    ['start the node', 'kimberlite start --config node-3.yaml'],
+    ['promote the node from any machine', 'kimberlite member promote 3'],
   ]);
 }
 
@@ -128,10 +128,14 @@ async function add(context: Context, config: NodeConfig, endpoints: Endpoints, o
   await makeEmpty(config);
   const { cluster } = await statusOf(endpoints);
   if (cluster !== clusterId) {
-    throw fail('WrongCluster', `The nodes at ${endpoints.join(', ')} are of cluster ${cluster}, not ${clusterId}.`);
+    throw fail(
+      'WrongCluster',
+      `The nodes at ${endpoints.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
+    );
   }
   const address = replicas[replica];
-  if (address === undefined) throw new UsageFailure('The peer address of this node is missing in `replicas`.');
+  if (address === undefined)
+    throw new UsageFailure(`\`replicas\` has no entry at index ${replica}. Add this node's peer address.`);
   const query = `address=${encodeURIComponent(formatAddress(address))}`;
   const changed = await change(context, endpoints, `/members/${replica}/add`, query, options);
   if (options.dryRun !== true) await formatJoining(config, changed);
@@ -139,45 +143,48 @@ async function add(context: Context, config: NodeConfig, endpoints: Endpoints, o
   print(context, changed, options);
   if (options.dryRun === true) return;
   line(context.terminal.out, `${dataDir} is ready. Start the node with \`kimberlite start\`; when it has caught up,`);
-  line(context.terminal.out, `\`kimberlite member promote ${replica}\` gives it a vote.`);
+  line(context.terminal.out, `run \`kimberlite member promote ${replica}\` to make it a voter.`);
 }
 
 function addPromote(member: Command, context: Context): void {
   const command = withChange(member.command('promote'))
-    .argument('<replica>', 'a standby', replicaNumber)
-    .summary('give a standby a vote')
+    .argument('<replica>', 'promote this standby', replicaNumber)
+    .summary('make a standby a voter')
     .description(
-      'Waits until the standby has caught up. An even number of voters survives no more losses than one less.',
+      'Make a standby a voter, waiting for it to catch up first.\n' +
+        'An even number of voters tolerates no more failures than the odd number below it.',
     )
     .action(async (replica: number, options: ChangeOptions) => {
       print(context, await changeBy(context, options, `/members/${replica}/promote`), options);
     });
-  examples(command, [['when it has caught up', 'kimberlite member promote 3']]);
+  examples(command, [['promote replica 3', 'kimberlite member promote 3']]);
 }
 
 function addReplace(member: Command, context: Context): void {
   const command = withChange(member.command('replace'))
-    .argument('<replica>', 'a replica with a vote, up or down', replicaNumber)
-    .requiredOption('--by <standby>', 'a standby that has caught up', replicaNumber)
-    .summary('let a standby vote instead of another replica, which leaves')
-    .description('In one step, so that the cluster is at no time smaller. The node that left stops by itself.')
+    .argument('<replica>', 'remove this voter, which may be up or down', replicaNumber)
+    .requiredOption('--by <standby>', 'promote this standby, which must have caught up', replicaNumber)
+    .summary('replace a voter with a standby')
+    .description(
+      'Replace a voter with a standby in one step, so the number of voters never drops. The removed node stops automatically.',
+    )
     .action(async (replica: number, options: ChangeOptions & { readonly by: number }) => {
       print(context, await changeBy(context, options, `/members/${replica}/hand-over`, `to=${options.by}`), options);
     });
-  examples(command, [['replica 3 instead of replica 1', 'kimberlite member replace 1 --by 3']]);
+  examples(command, [['replace replica 1 with replica 3', 'kimberlite member replace 1 --by 3']]);
 }
 
 function addRemove(member: Command, context: Context): void {
   const command = withChange(member.command('remove'))
-    .argument('<replica>', 'any but the primary', replicaNumber)
-    .summary('a replica leaves')
-    .description('Its node serves the others until they have all it has, and then stops by itself.')
+    .argument('<replica>', 'remove this replica, which must not be the primary', replicaNumber)
+    .summary('remove a replica')
+    .description('Remove a replica. Its node stops automatically once the remaining members have all its data.')
     .action(async (replica: number, options: ChangeOptions) => {
       print(context, await changeBy(context, options, `/members/${replica}/remove`), options);
     });
   examples(command, [
-    ['what would be left', 'kimberlite member remove 4 --dry-run'],
-    ['do it', 'kimberlite member remove 4'],
+    ['preview the change', 'kimberlite member remove 4 --dry-run'],
+    ['remove replica 4', 'kimberlite member remove 4'],
   ]);
 }
 
@@ -202,7 +209,7 @@ async function change(
     const reason = String(answer['reason']);
     if (answer['again'] === undefined) throw unknown(reason);
     if (answer['again'] !== true || dryRun === true || Date.now() >= until) throw refused(reason);
-    if (reason !== said) line(context.terminal.err, `not yet: ${reason}; trying again …`);
+    if (reason !== said) line(context.terminal.err, `waiting: ${reason}; retrying …`);
     said = reason;
     await pause(attemptPauseMs);
   }
@@ -225,7 +232,11 @@ const unknown = (reason: string): Error =>
   fail('NotKnown', `It is not known whether the members have changed: ${reason}.`, 'See `kimberlite member list`.');
 
 const refused = (reason: string): Error =>
-  fail('NotChanged', `The members stay as they are: ${reason}.`, '`kimberlite member list` shows them.');
+  fail(
+    'NotChanged',
+    `The members were not changed: ${reason}.`,
+    'Run `kimberlite member list` to see the current members.',
+  );
 
 function print(context: Context, changed: Changed, { json, dryRun }: ChangeOptions): void {
   const { epoch, voters, standbys, canLose } = changed;
@@ -240,4 +251,4 @@ function print(context: Context, changed: Changed, { json, dryRun }: ChangeOptio
 }
 
 const lossesText = (canLose: number): string =>
-  canLose === 0 ? 'None of them may be lost.' : `${canLose} of the voting may be lost.`;
+  canLose === 0 ? 'The cluster cannot tolerate a voter failure.' : `The cluster tolerates ${canLose} voter failure(s).`;

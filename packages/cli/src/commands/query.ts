@@ -10,23 +10,25 @@ import { line, type Terminal } from '../terminal.ts';
 /** All that reading needs of a client. */
 export type Reader = Pick<Database, 'query'>;
 
-/** What `query --json` prints. */
+/** The output of `query --json`. */
 export interface QueryDocument {
   readonly rows: readonly Readonly<Record<string, unknown>>[];
   readonly cursor?: string;
   readonly position: number;
   readonly timestamp: number;
-  /** With `explain`. */
+  /** The query plan. Present only if the query sets `explain`. */
   readonly plan?: Plan;
 }
 
 export function addQuery(program: Command, context: Context): void {
   const command = withCluster(program.command('query'))
     .summary('read rows of a table')
-    .description('Reads rows, as of a moment after the call was made. `-` reads the JSON from stdin.')
+    .description(
+      'Read rows of a table. Unless the query sets `at`, the result reflects every write acknowledged before the call.',
+    )
     .argument(
       '<json>',
-      '{ tenantId, table, where?, groupBy?, aggregates?, select?, orderBy?, limit?, cursor?, at?, explain? }, or - for stdin',
+      'run { tenantId, table, where?, groupBy?, aggregates?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
     )
     .action(async (argument: string, options: ClusterOptions) => {
       const query = queryOf(await readArgument(context, argument));
@@ -35,24 +37,24 @@ export function addQuery(program: Command, context: Context): void {
       else printAnswer(context.terminal, document);
     });
   examples(command, [
-    ['all rows (the first 1000)', `kimberlite query '{"tenantId":1,"table":"patients"}'`],
+    ['read the first 1000 rows', `kimberlite query '{"tenantId":1,"table":"patients"}'`],
     [
-      'conditions: eq ne lt lte gt gte in prefix, and/or/not',
+      'filter rows (operators: eq ne lt lte gt gte in prefix, and/or/not)',
       `kimberlite query '{"tenantId":1,"table":"patients","where":{"name":{"gte":"A"}},"orderBy":["name"],"limit":10}'`,
     ],
-    ['with the version of each row', `kimberlite query '{"tenantId":1,"table":"patients","select":["id","$version"]}'`],
-    ['as it was behind position 4711', `kimberlite query '{"tenantId":1,"table":"patients","at":4711}'`],
+    ["include each row's version", `kimberlite query '{"tenantId":1,"table":"patients","select":["id","$version"]}'`],
+    ['read the table as of position 4711', `kimberlite query '{"tenantId":1,"table":"patients","at":4711}'`],
     [
-      'how it is found: by which index, if any',
+      'show which index the query uses',
       `kimberlite query '{"tenantId":1,"table":"patients","where":{"name":"Ada"},"explain":true}'`,
     ],
-    ['the tenants themselves', `kimberlite query '{"tenantId":0,"table":"$tenants"}'`],
+    ['list the tenants', `kimberlite query '{"tenantId":0,"table":"$tenants"}'`],
   ]);
 }
 
 export function queryOf(value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return { ...value };
-  throw new UsageFailure('A query is a JSON object such as {"tenantId":1,"table":"patients"}.');
+  throw new UsageFailure('A query must be a JSON object such as {"tenantId":1,"table":"patients"}.');
 }
 
 export async function ask(client: Reader, query: unknown): Promise<QueryDocument> {
@@ -66,8 +68,8 @@ function jsonRow(row: Readonly<Record<string, unknown>>): Readonly<Record<string
 }
 
 function describePlan({ access, index, sorted, examined }: Plan): string {
-  const how = { 'primary-key': 'by the primary key', index: `by the index ${index}`, scan: 'by looking at all rows' };
-  return `Found ${how[access]}: ${examined} looked at${sorted ? ', and sorted afterwards' : ''}`;
+  const how = { 'primary-key': 'by the primary key', index: `by the index ${index}`, scan: 'by a full scan' };
+  return `Found ${how[access]}: ${examined} examined${sorted ? ', then sorted' : ''}`;
 }
 
 export function printAnswer(terminal: Terminal, document: QueryDocument): void {
@@ -80,5 +82,5 @@ export function printAnswer(terminal: Terminal, document: QueryDocument): void {
   );
   if (plan !== undefined) line(terminal.err, terminal.colors.dim(describePlan(plan)));
   if (cursor !== undefined)
-    line(terminal.err, terminal.colors.dim(`There may be more: the same query with "cursor":"${cursor}"`));
+    line(terminal.err, terminal.colors.dim(`More rows may follow. Repeat the query with "cursor":"${cursor}"`));
 }

@@ -24,13 +24,13 @@ const attemptPauseMs = 500;
 
 export function addRecover(program: Command, context: Context): void {
   const command = withConfigFlags(withCluster(program.command('recover')))
-    .summary('give an empty machine the place of a lost one')
-    .option('--old-machine-is-gone', 'you vouch that the machine and its disk never come back under this identity')
+    .summary('replace a node whose data is lost')
+    .option('--old-machine-is-gone', 'confirm that the old machine and its disk will never run as this replica again')
     .description(
-      'For a node whose data directory is lost for good. The other nodes, a majority of which must be up, agree that\n' +
-        'nothing the lost machine said counts any more; then the empty directory is prepared, and `kimberlite start`\n' +
-        'fetches the state from them. Until it has, the node acknowledges nothing.\n\n' +
-        'A directory that is only damaged needs no recover: start the node, and it repairs itself from the others.',
+      'Replace a node whose data directory is permanently lost. A majority of the cluster must be running.\n' +
+        'The cluster fences the old machine, so its messages no longer count, and the empty directory is initialized.\n' +
+        'Then run `kimberlite start` to fetch the state. The node acknowledges no writes until it has the state.\n\n' +
+        'If the directory is only damaged, just start the node: it repairs the damage from its peers.',
     )
     .action(async (flags: Flags) => {
       const { endpoints: _endpoints, oldMachineIsGone, ...keys } = flags;
@@ -40,16 +40,16 @@ export function addRecover(program: Command, context: Context): void {
     });
   examples(command, [
     [
-      'on the new machine, with the configuration of the lost one',
+      "prepare the new machine with the lost node's configuration",
       'kimberlite recover --config node-2.yaml --old-machine-is-gone --endpoints ws://10.0.0.1:7001,ws://10.0.0.2:7001',
     ],
-    ['then', 'kimberlite start --config node-2.yaml'],
+    ['start the node', 'kimberlite start --config node-2.yaml'],
   ]);
 }
 
 const vouch = ({ replica }: NodeConfig): string =>
-  `If the old machine of replica ${replica} ever ran again beside the new one, the cluster could lose what it acknowledged.\n` +
-  'Make sure that it never does (switched off, disk wiped), and add --old-machine-is-gone.';
+  `If the old machine of replica ${replica} runs again alongside the new one, the cluster can lose acknowledged writes.\n` +
+  'Switch it off and wipe its disk, then add --old-machine-is-gone.';
 
 /** What a new file system has, and what an interrupted format leaves: formatting looks into that, and finishes it. */
 const asGoodAsNothing = /^(lost\+found|unfinished-.*|(headers|segment)-00000001\.wal)$/;
@@ -68,7 +68,11 @@ function expectEmpty({ dataDir }: NodeConfig): void {
 
 function noMajority(nodes: number): Error {
   const fix = nodes === 1 ? 'Restore a backup.' : 'Start the node with its old directory, or restore a backup.';
-  return fail('NoQuorum', `Of ${nodes} node(s) none can be lost: the others are no majority.`, fix);
+  return fail(
+    'NoQuorum',
+    `Cannot recover a node in a cluster of ${nodes}: the remaining nodes do not form a majority.`,
+    fix,
+  );
 }
 
 /** Before the others are asked for anything: they would count on a machine that cannot be prepared. */
@@ -88,21 +92,24 @@ async function recover(context: Context, config: NodeConfig, endpoints: Endpoint
     throw replicas.length < 3 ? noMajority(replicas.length) : error;
   });
   if (cluster !== clusterId) {
-    throw fail('WrongCluster', `The nodes at ${endpoints.join(', ')} are of cluster ${cluster}, not ${clusterId}.`);
+    throw fail(
+      'WrongCluster',
+      `The nodes at ${endpoints.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
+    );
   }
   // The configuration of a node that joined early lists only those that were there then.
   const { voters } = newestOf(rows);
   if (voters.includes(replica) && voters.length < 3) throw noMajority(voters.length);
   const running = rows.find((row) => row.replica === replica);
   if (running?.reachable === true) {
-    const fix = 'If it is the machine you mean, stop it for good first; otherwise check `replica`.';
-    throw fail('NotLost', `Replica ${replica} runs, and answers at ${running.endpoint}.`, fix);
+    const fix = 'To replace that machine, stop it permanently first. Otherwise check `replica`.';
+    throw fail('NotLost', `Replica ${replica} is still running at ${running.endpoint}.`, fix);
   }
   const fenced = await fence(context, endpoints, replica);
   await formatReplacement(config, fenced);
   if (json) return printJson(context, { ok: true, dataDir, replica, ...fenced });
   line(context.terminal.out, `${dataDir} is ready: replica ${replica}, machine number ${fenced.incarnation + 1}.`);
-  line(context.terminal.out, 'Start it with `kimberlite start`; `kimberlite status` shows how it catches up.');
+  line(context.terminal.out, 'Start it with `kimberlite start`, and follow its progress with `kimberlite status`.');
 }
 
 async function fence(context: Context, endpoints: Endpoints, replica: number): Promise<Fenced> {
@@ -116,11 +123,11 @@ async function fence(context: Context, endpoints: Endpoints, replica: number): P
       return { view, incarnation, checkpointInterval, membership };
     }
     reason = String(answer['reason']);
-    if (attempt === 0) line(context.terminal.err, `not yet: ${reason}; trying again …`);
+    if (attempt === 0) line(context.terminal.err, `waiting: ${reason}; retrying …`);
   }
   throw fail(
     'NotFenced',
-    `The others have not agreed to replace replica ${replica}: ${reason}.`,
-    'A majority of the nodes must be up and in touch. Nothing was changed here; run it again.',
+    `The cluster has not agreed to replace replica ${replica}: ${reason}.`,
+    'A majority of the nodes must be running and connected. No local data was changed; run the command again.',
   );
 }

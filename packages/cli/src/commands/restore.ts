@@ -11,17 +11,17 @@ import { withConfigFlags } from './start.ts';
 
 export function addRestore(program: Command, context: Context): void {
   const command = withConfigFlags(withJson(program.command('restore')))
-    .summary('begin a new cluster with a backup')
+    .summary('create a new cluster from a backup')
     .description(
-      'Prepares the data directory of one node of a new cluster, which goes on from a backup instead of from nothing. Run it\n' +
-        'once for each node, with the same backup, then start them all. The cluster is another one: it has a clusterId of its\n' +
-        'own, so that clients of the old one, which may remember what the backup does not have, are refused.',
+      'Initialize one node of a new cluster from a backup. Run this for each node with the same backup, then start them all.\n' +
+        'The new cluster needs its own clusterId, so that it refuses clients of the old cluster: they may have seen writes\n' +
+        'that the backup lacks.',
     )
-    .argument('<backup>', 'what `kimberlite backup` made, or the data directory of a node that does not run')
+    .argument('<backup>', 'restore this backup, or the data directory of a stopped node')
     .action((path: string, flags: NodeFlags & { json?: boolean }) => restore(context, path, flags));
   examples(command, [
-    ['a new cluster of three, each on its own machine', 'kimberlite restore backup-today --config node-0.yaml'],
-    ['a clusterId for it', `node -p "crypto.randomBytes(16).toString('hex')"`],
+    ['restore one node; repeat on each machine', 'kimberlite restore backup-today --config node-0.yaml'],
+    ['generate a new clusterId', `node -p "crypto.randomBytes(16).toString('hex')"`],
   ]);
 }
 
@@ -29,12 +29,12 @@ function expectOther({ clusterId, dataDir }: NodeConfig, old: string): void {
   if (clusterId === old) {
     throw fail(
       'SameCluster',
-      `The backup is of cluster ${old}, and so is the configuration.`,
-      'Give the new cluster a clusterId of its own: what the backup lacks may have been acknowledged under the old one.',
+      `The configuration has the same clusterId as the backup: ${old}.`,
+      'Set a new clusterId, because the old cluster may have acknowledged writes that the backup lacks.',
     );
   }
   if (!isEmptyDirectory(dataDir)) {
-    throw fail('DirectoryNotEmpty', `${dataDir} is not empty.`, 'Name another dataDir, or move this one away.');
+    throw fail('DirectoryNotEmpty', `${dataDir} is not empty.`, 'Choose another dataDir, or move this directory away.');
   }
 }
 

@@ -65,25 +65,29 @@ interface Canaries {
 export function addSimCanaries(sim: Command, context: Context): void {
   const command = sim
     .command('canaries')
-    .summary('plants the known bugs, one at a time, and sees that each is found')
+    .summary('inject known bugs and check that each is detected')
     .description(
-      'Plants the bugs of sim/PITFALLS.md in copies of the built output and runs seeds until the checker named\n' +
-        'beforehand finds each. Works in a checkout of the repository only. Exit code 1 if one is not found.\n\n' +
-        'With --seed or --replay, and one canary named by --only, that run is looked into instead, as `kimberlite sim`\n' +
-        'does with a run that failed: its last events, a smaller run, its schedule and its page (--shrink, --out).',
+      'Inject each bug from sim/PITFALLS.md (a canary) into a copy of the build, and run seeds until the expected checker\n' +
+        'detects it. This needs a checkout of the repository. The exit code is 1 if a bug is not detected.\n\n' +
+        'To investigate one run, select a canary with --only and add --seed or --replay. As for a failed `kimberlite sim` run,\n' +
+        'you get the last events, a shrunk run, its schedule and an HTML report (see --shrink and --out).',
     )
-    .option('--only <ids>', 'pitfalls or canaries, as in 9,12a,60b.2')
-    .option('--fast', 'only those that run with every test')
-    .option('--repeat <n>', 'hunts a canary, from other seeds each (default: 1)', wholeNumber('--repeat', 1, 100))
-    .option('--jobs <n>', 'canaries at a time (default: one a processor)', wholeNumber('--jobs', 1, 256))
-    .option('--json', 'one JSON document on stdout, nothing else there')
+    .option('--only <ids>', 'run only these pitfalls or canaries, such as 9,12a,60b.2')
+    .option('--fast', 'run only the canaries that are part of the test suite')
+    .option(
+      '--repeat <n>',
+      'search for each bug this many times, with different seeds (default: 1)',
+      wholeNumber('--repeat', 1, 100),
+    )
+    .option('--jobs <n>', 'run this many canaries in parallel (default: one per core)', wholeNumber('--jobs', 1, 256))
+    .option('--json', 'print only one JSON document on stdout')
     .action(async (_flags: Flags, self: Command) => {
       process.exitCode = await act(context, self.optsWithGlobals<Flags>());
     });
   examples(command, [
-    ['all of them: some minutes', 'kimberlite sim canaries'],
-    ['one, and how many seeds it takes', 'kimberlite sim canaries --only 49 --repeat 5'],
-    ['what one looks like when it is found', 'kimberlite sim canaries --only 42 --seed 1 --out .'],
+    ['run all canaries (takes several minutes)', 'kimberlite sim canaries'],
+    ['count the seeds needed to detect one bug', 'kimberlite sim canaries --only 49 --repeat 5'],
+    ['write the failure report for one bug', 'kimberlite sim canaries --only 42 --seed 1 --out .'],
   ]);
 }
 
@@ -92,7 +96,7 @@ async function load(): Promise<Canaries> {
   if (!existsSync(fileURLToPath(entry))) {
     throw fail(
       'NoCheckout',
-      'The canaries are not here: they plant bugs in the built output of a checkout of the repository.',
+      'The canaries are not available: they need a built checkout of the repository.',
       'Clone the repository, run `npm run build` there, and then: npx kimberlite sim canaries',
     );
   }
@@ -106,7 +110,7 @@ async function act(context: Context, flags: Flags): Promise<0 | 1> {
   const unknown = unknownCanaries(only ?? []);
   if (unknown.length > 0) {
     const known = canaries.map(({ id }) => id).join(' ');
-    throw new UsageFailure(`No canary is called ${unknown.join(', ')}.\nThere are ${known}.`);
+    throw new UsageFailure(`Unknown canary: ${unknown.join(', ')}.\n` + `Choose from: ${known}.`);
   }
   const task = taskOf(flags);
   if (task !== null) return (await lookInto(onlyOne(flags), task)) === 0 ? 0 : 1;
@@ -133,7 +137,7 @@ function taskOf({ seed, replay, out, shrink }: Flags): Parameters<Canaries['look
 
 function onlyOne({ only }: Flags): string {
   if (only !== undefined && !only.includes(',')) return only;
-  throw new UsageFailure('--seed and --replay look into one canary: name it with --only, as the table has it.');
+  throw new UsageFailure('--seed and --replay need exactly one canary. Pass its id to --only.');
 }
 
 /** The first that was found by a run, for somebody who wants to see one. */
@@ -142,12 +146,12 @@ function hint({ results }: Report): string | null {
   const found = result?.hunts.find((one) => one.found !== null)?.found ?? null;
   return result === undefined || found === null
     ? null
-    : `look into one: kimberlite sim canaries --only ${result.canary} --seed ${found}`;
+    : `investigate a run: kimberlite sim canaries --only ${result.canary} --seed ${found}`;
 }
 
 const verdictOf = ({ colors }: Terminal, { caught, medianSeeds, hunts }: Result): string =>
   caught
-    ? `found after ${medianSeeds}`
+    ? `found after ${medianSeeds} seed(s)`
     : colors.red(`not found in ${hunts.map(({ seeds, others }) => `${seeds} (${endsOf(others)})`).join(', ')}`);
 
 /** How the seeds ended that did not count. */
@@ -166,11 +170,11 @@ function print(terminal: Terminal, report: Report): void {
     result.seconds.toFixed(1),
     result.name,
   ]);
-  line(terminal.out, table(terminal, ['pitfall', 'canary', 'seeds', 'checker', 'seconds', 'planted'], rows));
+  line(terminal.out, table(terminal, ['pitfall', 'canary', 'seeds', 'checker', 'seconds', 'injected bug'], rows));
   if (report.notPlanted.length > 0) {
     line(terminal.out);
     const reasons = report.notPlanted.map(({ pitfall, reason }) => [pitfall, reason]);
-    line(terminal.out, table(terminal, ['pitfall', 'why it is not planted'], reasons));
+    line(terminal.out, table(terminal, ['pitfall', 'why it has no canary'], reasons));
   }
   line(terminal.out);
   const mark = report.caught === report.of ? colors.green('✓') : colors.red('✗');

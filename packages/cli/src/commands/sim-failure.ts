@@ -78,7 +78,7 @@ export async function reportFailure(context: Context, run: FailingRun, options: 
   const original = recordRun(run.seed, run.options, run.execute);
   const { failure } = original.result;
   if (failure === null) {
-    line(terminal.err, `seed ${run.seed} passed this time: the run does not depend on its seed alone`);
+    line(terminal.err, `seed ${run.seed} passed when repeated: the run is not deterministic`);
     return;
   }
   line(terminal.err, `seed ${run.seed}: ${failure.kind}: ${failure.message}`);
@@ -91,7 +91,10 @@ export async function reportFailure(context: Context, run: FailingRun, options: 
   const smallest = recordRun(shrunk.candidate.seed, optionsOf(shrunk.candidate), execute);
   if (!isSameFailure(failure, smallest.result.failure)) {
     const instead = smallest.result.failure?.kind ?? 'passes';
-    line(terminal.err, `the list of its faults gives another run (${instead}): only the seed shows this failure`);
+    line(
+      terminal.err,
+      `replaying the fault schedule gives a different result (${instead}); use the seed to reproduce this failure`,
+    );
     printTrace(context, original, 'run');
     return printWritten(context, [writeTrace(baseOf(context, run, failure, options), original)]);
   }
@@ -186,7 +189,7 @@ function writeAll(
       ? []
       : [
           write('page', `${name}.html`, pageOf(smallest, replay, schedule, page)),
-          write('page of the run before', `${name}-original.html`, pageOf(original, run.replay, schedule, page)),
+          write('page of the original run', `${name}-original.html`, pageOf(original, run.replay, schedule, page)),
         ]),
   ];
   return { files, replay };
@@ -203,7 +206,7 @@ function pageOf(run: RecordedRun, replay: string, { size, original }: Schedule, 
   const [own, shrunk] = [sizeText(sizeOf(result)), sizeText(size)];
   const facts: readonly (readonly [string, string])[] = [
     ['this run', own],
-    ['as it was found', `seed ${original.seed}, ${sizeText(original.size)}`],
+    ['original run', `seed ${original.seed}, ${sizeText(original.size)}`],
     ...(own === shrunk ? [] : [['shrunk to', shrunk] as const]),
     ['calls', `${result.stats.calls}`],
     ['trace', result.traceHash],
@@ -235,7 +238,8 @@ export function replaySchedule(context: Context, file: string, execute: Execute,
   line(terminal.out, `${result.failure === null ? '✓' : '✗'} ${verdict}`);
   const same = result.traceHash === traceHash;
   line(terminal.out, `trace ${result.traceHash}, ${same ? 'the same as' : `not ${traceHash}`} in the file`);
-  if (result.failure?.kind !== expected.kind) line(terminal.out, `the file has ${expected.kind}: ${expected.message}`);
+  if (result.failure?.kind !== expected.kind)
+    line(terminal.out, `the file expects ${expected.kind}: ${expected.message}`);
   const page = loadPage();
   if (page !== null && options.out !== undefined) {
     const directory = resolve(context.directory, options.out);
@@ -257,5 +261,8 @@ function readSchedule(path: string): Schedule {
   }
   const parsed = parseRunSchedule(json);
   if (parsed.ok) return parsed.value;
-  throw fail('BadSchedule', `${path} is no schedule of a run: ${parsed.error}.`);
+  throw fail(
+    'BadSchedule',
+    `${path} is not a valid schedule: ${parsed.error}. Pass the .json file written by a failed run.`,
+  );
 }

@@ -46,58 +46,62 @@ const isFaultKind = (text: string): text is FaultKind => faultKinds.some((kind) 
 
 function parseFaults(text: string): readonly FaultKind[] {
   return text.split(',').map((kind) => {
-    if (!isFaultKind(kind)) throw new UsageFailure(`--faults knows no "${kind}"; there are ${faultKinds.join(', ')}.`);
+    if (!isFaultKind(kind))
+      throw new UsageFailure(`Unknown fault "${kind}" in --faults. Choose from: ${faultKinds.join(', ')}.`);
     return kind;
   });
 }
 
 export function addSim(program: Command, context: Context): void {
   const command = withJson(program.command('sim'))
-    .summary('the deterministic simulator')
+    .summary('run the deterministic simulator')
     .description(
-      'Runs whole clusters in one process, over a simulated network, clock and disk, under faults drawn from a seed.\n' +
-        'The same seed gives the same run, event by event. Ctrl-C ends a campaign and prints what it has so far.\n' +
-        'Exit code 1 if a run fails.',
+      'Simulate clusters in one process, with a simulated network, clock and disk, and faults chosen by a seed.\n' +
+        'The same seed always produces the same events. Ctrl-C stops early and prints the results so far.\n' +
+        'The exit code is 1 if a run fails.',
     )
     .option(
       '--seed <n>',
-      'of the first run; the next run has the next one (default: drawn)',
+      'start at this seed and add 1 for each run (default: random)',
       wholeNumber('--seed', 0, 2 ** 48),
     )
     .option(
       '--runs <n>',
-      'how many (default: 1, or with --minutes as many as fit)',
+      'run this many seeds (default: 1, or as many as fit in --minutes)',
       wholeNumber('--runs', 1, 1_000_000_000),
     )
-    .option('--minutes <n>', 'how long', wholeNumber('--minutes', 1, 100_000))
-    .option('--nodes <n>', 'replicas in each cluster (default: drawn from the seed)', wholeNumber('--nodes', 1, 6))
+    .option('--minutes <n>', 'stop after this many minutes', wholeNumber('--minutes', 1, 100_000))
+    .option('--nodes <n>', 'set the number of replicas (default: chosen by the seed)', wholeNumber('--nodes', 1, 6))
     .option(
       '--watchers <n>',
-      'clients that follow all changes (default: drawn from the seed)',
+      'set the number of clients that watch all changes (default: chosen by the seed)',
       wholeNumber('--watchers', 0, 100),
     )
-    .option('--faults <list>', `kinds of fault, with commas between (default: drawn from the seed)`, parseFaults)
-    .option('--jobs <n>', 'runs at once (default: one for each core)', wholeNumber('--jobs', 1, jobsMax))
+    .option('--faults <list>', 'inject these comma-separated kinds of fault (default: chosen by the seed)', parseFaults)
+    .option('--jobs <n>', 'run this many seeds in parallel (default: one per core)', wholeNumber('--jobs', 1, jobsMax))
     .option(
       '--shrink <seconds>',
-      'how long a smaller failing run is looked for',
+      'search this long for a smaller failing run',
       wholeNumber('--shrink', 0, 100_000),
       shrinkSecondsDefault,
     )
-    .option('--replay <file>', 'runs what a schedule says that a failed run left behind')
+    .option('--replay <file>', 'replay the schedule file of a failed run')
     .option(
       '--out <dir>',
-      'where a failed run leaves its schedule, trace and page (default: below the temporary directory)',
+      "write a failed run's schedule, trace and HTML report here (default: under the temporary directory)",
     )
     .action(async (flags: Flags) => {
       process.exitCode = await act(context, flags);
     });
   examples(command, [
-    ['a hundred runs', 'kimberlite sim --runs 100'],
-    ['one run again, to look into it', 'kimberlite sim --seed 4711'],
-    ['only crashes and partitions, on five replicas', 'kimberlite sim --runs 100 --nodes 5 --faults crash,partition'],
-    ['a shrunk run again, with its page', 'kimberlite sim --replay seed-4711-stale-read.json --out .'],
-    ['all night', 'kimberlite sim --minutes 480 --json'],
+    ['run 100 seeds', 'kimberlite sim --runs 100'],
+    ['reproduce one run', 'kimberlite sim --seed 4711'],
+    [
+      'inject only crashes and partitions, on five replicas',
+      'kimberlite sim --runs 100 --nodes 5 --faults crash,partition',
+    ],
+    ['replay a shrunk run and write its report', 'kimberlite sim --replay seed-4711-stale-read.json --out .'],
+    ['run for eight hours', 'kimberlite sim --minutes 480 --json'],
   ]);
   addSimCanaries(command, context);
   addExplore(command, context);
@@ -144,7 +148,8 @@ async function run(
   const jobs = single ? 1 : (flags.jobs ?? availableParallelism());
   const workers = jobs === 1 ? null : createWorkerRunner(campaign, jobs);
   const seed = flags.seed ?? randomInt(2 ** 32);
-  if (!single) line(terminal.err, `seeds from ${seed} on, ${jobs} at once; Ctrl-C ends it and prints what there is`);
+  if (!single)
+    line(terminal.err, `starting at seed ${seed}, ${jobs} in parallel; Ctrl-C stops and prints the results so far`);
   const shown = createProgressLine(terminal);
   const report = await simulate({
     ...campaign,
@@ -181,7 +186,7 @@ function printReport(terminal: Terminal, report: SimulationReport): void {
   }
   const verdict = isClean(report) ? colors.green('✓') : colors.red('✗');
   const seeds = report.runs <= 1 ? `seed ${report.seed}` : `seeds ${report.seed} to ${report.seed + report.runs - 1}`;
-  const times = `${report.simulatedSeconds.toFixed(0)} simulated seconds in ${report.wallSeconds.toFixed(1)}`;
+  const times = `${report.simulatedSeconds.toFixed(0)} simulated seconds in ${report.wallSeconds.toFixed(1)} s`;
   line(
     terminal.out,
     `${verdict} ${report.passed} of ${report.runs} runs passed (${seeds}), ${times}, trace ${report.traceHash}`,

@@ -7,7 +7,7 @@ import { line } from '../terminal.ts';
 
 /** Every key of the configuration as a flag, described by the same words as in the reference. */
 export function withConfigFlags(command: Command): Command {
-  command.option('--config <file>', 'YAML or JSON with the keys below (variable: KIMBERLITE_CONFIG)');
+  command.option('--config <file>', 'read the keys below from this YAML or JSON file (variable: KIMBERLITE_CONFIG)');
   for (const { key, about, kind } of configKeys) {
     const value = kind === 'list' ? '<a,b,…>' : kind === 'number' ? '<n>' : '<value>';
     command.option(`${flagOf(key)} ${value}`, about);
@@ -15,14 +15,14 @@ export function withConfigFlags(command: Command): Command {
   const variables = configKeys.map(({ key }) => variableOf(key)).join(', ');
   return command.addHelpText(
     'after',
-    `\nA flag wins over a variable, a variable over the file, the file over the default. Variables:\n  ${variables}`,
+    `\nPrecedence, highest first: flag, environment variable, file, default. Variables:\n  ${variables}`,
   );
 }
 
 export function addStart(program: Command, context: Context): void {
   const command = withConfigFlags(program.command('start'))
-    .summary('one node')
-    .description('Runs one node of a cluster until it is told to stop (Ctrl-C or TERM: it hands over first).')
+    .summary('run one node')
+    .description('Run one node until Ctrl-C or SIGTERM. A primary hands over before it stops.')
     .action(async (flags: NodeFlags) => {
       const { config, warnings } = configFrom(context, flags);
       process.exitCode = await runNode({
@@ -36,7 +36,7 @@ export function addStart(program: Command, context: Context): void {
       process.exit();
     });
   examples(command, [
-    ['a node by its file; prepare it once with `kimberlite format`', 'kimberlite start --config node-0.yaml'],
-    ['one key from elsewhere', 'kimberlite start --config node-0.yaml --data-dir /mnt/fast/node-0'],
+    ['start a node that was initialized with `kimberlite format`', 'kimberlite start --config node-0.yaml'],
+    ['override one key of the file', 'kimberlite start --config node-0.yaml --data-dir /mnt/fast/node-0'],
   ]);
 }

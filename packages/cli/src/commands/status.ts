@@ -11,8 +11,8 @@ const answerTimeoutMs = 2000;
 
 export function addStatus(program: Command, context: Context): void {
   const command = withCluster(program.command('status'))
-    .summary('a row a node, and how many more may be lost')
-    .description('Asks every node for its own row. Works without a quorum: it needs one node that answers.')
+    .summary('show node status and how many more failures the cluster tolerates')
+    .description('Show the status of every node. This needs one reachable node, not a quorum.')
     .option('--check', 'exit with code 1 when writes cannot commit')
     .action(async (options: ClusterOptions & { readonly check?: boolean }) => {
       const endpoints = endpointsOf(context, options);
@@ -21,7 +21,7 @@ export function addStatus(program: Command, context: Context): void {
       if (document === null) {
         const tried = status.unanswered.map(({ endpoint, trouble }) => `  ${endpoint}: ${trouble}`);
         const fix =
-          'Is the cluster running? `kimberlite dev` (`npm start` in a checkout) starts a local one; --endpoints names another.';
+          'Start a local cluster with `kimberlite dev` (`npm start` in a checkout), or select another with --endpoints or KIMBERLITE_ENDPOINTS.';
         throw fail('ConnectFailed', `No node answered.\n${tried.join('\n')}`, fix);
       }
       if (options.json === true) printJson(context, document);
@@ -29,11 +29,14 @@ export function addStatus(program: Command, context: Context): void {
       if (options.check === true && !document.canCommit) process.exitCode = 1;
     });
   examples(command, [
-    ['the local dev cluster', 'kimberlite status'],
-    ['for a monitor: fail when writes cannot commit', 'kimberlite status --check'],
-    ['another one; the rest of its nodes are found from the first', 'kimberlite status --endpoints ws://10.0.0.1:7001'],
+    ['show the local dev cluster', 'kimberlite status'],
+    ['fail when writes cannot commit, for monitoring', 'kimberlite status --check'],
     [
-      'for a script: equal hashes at equal ops',
+      'show another cluster; one endpoint is enough to discover the rest',
+      'kimberlite status --endpoints ws://10.0.0.1:7001',
+    ],
+    [
+      'compare state hashes, which must be equal at the same op',
       `kimberlite status --json | jq '.replicas[] | [.stateHashOp, .stateHash]'`,
     ],
   ]);
@@ -131,9 +134,8 @@ function upgradeShown({ replicas }: StatusDocument): string | null {
   const newest = Math.max(0, ...rows.map((row) => row.versionNewest));
   if (inForce === 0 || newest <= inForce) return null;
   const behind = replicas.filter((row) => !row.reachable || row.versionNewest < newest).map((row) => row.replica);
-  const wait =
-    behind.length === 0 ? 'it is about to be' : `node ${behind.join(', ')} has yet to be upgraded or started`;
-  return `Protocol version ${newest} is not in force yet: ${wait}. After that no node can go back to an older release.`;
+  const wait = behind.length === 0 ? 'it will be activated shortly' : `upgrade or start node ${behind.join(', ')}`;
+  return `Protocol version ${newest} is not active yet: ${wait}. After activation, nodes cannot be downgraded.`;
 }
 
 export function printStatus(terminal: Terminal, document: StatusDocument): void {
@@ -157,10 +159,7 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   for (const row of document.replicas) {
     if (!row.reachable || row.status !== 'recovering') continue;
     const where = `${row.adminUrl}/readyz`;
-    line(
-      terminal.out,
-      colors.yellow(`Replica ${row.replica} is recovering: ${where} says how far it is, or what it waits for.`),
-    );
+    line(terminal.out, colors.yellow(`Replica ${row.replica} is recovering: see ${where} for its progress.`));
   }
   for (const row of document.replicas) {
     for (const { code, message } of row.reachable ? (row.warnings ?? []) : []) {
@@ -171,13 +170,13 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   const pending = upgradeShown(document);
   if (pending !== null) line(terminal.out, colors.yellow(pending));
   if (document.primary === null) {
-    line(terminal.out, colors.red('No primary now: writes wait until a majority of the nodes has agreed on one.'));
+    line(terminal.out, colors.red('No primary: writes wait until a majority of the nodes elects one.'));
   } else if (!document.canCommit) {
     line(terminal.out, colors.red(`Writes cannot commit: ${document.problem}.`));
   } else if (document.canLose === 0) {
-    line(terminal.out, colors.yellow('No further node may be lost: writes would stop.'));
+    line(terminal.out, colors.yellow('Writes will stop if another node fails.'));
   } else {
     const nodes = document.canLose === 1 ? 'One more node' : `${document.canLose} more nodes`;
-    line(terminal.out, colors.green(`${nodes} may be lost and writes go on.`));
+    line(terminal.out, colors.green(`${nodes} can fail without stopping writes.`));
   }
 }

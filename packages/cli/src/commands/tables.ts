@@ -23,34 +23,34 @@ type Row = Readonly<Record<string, unknown>>;
 
 export function addTables(program: Command, context: Context): void {
   const command = withCluster(program.command('tables'))
-    .summary('the tables there are')
-    .description('Lists tables: of one tenant, or of all.')
-    .option('--tenant <n>', 'only this tenant', tenantNumber)
+    .summary('list tables')
+    .description('List the tables of one tenant or of all tenants.')
+    .option('--tenant <n>', "list only this tenant's tables", tenantNumber)
     .action(async (flags: Flags) => {
       const document = await withClient(endpointsOf(context, flags), (client) => listTables(client, flags.tenant));
       if (flags.json === true) return printJson(context, document);
       if (document.rows.length === 0)
-        line(context.terminal.err, 'No tables yet. `kimberlite exec --help` shows how to make one.');
+        line(context.terminal.err, 'No tables yet. `kimberlite exec --help` shows how to create one.');
       else printAnswer(context.terminal, { ...document, rows: document.rows.map(shortTable) });
     });
   examples(command, [
-    ['all', 'kimberlite tables'],
-    ['of tenant 1', 'kimberlite tables --tenant 1'],
+    ['list all tables', 'kimberlite tables'],
+    ['list the tables of tenant 1', 'kimberlite tables --tenant 1'],
   ]);
 }
 
 export function addDescribe(program: Command, context: Context): void {
   const command = withCluster(program.command('describe'))
-    .summary('columns, primary key, indexes and projections of a table')
-    .description('Describes a table. Without --tenant the table is looked for in every tenant.')
-    .argument('<table>', 'name of the table')
-    .option('--tenant <n>', 'the tenant it belongs to', tenantNumber)
+    .summary("show a table's columns, primary key, indexes and projections")
+    .description("Show a table's schema. Without --tenant, all tenants are searched.")
+    .argument('<table>', 'describe this table')
+    .option('--tenant <n>', 'search only this tenant', tenantNumber)
     .action(async (table: string, flags: Flags) => {
       const found = await withClient(endpointsOf(context, flags), (client) => describe(client, table, flags.tenant));
       if (flags.json === true) printJson(context, found);
       else printDescription(context, found);
     });
-  examples(command, [['the table patients of tenant 1', 'kimberlite describe patients --tenant 1']]);
+  examples(command, [['describe a table of tenant 1', 'kimberlite describe patients --tenant 1']]);
 }
 
 /** Every page of a query. */
@@ -103,7 +103,9 @@ export async function describe(client: Reader, table: string, tenantId: number |
     for (const owner of owners) await refuseProjection(client, owner, table);
     const known = rows.map(nameOf).filter((name) => name !== undefined);
     const fix =
-      known.length === 0 ? 'There are no tables yet.' : `There are: ${[...new Set(known)].slice(0, 20).join(', ')}.`;
+      known.length === 0
+        ? 'There are no tables yet.'
+        : `Available tables: ${[...new Set(known)].slice(0, 20).join(', ')}.`;
     throw fail(
       'TableNotFound',
       `There is no table "${table}"${tenantId === undefined ? '' : ` in tenant ${tenantId}`}.`,
@@ -112,7 +114,7 @@ export async function describe(client: Reader, table: string, tenantId: number |
   }
   if (second !== undefined) {
     const tenants = found.map((row) => String(row['tenantId'])).join(', ');
-    throw fail('TenantNeeded', `Several tenants have a table "${table}": ${tenants}.`, 'Say which with --tenant.');
+    throw fail('TenantNeeded', `Several tenants have a table "${table}": ${tenants}.`, 'Select one with --tenant.');
   }
   const owner = Number(first['tenantId']);
   const indexes = await askWhole(client, { tenantId: owner, table: '$indexes' });
@@ -126,7 +128,7 @@ async function refuseProjection(client: Reader, tenantId: number, projection: st
   const { rows } = await ask(client, { tenantId, table: '$projections', where: { projection } });
   const [found] = rows;
   if (found === undefined) return;
-  const fix = `See it there: kimberlite describe ${String(found['table'])} --tenant ${tenantId}`;
+  const fix = `Describe that table instead: kimberlite describe ${String(found['table'])} --tenant ${tenantId}`;
   throw fail('TableNotFound', `"${projection}" is a projection of the table "${String(found['table'])}".`, fix);
 }
 

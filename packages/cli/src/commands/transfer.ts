@@ -23,39 +23,48 @@ const lookMs = 50;
 export function addTransfer(program: Command, context: Context): void {
   const command = withCluster(program.command('transfer'))
     .summary('make another node the primary')
-    .option('--to <replica>', 'which one (default: the next in turn)', wholeNumber('--to', 0, replicaMax))
+    .option(
+      '--to <replica>',
+      'hand over to this replica (default: the next in order)',
+      wholeNumber('--to', 0, replicaMax),
+    )
     .description(
-      'The primary asks the others to take over and goes on as a backup. Nothing acknowledged is lost, and clients go on\n' +
-        'by themselves. The nodes take turns, so reaching a certain one may take several steps.',
+      'Make another node the primary. The old primary becomes a backup, no acknowledged write is lost, and clients\n' +
+        'fail over automatically. The role rotates in a fixed order, so reaching a given node may take several view changes.',
     )
     .action(async (options: ClusterOptions & { to?: number }) => {
       const endpoints = endpointsOf(context, options);
       const { from, to } = await transfer(endpoints, options.to);
       if (options.json === true) return printJson(context, { ok: true, from, to });
       const what =
-        from === to ? `Replica ${to} is the primary already.` : `Replica ${to} is the primary now, after ${from}.`;
+        from === to
+          ? `Replica ${to} is already the primary.`
+          : `Replica ${to} is the primary now (previously replica ${from}).`;
       line(context.terminal.out, what);
     });
   examples(command, [
-    ['before the machine of the primary is taken down', 'kimberlite transfer'],
-    ['to a certain node', 'kimberlite transfer --to 2'],
+    ["hand over before shutting down the primary's machine", 'kimberlite transfer'],
+    ['hand over to replica 2', 'kimberlite transfer --to 2'],
   ]);
 }
 
 async function transfer(endpoints: Endpoints, wanted: number | undefined): Promise<{ from: number; to: number }> {
   const { primary: from, replicas } = await statusOf(endpoints);
   if (from === null)
-    throw fail('NoPrimary', 'There is no primary just now.', 'Wait for `kimberlite status` to show one.');
+    throw fail('NoPrimary', 'The cluster currently has no primary.', 'Wait for `kimberlite status` to show one.');
   if (wanted !== undefined && !replicas.some(({ replica }) => replica === wanted)) {
-    throw fail('NoSuchReplica', `The cluster has replicas ${replicas.map(({ replica }) => replica).join(', ')}.`);
+    throw fail(
+      'NoSuchReplica',
+      `Replica ${wanted} is not a member. Set --to to one of: ${replicas.map(({ replica }) => replica).join(', ')}.`,
+    );
   }
   const { voters } = newestOf(replicas);
   // Each step would cost the clients a view change, and never lead there.
   if (wanted !== undefined && !voters.includes(wanted)) {
     throw fail(
       'CannotTransfer',
-      `Replica ${wanted} has no vote.`,
-      `Give it one first: \`kimberlite member promote ${wanted}\`.`,
+      `Replica ${wanted} is not a voter.`,
+      `Promote it first: \`kimberlite member promote ${wanted}\`.`,
     );
   }
   let now = from;
@@ -66,8 +75,12 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
       throw fail('CannotTransfer', String(answer['reason']));
     now = await nextPrimary(endpoints, now);
   }
-  const fix = 'Is that node up, and has it caught up? `kimberlite status` shows it.';
-  throw fail('CannotTransfer', `Replica ${wanted ?? 'of another machine'} did not take over.`, fix);
+  const fix = 'Run `kimberlite status` to check that the target node is running and has caught up.';
+  throw fail(
+    'CannotTransfer',
+    `${wanted === undefined ? 'The next replica' : `Replica ${wanted}`} did not take over.`,
+    fix,
+  );
 }
 
 /** Who is primary next; the same one if nothing came of it in time. */

@@ -37,14 +37,18 @@ export interface VerifyDocument {
 
 export function addVerify(program: Command, context: Context): void {
   const command = withJson(program.command('verify'))
-    .summary('check a data directory, byte by byte')
+    .summary('check a data directory for damage')
     .description(
-      'Checks every byte of every file of a data directory, then replays the log, from the oldest checkpoint on, through the\n' +
-        'same state machine the node has. Later checkpoints have to come out the same, byte for byte. The state hash is the one `kimberlite status` shows for that op. Reads only; a node may be running\n' +
-        'on the directory. Exit code 1 if anything is wrong.',
+      "Check every byte of a data directory, then replay the log from the oldest checkpoint with the node's state machine.\n" +
+        'The replay must reproduce later checkpoints exactly. The state hash matches `kimberlite status` at the same op.\n' +
+        'The command is read-only, and the node may be running. The exit code is 1 if a problem is found.',
     )
-    .argument('<dir>', "a node's data directory")
-    .option('--op <n>', 'replay to this op only, to compare with a state hash of then', wholeNumber('--op', 0, 2 ** 48))
+    .argument('<dir>', 'check this data directory or backup')
+    .option(
+      '--op <n>',
+      'replay only up to this op, to compare with an earlier state hash',
+      wholeNumber('--op', 0, 2 ** 48),
+    )
     .action(async (path: string, options: { json?: boolean; op?: number }) => {
       const { document } = await verify(context, resolve(context.directory, path), options.op);
       if (options.json === true) printJson(context, document);
@@ -52,7 +56,7 @@ export function addVerify(program: Command, context: Context): void {
       process.exitCode = document.ok ? 0 : 1;
     });
   examples(command, [
-    ['a node of the local dev cluster', 'kimberlite verify .kimberlite/node-0'],
+    ['check a node of the local dev cluster', 'kimberlite verify .kimberlite/node-0'],
     ['compare with the running node', `kimberlite verify .kimberlite/node-0 --json | jq '[.stateHashOp, .stateHash]'`],
   ]);
 }
@@ -132,19 +136,19 @@ function printVerdict(terminal: Terminal, d: VerifyDocument): void {
   if (d.unfinished > 0)
     line(
       terminal.out,
-      `${d.unfinished} piece(s) of an unfinished write at the end: never acknowledged, cleared by the next start`,
+      `${d.unfinished} fragment(s) of an unacknowledged write at the end of the log; the next start clears them`,
     );
   for (const { file, offset, op, kind, message } of d.problems.slice(0, shownMax)) {
     const where = file === '' ? '' : ` ${file} at ${offset}`;
     line(terminal.out, `${colors.red('✗')} ${kind}${where}${op === undefined ? '' : ` (op ${op})`}: ${message}`);
   }
-  if (d.problems.length > shownMax) line(terminal.out, `… and ${d.problems.length - shownMax} more (--json has all)`);
-  if (d.ok) line(terminal.out, colors.green('✓ Everything is whole.'));
+  if (d.problems.length > shownMax) line(terminal.out, `… and ${d.problems.length - shownMax} more (--json lists all)`);
+  if (d.ok) line(terminal.out, colors.green('✓ No damage found.'));
   else
     line(
       terminal.out,
       colors.red(
-        `${d.problems.length} problem(s). A running node repairs damage in its scrub; prepares and checkpoints come from the other replicas.`,
+        `${d.problems.length} problem(s). A running node's scrubber repairs damage, fetching prepares and checkpoints from other replicas.`,
       ),
     );
 }

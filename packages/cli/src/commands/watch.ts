@@ -16,24 +16,24 @@ interface Flags extends ClusterOptions {
 
 export function addWatch(program: Command, context: Context): void {
   const whole = (flag: string, min: number) => wholeNumber(flag, min, Number.MAX_SAFE_INTEGER);
-  const command = withCluster(program.command('watch'), 'a line of JSON for each change')
-    .summary('changes of a table as they commit')
+  const command = withCluster(program.command('watch'), 'one line of JSON per change')
+    .summary('print changes as they commit')
     .description(
-      'Prints each change of a table on a line of its own, until Ctrl-C. It goes on through reconnects and failovers without\n' +
-        'leaving one out or telling one twice. With --json a line is { position, timestamp, session, table, change, before, after }.',
+      'Print one line per change until Ctrl-C. Each change appears exactly once, including across reconnects and failovers.\n' +
+        'With --json, each line is { position, timestamp, session, table, change, before, after }.',
     )
-    .argument('[table]', 'the table (default: all of the tenant)')
-    .option('--tenant <n>', 'whose table it is', whole('--tenant', 1), 1)
+    .argument('[table]', 'watch this table (default: all tables of the tenant)')
+    .option('--tenant <n>', 'select the tenant', whole('--tenant', 1), 1)
     .option(
       '--from <position>',
-      'changes after this position; 0: all there ever were, if none is forgotten yet (default: from now on)',
+      'start after this position; 0 prints the full history if it is still retained (default: now)',
       whole('--from', 0),
     )
-    .option('--where <json>', 'only rows that satisfy this before or after the change, as in a query')
+    .option('--where <json>', 'show only rows that match this query condition before or after the change')
     .action(async (table: string | undefined, flags: Flags) => {
       const { tenant, from } = flags;
       if (flags.where !== undefined && table === undefined) {
-        throw new UsageFailure('--where is about the columns of one table: name it.');
+        throw new UsageFailure('--where filters the columns of one table. Specify the table to watch.');
       }
       // What is in it is checked by the client.
       const where = flags.where === undefined ? undefined : ((await readArgument(context, flags.where)) as Where);
@@ -42,13 +42,13 @@ export function addWatch(program: Command, context: Context): void {
       );
     });
   examples(command, [
-    ['what happens to a table from now on', 'kimberlite watch patients'],
-    ['some rows alone', `kimberlite watch patients --where '{"ward":{"in":[1,2]}}'`],
+    ['watch new changes to a table', 'kimberlite watch patients'],
+    ['watch only matching rows', `kimberlite watch patients --where '{"ward":{"in":[1,2]}}'`],
     [
-      'its whole history; once a part is forgotten, the error names the oldest place to begin at',
+      'print the full history; if it was trimmed, the error gives the oldest available position',
       'kimberlite watch patients --from 0',
     ],
-    ['for another program', 'kimberlite watch patients --json | jq .after'],
+    ['pipe changes to another program', 'kimberlite watch patients --json | jq .after'],
   ]);
 }
 

@@ -55,7 +55,7 @@ export function readCluster(directory: string): DevCluster | null {
   if (cluster === null) {
     throw fail(
       'DataDirectoryDamaged',
-      `${clusterFile(directory)} cannot be read as the description of a dev cluster.`,
+      `${clusterFile(directory)} is not a valid dev cluster description.`,
       'Restore it from a copy, or start over with --fresh, which deletes all data of this cluster.',
     );
   }
@@ -103,8 +103,8 @@ export function wipe(directory: string): void {
   if (foreign.length > 0) {
     throw fail(
       'DataDirectoryForeign',
-      `${directory} holds more than a dev cluster: ${foreign.slice(0, 5).join(', ')}. --fresh deletes nothing there.`,
-      'Name another --data-dir, or clear that one by hand.',
+      `${directory} contains files that do not belong to a dev cluster: ${foreign.slice(0, 5).join(', ')}. --fresh deletes nothing there.`,
+      'Choose another --data-dir, or empty this one manually.',
     );
   }
   if (!existsSync(directory)) return;
@@ -118,8 +118,8 @@ export function wipe(directory: string): void {
 const nodesOfOthers = (directory: string): CliFailure =>
   fail(
     'DataDirectoryDamaged',
-    `${directory} holds data of nodes (${nodesIn(directory).join(', ')}) but no cluster.json that says which cluster they are.`,
-    'Only a wholly new directory is formatted, and only a dev cluster deleted. Name another --data-dir.',
+    `${directory} contains node data (${nodesIn(directory).join(', ')}) but no cluster.json, so it may not be a dev cluster.`,
+    'It will not be formatted or deleted. Choose another --data-dir.',
   );
 
 /** Nothing is deleted under a node that runs. `leaving`: those of an earlier run may still be on their way out. */
@@ -128,7 +128,7 @@ export async function requireStopped(directory: string, leaving: boolean): Promi
   for (const name of nodesIn(directory)) {
     while (await isDirectoryLocked(join(directory, name))) {
       if (performance.now() >= deadline) {
-        throw fail('DataDirectoryInUse', `A node runs on ${join(directory, name)}.`, 'Stop it first.');
+        throw fail('DataDirectoryInUse', `A node is running on ${join(directory, name)}.`, 'Stop it first.');
       }
       await new Promise((resolve) => setTimeout(resolve, retryMs));
     }
@@ -152,8 +152,8 @@ export function planStart(directory: string, wantedNodes: number | undefined): P
     if (foreign.length === 0) return { type: 'format' };
     throw fail(
       'DataDirectoryForeign',
-      `${directory} is not empty and is no dev cluster's: ${foreign.slice(0, 5).join(', ')}.`,
-      'Name another --data-dir.',
+      `${directory} is not empty and does not contain a dev cluster: ${foreign.slice(0, 5).join(', ')}.`,
+      'Choose another --data-dir.',
     );
   }
   if (!cluster.formatted) return { type: 'format' };
@@ -161,7 +161,7 @@ export function planStart(directory: string, wantedNodes: number | undefined): P
     throw fail(
       'WrongNodeCount',
       `The cluster in ${directory} has ${nodesText(cluster.nodes)}, not ${wantedNodes}.`,
-      `Start it without --nodes, or name another --data-dir for one of ${wantedNodes}.`,
+      `Start it without --nodes, or choose another --data-dir for a cluster of ${wantedNodes}.`,
     );
   }
   requireEveryNode(directory, cluster);
@@ -184,8 +184,8 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
     throw fail(
       'NodeDirectoryMissing',
       `The data of node ${replica} is missing: there is no ${superblock}.`,
-      'It is not formatted anew: a node without its memory could undo what it once acknowledged. Put the directory\n' +
-        `back. If it is lost for good, run the others by \`kimberlite start --config ${directory}/node-N.json\`, and then\n` +
+      'It will not be reformatted, because an empty node could undo acknowledged writes. Put the directory\n' +
+        `back. If it is permanently lost, start the other nodes with \`kimberlite start --config ${directory}/node-N.json\`, then run\n` +
         `\`kimberlite recover --config ${directory}/node-${replica}.json --endpoints ${endpoint} --old-machine-is-gone\`.\n` +
         'To start over without any of the data: kimberlite dev --fresh.',
     );

@@ -53,7 +53,11 @@ function makeDirectory(directory: string): boolean {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'EEXIST' && code !== 'ENOTDIR') throw error;
-    throw fail('NotADirectory', `${directory} is, or lies below, a file.`, 'Name another --data-dir.');
+    throw fail(
+      'NotADirectory',
+      `${directory} or one of its parents is a file, not a directory.`,
+      'Choose another --data-dir.',
+    );
   }
 }
 
@@ -85,12 +89,12 @@ export function takeLock(directory: string): DevLock {
       if (other !== null && isAlive(other)) {
         throw fail(
           'DataDirectoryInUse',
-          `A dev cluster runs in ${directory} already (process ${other.pid}).`,
-          'Use that one, stop it with Ctrl-C in its terminal, or name another --data-dir and --base-port.',
+          `A dev cluster is already running in ${directory} (process ${other.pid}).`,
+          'Use that one, stop it with Ctrl-C in its terminal, or choose another --data-dir and --base-port.',
         );
       }
       rmSync(file, { force: true });
     }
   }
-  throw fail('DataDirectoryInUse', `Somebody else is just starting a dev cluster in ${directory}.`, 'Try again.');
+  throw fail('DataDirectoryInUse', `Another process is starting a dev cluster in ${directory}.`, 'Try again.');
 }

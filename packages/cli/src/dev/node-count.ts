@@ -5,7 +5,7 @@ export function nodeCount(text: string): 3 | 5 {
   if (text === '3') return 3;
   if (text === '5') return 5;
   throw new UsageFailure(
-    `--nodes is 3 or 5, not "${text}": a drill needs an odd number of nodes that survives a failure.`,
+    `--nodes must be 3 or 5, not "${text}": a drill needs an odd number of nodes that survives a failure.`,
   );
 }
 
@@ -18,7 +18,7 @@ export const isDevNodeCount = (value: unknown): value is DevNodeCount => value =
 export function devNodeCount(text: string): DevNodeCount {
   const count = Number(text);
   if (isDevNodeCount(count) && String(count) === text) return count;
-  throw new UsageFailure(`--nodes is 3 or 5, or 1 for a node without replication, not "${text}".`);
+  throw new UsageFailure(`--nodes must be 3 or 5, or 1 for a node without replication, not "${text}".`);
 }
 
 export const nodesText = (count: number): string => (count === 1 ? '1 node' : `${count} nodes`);

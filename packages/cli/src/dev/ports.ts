@@ -39,7 +39,7 @@ export async function requireFreePorts(nodes: readonly DevNode[], leaving: boole
       throw fail(
         'PortBusy',
         `Port ${busy.port} (for ${busy.use}) is in use by another process.`,
-        `Perhaps a cluster runs already: \`kimberlite status\` would show it. ${otherPort}`,
+        `Run \`kimberlite status\` to see whether a cluster is already running. ${otherPort}`,
       );
     }
     await new Promise((resolve) => setTimeout(resolve, retryMs));

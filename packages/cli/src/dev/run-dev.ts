@@ -31,7 +31,7 @@ export interface DevOptions {
   readonly restart: boolean;
   readonly verbose: boolean;
   /** What becomes of the data afterwards, as people are told. */
-  readonly afterwards: 'the data stays' | 'the copy goes with it';
+  readonly afterwards: 'the data is kept' | 'the copy is then deleted';
 }
 
 /** The nodes' own grace is five seconds; past this they are ended. */
@@ -111,19 +111,19 @@ async function supervise(context: Context, options: DevOptions, nodes: readonly 
     ended = true;
     line(terminal.err, 'Stopping …');
     const timer = setTimeout(() => {
-      say('The nodes took too long; ending them.');
+      say('The nodes did not stop in time; killing them.');
       supervisor.kill();
     }, stopTimeoutMs);
     await supervisor.stop();
     clearTimeout(timer);
-    const goesOn = options.afterwards === 'the data stays' ? ' The data stays; start again to go on with it.' : '';
+    const goesOn = options.afterwards === 'the data is kept' ? ' The data is kept for the next start.' : '';
     line(terminal.err, `Stopped.${goesOn}`);
     resolveEnd(0);
   };
   const release = onSignals({
     onStop: () => void stop(),
     onKill: () => {
-      say('Ending the nodes at once; what was acknowledged is on disk.');
+      say('Killing the nodes at once; acknowledged writes are on disk.');
       supervisor.kill();
     },
   });
@@ -132,7 +132,7 @@ async function supervise(context: Context, options: DevOptions, nodes: readonly 
     const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended });
     if (!options.verbose) levelMin = 40;
     if (answers) printWelcome(context, options, nodes);
-    else if (!ended) say('The cluster does not answer yet; `kimberlite status` shows what each node says.');
+    else if (!ended) say('The cluster is not ready yet. Run `kimberlite status` to check each node.');
     return await end;
   } finally {
     release();
@@ -156,7 +156,7 @@ function printWelcome(context: Context, options: DevOptions, nodes: readonly Dev
     );
   }
   line(out);
-  line(out, 'Talk to it from another terminal:');
+  line(out, 'Connect from another terminal:');
   line(out, `  npx kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'${flag}`);
   line(out, `  npx kimberlite query '{"tenantId":0,"table":"$tenants"}'${flag}`);
   line(out, `  npx kimberlite repl${flag}      ${colors.dim('(type help)')}`);

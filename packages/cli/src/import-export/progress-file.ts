@@ -23,7 +23,7 @@ export function readProgress(file: string, of: keyof typeof counted): Readonly<R
   } catch {
     // Told below.
   }
-  throw fail('ProgressUnreadable', `${path} is not what this command writes.`, 'Remove it to begin from the start.');
+  throw fail('ProgressUnreadable', `${path} is not a valid progress file.`, 'Remove it to start from the beginning.');
 }
 
 /** Whole or not at all, whenever the process ends. */

@@ -23,7 +23,7 @@ export function requireDirectory(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return requireReadable(path);
   const what = found === undefined ? 'does not exist' : 'is not a directory';
-  throw fail('NoSuchDirectory', `${path} ${what}.`, "Name a node's data directory, such as .kimberlite/node-0");
+  throw fail('NoSuchDirectory', `${path} ${what}.`, "Specify a node's data directory, such as .kimberlite/node-0");
 }
 
 function requireReadable(path: string): void {

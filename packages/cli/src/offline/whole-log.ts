@@ -17,7 +17,7 @@ export interface WholeLog {
 export async function openWholeLog(inspect: InspectOptions): Promise<WholeLog> {
   const reader = await completed<LogReader>((done) => openLogReader(inspect, done));
   const durable = decodeDurableState(reader.superblock.payload);
-  if (!durable.ok) throw fail('LogUnreadable', `The superblock cannot be understood: ${durable.error}.`);
+  if (!durable.ok) throw fail('LogUnreadable', `The superblock cannot be decoded: ${durable.error}.`);
   const head = endOfLog(durable.value, reader.headers);
   return { reader, durable: durable.value, head, certain: committedAtLeast(durable.value, head) };
 }

@@ -33,7 +33,12 @@ export async function withReplay<T>(
   });
   const { replay } = replayed;
   if (until !== undefined) requireThere(replayed, until);
-  if (replay.op() === 0) throw fail('BackupEmpty', 'Nothing was ever written to it.', 'Use `kimberlite format`.');
+  if (replay.op() === 0)
+    throw fail(
+      'BackupEmpty',
+      `${path} contains no ops to restore.`,
+      'Use `kimberlite format` to create an empty cluster.',
+    );
   return work(replay);
 }
 
@@ -43,7 +48,12 @@ async function replayWhole(inspect: InspectOptions, { until, expect, terminal }:
   // Its lowest segment is there from the beginning. Without it this is a part of a copy, however well it replays.
   const lowest = fileName('segment', reader.superblock.trim.segment);
   const isThere = await new Promise<boolean>((done) => inspect.disk.size(lowest, ({ ok }) => done(ok)));
-  if (!isThere) throw fail('BackupDamaged', `${lowest} is missing: the copy is not whole.`, 'Use another.');
+  if (!isThere)
+    throw fail(
+      'BackupDamaged',
+      `${lowest} is missing, so the copy is incomplete.`,
+      'Use another backup or data directory.',
+    );
   const progress = createProgressLine(terminal);
   const replayed = await replayLog({
     inspect,
@@ -63,7 +73,7 @@ async function replayWhole(inspect: InspectOptions, { until, expect, terminal }:
   throw fail(
     'BackupDamaged',
     `op ${problem.op}: ${problem.message}`,
-    'Run `kimberlite verify` on it, and use another.',
+    'Run `kimberlite verify` for details, and use another backup or data directory.',
   );
 }
 
@@ -71,13 +81,21 @@ function requireThere({ begins, replay }: ReplayedLog, until: Until): void {
   const isGone = until.type === 'position' ? begins.position > until.position : begins.timestamp > until.timestamp;
   if (isGone) {
     const oldest = `position ${begins.position}, ${new Date(begins.timestamp / 1000).toISOString()}`;
-    throw fail('PositionGone', `The log does not reach back that far: it begins at ${oldest}.`, 'Name a later one.');
+    throw fail(
+      'PositionGone',
+      `The log does not reach back that far: it begins at ${oldest}.`,
+      'Set --at to a later position or time.',
+    );
   }
-  if (replay.op() === 0) throw fail('NothingThen', 'Nothing had been written by then.', 'Name a later time.');
+  if (replay.op() === 0) throw fail('NothingThen', 'Nothing had been written by then.', 'Set --at to a later time.');
   if (until.type !== 'position' || replay.position() === until.position) return;
   if (replay.position() > until.position) {
     const problem = `Position ${until.position} is not in the backup that this cluster was restored from.`;
-    throw fail('PositionGone', problem, `Name position ${replay.position()} or a later one.`);
+    throw fail('PositionGone', problem, `Set --at to position ${replay.position()} or later.`);
   }
-  throw fail('PositionAhead', `The log ends at position ${replay.position()}.`, 'Name that or an earlier one.');
+  throw fail(
+    'PositionAhead',
+    `The log ends at position ${replay.position()}.`,
+    'Set --at to that position or an earlier one.',
+  );
 }

@@ -38,18 +38,18 @@ export const verbs = [
 
 export const helpText = `
   tenant 1 clinic                          create a tenant
-  use 1                                    work in tenant 1
-  table patients id:int name:text? key id  create a table; the key is what comes after "key"
-  index by_name patients name              create an index; "unique" at its end makes it unique
-  insert patients {"id":1,"name":"Ada"}    also upsert
-  update patients {"id":1} {"name":"Eva"}  the key, then what to set
-  get patients {"id":1}                    one row
-  find patients {"name":{"gte":"A"}}       rows; without a condition, all
-  delete patients {"id":1}
-  drop patients                            the table and its rows
+  use 1                                    select tenant 1
+  table patients id:int name:text? key id  create a table; primary key columns follow "key"
+  index by_name patients name              create an index; append "unique" for a unique index
+  insert patients {"id":1,"name":"Ada"}    insert a row; upsert has the same form
+  update patients {"id":1} {"name":"Eva"}  update a row: give its key, then the new values
+  get patients {"id":1}                    read one row
+  find patients {"name":{"gte":"A"}}       read matching rows, or all without a condition
+  delete patients {"id":1}                 delete a row
+  drop patients                            delete a table and its rows
   tenants, tables, describe patients, status, help, exit
 
-  Or JSON as for exec and query:
+  Or enter JSON, as for exec and query:
   {"type":"Insert","tenantId":1,"table":"patients","row":{"id":2}}
   {"tenantId":1,"table":"patients","orderBy":["name"],"limit":10}
 `;
@@ -58,7 +58,7 @@ const mistake = (message: string): Statement => ({ type: 'mistake', message });
 
 /** What would be left out silently: a second row, a limit. */
 const surplus = (verb: string, word: string): Statement =>
-  mistake(`${verb} does not know what to do with ${word}. help shows how it is written.`);
+  mistake(`Unexpected argument for ${verb}: ${word}. Type help for the syntax.`);
 
 /** Splits at blanks outside of JSON: `a {"b": 1} c` has three parts. Brackets within strings do not count. */
 export function splitWords(text: string): readonly string[] {
@@ -122,7 +122,9 @@ export function parseStatement(text: string, tenantId: number | null): Statement
 
 function numbered(words: readonly string[], make: (id: number) => Statement): Statement {
   const id = Number(words[0]);
-  return Number.isSafeInteger(id) && id > 0 ? make(id) : mistake('A tenant is a number from 1, as in: use 1');
+  return Number.isSafeInteger(id) && id > 0
+    ? make(id)
+    : mistake('The tenant id must be a positive integer. Example: use 1');
 }
 
 function parseDocument(text: string, tenantId: number | null): Statement {
@@ -135,11 +137,12 @@ function parseDocument(text: string, tenantId: number | null): Statement {
 }
 
 function inTenant(verb: string, words: readonly string[], tenantId: number | null): Statement {
-  if (!(verbs as readonly string[]).includes(verb)) return mistake(`"${verb}" is nothing I know. help shows what is.`);
-  if (tenantId === null) return mistake('Which tenant? Say so first, as in: use 1 (tenants lists them)');
+  if (!(verbs as readonly string[]).includes(verb))
+    return mistake(`Unknown command "${verb}". Type help to list the commands.`);
+  if (tenantId === null) return mistake('No tenant is selected. Type tenants to list them, then select one: use 1');
   const [table, ...rest] = words;
   if (verb === 'tables') return { type: 'tables' };
-  if (table === undefined) return mistake(`${verb} needs the name of a table. help shows how it is written.`);
+  if (table === undefined) return mistake(`${verb} needs the name of a table. Type help for the syntax.`);
   const [extra] = rest;
   if (extra !== undefined && (verb === 'describe' || verb === 'drop')) return surplus(verb, extra);
   if (verb === 'describe') return { type: 'describe', table };
@@ -156,11 +159,12 @@ function createTable(table: string, words: readonly string[], exec: (command: ob
   for (const word of at === -1 ? words : words.slice(0, at)) {
     const [name = '', type = ''] = word.replace(/,$/, '').split(':');
     if (name === '' || type === '')
-      return mistake(`"${word}" is no column. Write name:type, as in id:int or name:text?`);
+      return mistake(`"${word}" is not a valid column. Write name:type, as in id:int or name:text?`);
     columns[name] = type;
   }
   const [first] = Object.keys(columns);
-  if (first === undefined) return mistake('A table has columns, as in: table patients id:int name:text? key id');
+  if (first === undefined)
+    return mistake('A table needs at least one column. Example: table patients id:int name:text? key id');
   const key = at === -1 ? [first] : words.slice(at + 1).map((word) => word.replace(/,$/, ''));
   return exec({ type: 'CreateTable', table, columns: { ...columns }, primaryKey: key });
 }
@@ -168,7 +172,8 @@ function createTable(table: string, words: readonly string[], exec: (command: ob
 function createIndex(index: string, words: readonly string[], exec: (command: object) => Statement): Statement {
   const unique = words.at(-1) === 'unique';
   const [table, ...columns] = unique ? words.slice(0, -1) : words;
-  if (table === undefined || columns.length === 0) return mistake('As in: index by_name patients name');
+  if (table === undefined || columns.length === 0)
+    return mistake('An index needs a table and at least one column. Example: index by_name patients name');
   return exec({ type: 'CreateIndex', table, index, columns, unique });
 }
 
@@ -199,7 +204,7 @@ function withRows(
   const values: Record<string, unknown> = {};
   for (const [i, name] of names.entries()) {
     const word = words[i];
-    const needed = `${verb} needs the ${name} as a JSON object, as in {"id":1}. help shows how it is written.`;
+    const needed = `${verb} needs the ${name} as a JSON object, as in {"id":1}. Type help for the syntax.`;
     if (word === undefined) return mistake(needed);
     const parsed = parseJson(word);
     if (!parsed.ok) return mistake(parsed.error);

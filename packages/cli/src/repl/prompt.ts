@@ -43,7 +43,10 @@ export async function runRepl(
     const interactive = process.stdin.isTTY === true && !json;
     refresh(session);
     if (interactive)
-      line(context.terminal.out, `Connected to ${endpoints.join(', ')}. help shows what can be typed, Ctrl-D leaves.`);
+      line(
+        context.terminal.out,
+        `Connected to ${endpoints.join(', ')}. Type help for commands, or press Ctrl-D to exit.`,
+      );
     await (interactive ? converse(session) : runScript(session));
     return session.failed && !interactive ? 1 : 0;
   });
@@ -52,7 +55,7 @@ export async function runRepl(
 async function runScript(session: Session): Promise<void> {
   for await (const bytes of readLines(session.context.stdin())) {
     const text = textOf(bytes);
-    if (text === null) throw new UsageFailure(`What came from stdin ${notText}`);
+    if (text === null) throw new UsageFailure(`The input on stdin ${notText}`);
     if (!(await take(session, text))) return;
   }
 }

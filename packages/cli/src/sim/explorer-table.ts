@@ -32,7 +32,7 @@ function rowOf(terminal: Terminal, report: ExplorerReport): Row {
 function worldRow({ colors }: Terminal, report: WorldReport): Row {
   const { states, transitions, depth, localStates, seconds, statesPerSecond, violation, finished, missing } = report;
   let result = finished ? colors.green('every state') : 'stopped';
-  if (finished && missing.length > 0) result = colors.red('hollow');
+  if (finished && missing.length > 0) result = colors.red('missing coverage');
   if (violation !== null) result = colors.red(violation.property);
   const numbers = [states, transitions, depth, localStates].map(grouped);
   return {
@@ -46,7 +46,7 @@ function convergenceRow({ colors }: Terminal, report: ConvergenceReport): Row {
   let result = converged ? colors.green('always') : 'stopped';
   if (violation !== null) result = colors.red(violation.property);
   return {
-    head: ['world', 'states', 'in agreement', 'seconds', 'states/s', 'can agree again'],
+    head: ['world', 'states', 'converged', 'seconds', 'states/s', 'can converge'],
     cells: [
       report.world.name,
       ...[states, settled].map(grouped),

@@ -44,8 +44,8 @@ export function createWorkerRunner(options: CampaignOptions, width: number): Wor
         void worker.terminate();
         resolve(lostRun(seed, message, (performance.now() - startedMs) / 1000));
       };
-      const failed = (error: Error): void => lost(`the thread of the run failed: ${error.stack ?? error.message}`);
-      const exited = (code: number): void => lost(`the thread of the run ended with code ${code}`);
+      const failed = (error: Error): void => lost(`the worker thread failed: ${error.stack ?? error.message}`);
+      const exited = (code: number): void => lost(`the worker thread exited with code ${code}`);
       const ended = (report: RunReport): void => {
         settle();
         idle.push(worker);

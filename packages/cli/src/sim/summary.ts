@@ -3,7 +3,7 @@ import { coverageMarks, type Distribution, type SimulationProgress, type Simulat
 const percent = (part: number, whole: number): string => `${whole === 0 ? 0 : Math.round((100 * part) / whole)} %`;
 
 const spread = ({ min, p10, median, p90, max, mean }: Distribution): string =>
-  `least ${min}, tenth ${p10}, half ${median}, nine tenths ${p90}, most ${max}, mean ${mean}`;
+  `min ${min}, p10 ${p10}, median ${median}, p90 ${p90}, max ${max}, mean ${mean}`;
 
 /** Seconds as hours, minutes and seconds. */
 function duration(seconds: number): string {
@@ -46,14 +46,14 @@ export function summaryLines(report: SimulationReport): readonly string[] {
   const { runs, jobs, wallSeconds, seedsPerSecond, simulatedSecondsPerSecond, summary } = report;
   const { slowest } = summary;
   return [
-    `speed: ${seedsPerSecond.toFixed(1)} seeds/s, ${Math.round(simulatedSecondsPerSecond)} simulated s/s with ${jobs} at once, in ${duration(wallSeconds)}`,
-    `runs that count (commands, kinds of fault and time enough): ${summary.counted} (${percent(summary.counted, runs)})`,
+    `speed: ${seedsPerSecond.toFixed(1)} seeds/s, ${Math.round(simulatedSecondsPerSecond)} simulated s/s with ${jobs} in parallel, in ${duration(wallSeconds)}`,
+    `runs with enough commands, fault kinds and simulated time: ${summary.counted} (${percent(summary.counted, runs)})`,
     `acknowledged commands: ${spread(summary.acknowledged)}`,
     `simulated seconds: ${spread(summary.simulatedSeconds)}`,
-    `kinds of fault a run: ${spread(summary.faultKinds)}`,
+    `fault kinds per run: ${spread(summary.faultKinds)}`,
     `view changes: ${spread(summary.viewChanges)}; in ${percent(summary.runsWithViewChange, runs)} of runs`,
     `a restart during a view change: ${summary.runsWithRestartDuringViewChange} runs (${percent(summary.runsWithRestartDuringViewChange, runs)})`,
-    `more lost than can be survived, on purpose: ${summary.runsWithTooMuchLost} runs (${percent(summary.runsWithTooMuchLost, runs)})`,
+    `deliberate loss beyond the fault tolerance: ${summary.runsWithTooMuchLost} runs (${percent(summary.runsWithTooMuchLost, runs)})`,
     'faults:',
     ...faultLines(report),
     markLine(report),

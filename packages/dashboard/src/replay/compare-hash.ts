@@ -10,13 +10,11 @@ export function compareHash(given: string, replayed: { readonly stateHash: strin
   const text = given.trim().toLowerCase();
   if (text === '') return ['good', 'Replayed. `kimberlite status` shows the same hash at that op.'];
   const [, hash, op] = shown.exec(text) ?? [];
-  if (hash === undefined) return ['wait', 'A state hash has 32 hexadecimal digits; the first 8 will do.'];
+  if (hash === undefined) return ['wait', 'Enter the state hash: 32 hexadecimal digits, or at least the first 8.'];
   if (op !== undefined && Number(op) !== replayed.op) {
-    return ['wait', `That hash was taken at op ${op}, and this log ends at op ${replayed.op}: it says nothing here.`];
+    return ['wait', `Cannot compare: that hash was taken at op ${op}, but this log ends at op ${replayed.op}.`];
   }
-  if (!replayed.stateHash.startsWith(hash)) return ['bad', 'That hash is of another state. Was it taken at this op?'];
-  return [
-    'good',
-    hash.length === hashLength ? 'The same state, to the bit.' : 'The same state: its hash begins alike.',
-  ];
+  if (!replayed.stateHash.startsWith(hash))
+    return ['bad', 'The state hashes differ. Check that the hash was taken at this op.'];
+  return ['good', hash.length === hashLength ? 'The state hashes match.' : 'The state hash prefix matches.'];
 }

@@ -10,7 +10,7 @@ export function fileListDisk(files: Iterable<File>): Disk {
   const missing = (file: string): Result<never, DiskError> =>
     err({ code: 'missing', file, message: `${file} is not among the chosen files` });
   const refuse = (file: string, done: Completion<never>): void =>
-    done(err({ code: 'read-only', file, message: 'chosen files are only read' }));
+    done(err({ code: 'read-only', file, message: 'the chosen files are read-only' }));
   return {
     list: (done) => done(ok([...named.keys()].sort())),
     size: (file, done) => {

@@ -2,8 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { style } from '../style.ts';
 
 /**
- * The page that replays a data directory or a backup in the browser: the files are read there and go nowhere. Its script
- * is bundled by the build (`bin/build-replay.js`), since it has the kernel, the replica and the log in it.
+ * Returns the HTML page that replays a data directory or backup in the browser, without uploading it.
+ * `bin/build-replay.js` bundles its script, which includes the kernel, replica and log reader.
  */
 export function replayPage(): string {
   const file = new URL('../../dist/replay-page.js', import.meta.url);
@@ -24,14 +24,14 @@ export function replayPage(): string {
 <body>
 <header>
 <h1>Replay a log</h1>
-<p id="verdict" role="status" aria-live="polite">Choose a node's data directory, or a backup. It is read in this tab and sent nowhere.</p>
+<p id="verdict" role="status" aria-live="polite">Choose a node's data directory, or a backup. It is read in this tab and is not uploaded.</p>
 </header>
 <main>
 <p><label>Directory <input id="directory" type="file" webkitdirectory multiple></label></p>
 <p><label>State hash to compare with <input id="expected" size="36" placeholder="from kimberlite status" spellcheck="false"></label></p>
 <progress id="progress" max="1" value="0" hidden></progress>
 <table>
-<caption>What the log adds up to</caption>
+<caption>Replay result</caption>
 <tbody id="facts"></tbody>
 </table>
 </main>

@@ -60,7 +60,7 @@ async function replay(files: Iterable<File>): Promise<void> {
   say('wait', 'Reading the log…');
   const reader = await opened(inspect);
   const durable = decodeDurableState(reader.superblock.payload);
-  if (!durable.ok) throw new Error(`the superblock cannot be understood: ${durable.error}`);
+  if (!durable.ok) throw new Error(`the superblock cannot be decoded: ${durable.error}`);
   const to = endOfLog(durable.value, reader.headers);
   const onProgress = (op: number): void => drawProgress(op, to);
   const replayed = await replayLog({ inspect, reader, durable: durable.value, to, onProgress });

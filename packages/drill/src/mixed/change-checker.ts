@@ -39,11 +39,13 @@ export class ChangeChecker {
 
   /** Gives the changes that were not told before. */
   take({ position, changes }: ChangeBatch): readonly RowChange[] {
-    if (position <= this.through) this.say(`was told of position ${position} behind ${this.through}`);
+    if (position <= this.through) this.say(`received position ${position} after ${this.through}`);
     let last = this.through;
     const fresh = changes.filter((change) => {
       if (change.position <= this.through || change.position < last || change.position > position) {
-        this.say(`was told of the ${change.change} at position ${change.position} behind ${last}, up to ${position}`);
+        this.say(
+          `received the ${change.change} at position ${change.position} after ${last}, in a batch ending at ${position}`,
+        );
         return false;
       }
       last = change.position;
@@ -60,25 +62,30 @@ export class ChangeChecker {
   end(history: readonly Recorded[], versions: Versions, tables: ReadonlySet<string>): void {
     for (const { kind, outcome, key, value, position } of history) {
       if (kind === 'read' || outcome !== 'ok' || position === undefined) continue;
-      if (this.values.get(position) !== value) this.say(`was not told that ${key} became ${value} at ${position}`);
+      if (this.values.get(position) !== value)
+        this.say(`missed the change of ${key} to ${value} at position ${position}`);
     }
     for (const [name, version] of versions) {
       const told = this.rows.get(name)?.position;
-      if (told !== version) this.say(`heard of ${name} last at position ${told}, and it was written at ${version}`);
+      if (told !== version) this.say(`last saw ${name} at position ${told}, but it was written at ${version}`);
     }
     for (const [name, { position }] of this.rows) {
       const [table = ''] = name.split(' ');
-      if (tables.has(table) && !versions.has(name)) this.say(`was told of ${name} at ${position}, and it is not there`);
+      if (tables.has(table) && !versions.has(name))
+        this.say(`saw ${name} at position ${position}, but the row is missing`);
     }
   }
 
   private apply({ table, position, before, after }: RowChange): void {
     const row = after ?? before;
-    if (row === null) return this.say(`was told of nothing at position ${position}`);
+    if (row === null) return this.say(`received a change without a row at position ${position}`);
     const name = rowName(table, row);
     const known = this.rows.get(name)?.text ?? null;
     const text = before === null ? null : JSON.stringify(before);
-    if (text !== known) this.say(`was told at position ${position} that ${name} had been ${text}, and it was ${known}`);
+    if (text !== known)
+      this.say(
+        `received a change at position ${position} with the previous value of ${name} as ${text}, expected ${known}`,
+      );
     if (after === null) this.rows.delete(name);
     else this.rows.set(name, { text: JSON.stringify(after), position });
     if (table === 'accounts') this.balances.set(name, Number(after?.['balance'] ?? 0));

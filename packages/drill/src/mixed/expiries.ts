@@ -27,8 +27,8 @@ export class ExpiryRecord {
     }
     const due = this.due.get(id);
     this.due.delete(id);
-    if (change !== 'expire') return this.findings.say(`row ${id} went by a ${change}`);
-    if (due === undefined) return this.findings.say(`row ${id} expired and was not there`);
+    if (change !== 'expire') return this.findings.say(`row ${id} was removed by a ${change} instead of expiring`);
+    if (due === undefined) return this.findings.say(`row ${id} expired but did not exist`);
     if (timestamp < due) this.findings.say(`row ${id} expired ${(due - timestamp) / 1000} ms early`);
     this.latestUs = Math.max(this.latestUs, timestamp - due);
     this.expired.add(id);
@@ -39,7 +39,7 @@ export class ExpiryRecord {
     if (isOver) {
       for (const id of this.due.keys()) this.findings.say(`row ${id} has not expired`);
       const unseen = [...this.acknowledged].filter((id) => !this.expired.has(id) && !this.due.has(id));
-      for (const id of unseen) this.findings.say(`row ${id} was acknowledged and never seen`);
+      for (const id of unseen) this.findings.say(`row ${id} was acknowledged but never seen`);
     }
     const seen = { expired: this.expired.size, latestMs: Math.round(this.latestUs / 1000) };
     return this.findings.verdict(seen, ['expired']);

@@ -1,13 +1,13 @@
-/** What a mixed workload uses beside plain writes; each is judged by itself. */
+/** The features that the mixed workload checks, each with its own verdict. */
 export type KindName = 'transactions' | 'watches' | 'timers' | 'locks';
 
 export interface KindVerdict {
   readonly kind: KindName;
-  /** Broken promises. */
+  /** Number of violated guarantees. */
   readonly violations: number;
-  /** What there was to judge, by name. */
+  /** Counts of the observed events, by name. */
   readonly seen: Readonly<Record<string, number>>;
-  /** The first few violations, in words. */
+  /** Descriptions of the first few violations. */
   readonly problems: readonly string[];
 }
 
@@ -31,7 +31,8 @@ export class Findings {
 
   /** `needed`: names of what there has to be some of, or nothing was shown. */
   verdict(seen: Readonly<Record<string, number>>, needed: readonly string[]): KindVerdict {
-    for (const name of needed) if ((seen[name] ?? 0) === 0) this.say(`there were no ${name}, so nothing was shown`);
+    for (const name of needed)
+      if ((seen[name] ?? 0) === 0) this.say(`the "${name}" count is 0, so nothing was checked`);
     return { kind: this.kind, violations: this.violations, seen, problems: this.told };
   }
 }

@@ -55,7 +55,7 @@ export class Followers {
         }
       }
     } catch (error) {
-      if (!this.ended) this.findings.say(`watcher ${index} was sent away at ${checker.through}: ${String(error)}`);
+      if (!this.ended) this.findings.say(`watcher ${index} failed at position ${checker.through}: ${String(error)}`);
     }
   }
 }

@@ -15,7 +15,7 @@ export class TenureRecord {
     const other = this.holding.get(name);
     if (other !== undefined) this.findings.say(`"${name}" has two holders, with the tokens ${other} and ${token}`);
     const highest = this.highest.get(name) ?? 0;
-    if (token <= highest) this.findings.say(`"${name}" was given with token ${token} after ${highest}`);
+    if (token <= highest) this.findings.say(`"${name}" was granted with token ${token} after ${highest}`);
     this.holding.set(name, token);
     this.highest.set(name, Math.max(highest, token));
   }
@@ -77,7 +77,7 @@ export class Contenders {
     const turn = this.turns++;
     const client = this.clients[index];
     const name = names[turn % names.length];
-    if (client === undefined || name === undefined) throw new Error('there are clients and names');
+    if (client === undefined || name === undefined) throw new Error('a lock contender needs a client and a lock name');
     const lock = await client.tenant(this.tenantId).lock(name, { ttlMs, timeoutMs: waitMsMax, signal: over });
     this.record.taken(name, lock.token);
     lock.lost.addEventListener('abort', () => this.record.ended(name, lock.token, 'lost'), { once: true });

@@ -86,7 +86,7 @@ export class MixedWorkload {
   /** After the last round: waits until all has expired and every watcher has heard of it, and reads what is there. */
   async settle(): Promise<void> {
     const { reader, expiries, followers } = this.prepared;
-    await waitFor('the end of all rows that expire', async () => (await expiries.isOver()) || undefined, this.options);
+    await waitFor('all rows with a TTL to expire', async () => (await expiries.isOver()) || undefined, this.options);
     const read = (table: keyof typeof lasting) => readTable(reader, table, lasting[table]);
     const tables: Tables = {
       rows: await read('rows'),
@@ -96,7 +96,7 @@ export class MixedWorkload {
     };
     const { position } = await reader.table('accounts').query();
     const areThere = async (): Promise<true | undefined> => followers.through >= position || undefined;
-    await waitFor(`every watcher at position ${position}`, areThere, this.options);
+    await waitFor(`every watcher to reach position ${position}`, areThere, this.options);
     const versions = Object.entries(tables).flatMap(([table, rows]) =>
       rows.map((row) => [rowName(table, row), Number(row['$version'])] as const),
     );
@@ -125,7 +125,7 @@ export class MixedWorkload {
   }
 
   private get prepared(): Parts {
-    if (this.parts === null) throw new Error('prepare() comes first');
+    if (this.parts === null) throw new Error('call prepare() first');
     return this.parts;
   }
 

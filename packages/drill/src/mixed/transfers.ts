@@ -51,8 +51,8 @@ export class TransferRecord {
   private judgeBank({ balances, ledger }: Bank): void {
     const { findings, outcomes } = this;
     for (const [id, outcome] of outcomes) {
-      if (outcome === 'ok' && !ledger.has(id)) findings.say(`transfer ${id} was acknowledged and is not there`);
-      if (outcome === 'not-applied' && ledger.has(id)) findings.say(`transfer ${id} was refused and is there`);
+      if (outcome === 'ok' && !ledger.has(id)) findings.say(`transfer ${id} was acknowledged but is missing`);
+      if (outcome === 'not-applied' && ledger.has(id)) findings.say(`transfer ${id} was refused but took effect`);
     }
     const expected = new Map<number, number>();
     const add = (account: number, amount: number): void => {
@@ -64,7 +64,7 @@ export class TransferRecord {
     }
     for (const [account, balance] of balances) {
       const sum = expected.get(account) ?? balanceAtFirst;
-      if (balance !== sum) findings.say(`account ${account} has ${balance}, and its transfers come to ${sum}`);
+      if (balance !== sum) findings.say(`account ${account} has ${balance}, but its transfers add up to ${sum}`);
     }
     if (balances.size !== accountsCount) findings.say(`there are ${balances.size} accounts, not ${accountsCount}`);
   }
