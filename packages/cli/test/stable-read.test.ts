@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
-import { steadyLook } from '../src/offline/stable-read.ts';
+import { stableRead } from '../src/offline/stable-read.ts';
 
 /** Looks that find these, one after the other, while the superblock is written as often as `sequences` say. */
 function looks(found: readonly (string | Error)[], sequences: readonly number[]): Promise<string> {
   const [rest, numbers] = [[...found], [...sequences]];
-  return steadyLook({
+  return stableRead({
     sequence: () => Promise.resolve(numbers.shift() ?? null),
-    look: () => {
+    read: () => {
       const next = rest.shift();
       if (next === undefined) throw new Error('one look too many');
       return next instanceof Error ? Promise.reject(next) : Promise.resolve(next);
     },
-    isWhole: (what) => what === 'whole',
+    isIntact: (what) => what === 'whole',
   });
 }
 

@@ -7,7 +7,7 @@ import { type Context, examples, printJson, wholeNumber, withJson } from '../con
 import { createProgressLine } from '../import-export/progress-line.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
 import { openWholeLog } from '../offline/whole-log.ts';
-import { steadyLook, superblockSequence } from '../offline/stable-read.ts';
+import { stableRead, superblockSequence } from '../offline/stable-read.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 type Problem = Omit<LogProblem, 'kind'> & {
@@ -68,10 +68,10 @@ export interface Verified {
 }
 
 export function verify(context: Context, path: string, toOp: number | undefined): Promise<Verified> {
-  return steadyLook({
+  return stableRead({
     sequence: () => withDirectory(path, superblockSequence),
-    look: () => withDirectory(path, (inspect) => verifyOnce(context, inspect, path, toOp)),
-    isWhole: ({ document }) => document.ok,
+    read: () => withDirectory(path, (inspect) => verifyOnce(context, inspect, path, toOp)),
+    isIntact: ({ document }) => document.ok,
   });
 }
 

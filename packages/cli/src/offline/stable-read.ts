@@ -1,30 +1,30 @@
 import { type InspectOptions, inspectSuperblock, type SuperblockInspection } from '@kimberlite/log';
 import { completed } from './directory.ts';
 
-const looksMax = 5;
+const attemptsMax = 5;
 
-/** The number of the last superblock write. A node lets go of nothing before one has said so. */
+/** The number of the last superblock write. A node writes the superblock before it trims any file. */
 export async function superblockSequence(inspect: InspectOptions): Promise<number | null> {
   const { chosen } = await completed<SuperblockInspection>((done) => inspectSuperblock(inspect, done));
   return chosen.ok ? chosen.value.sequence : null;
 }
 
 /**
- * What `look` finds in a directory on which a node may run. Checkpoints and log that the node let go of in the middle of it look
- * like a loss; so damage, found or thrown, counts only where the superblock has stayed what it was.
+ * Runs `read` on a directory that a node may be using. Files that the node trims during the read look like data loss,
+ * so a damaged result or an error is retried if the superblock has changed.
  */
-export async function steadyLook<T>(options: {
+export async function stableRead<T>(options: {
   readonly sequence: () => Promise<number | null>;
-  readonly look: () => Promise<T>;
-  readonly isWhole: (found: T) => boolean;
+  readonly read: () => Promise<T>;
+  readonly isIntact: (found: T) => boolean;
 }): Promise<T> {
-  const { sequence, look, isWhole } = options;
-  for (let looks = 1; ; looks++) {
+  const { sequence, read, isIntact } = options;
+  for (let attempt = 1; ; attempt++) {
     const before = await sequence();
-    const isLast = async (): Promise<boolean> => looks === looksMax || (await sequence()) === before;
+    const isLast = async (): Promise<boolean> => attempt === attemptsMax || (await sequence()) === before;
     try {
-      const found = await look();
-      if (isWhole(found) || (await isLast())) return found;
+      const found = await read();
+      if (isIntact(found) || (await isLast())) return found;
     } catch (error) {
       if (await isLast()) throw error;
     }

@@ -7,7 +7,7 @@ import { createProgressLine } from '../import-export/progress-line.ts';
 import type { Terminal } from '../terminal.ts';
 import { withDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
-import { steadyLook, superblockSequence } from './stable-read.ts';
+import { stableRead, superblockSequence } from './stable-read.ts';
 
 interface ReplayOptions {
   readonly until?: Until | undefined;
@@ -26,10 +26,10 @@ export async function withReplay<T>(
   work: (replay: Replay) => Promise<T>,
 ): Promise<T> {
   const { until } = options;
-  const replayed = await steadyLook({
+  const replayed = await stableRead({
     sequence: () => withDirectory(path, superblockSequence),
-    look: () => withDirectory(path, (inspect) => replayWhole(inspect, options)),
-    isWhole: () => true,
+    read: () => withDirectory(path, (inspect) => replayWhole(inspect, options)),
+    isIntact: () => true,
   });
   const { replay } = replayed;
   if (until !== undefined) requireThere(replayed, until);
