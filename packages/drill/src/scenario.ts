@@ -93,7 +93,7 @@ export const scenarios = {
   'kill-primary': {
     inject: pauseThenKill,
     nodesMin: 3,
-    about: 'pause the primary until it is deposed, then kill -9 the new primary',
+    about: 'depose the primary by pausing it, then kill -9 its successor',
   },
   'kill-all': { inject: killAll, nodesMin: 3, about: 'kill -9 all nodes at once' },
   'kill-two': { inject: killTwo, nodesMin: 5, about: 'kill -9 the primary and the next node (needs five nodes)' },

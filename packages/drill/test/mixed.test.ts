@@ -58,7 +58,7 @@ describe('transactions', () => {
   });
 
   it('are not shown by a drill without any', () => {
-    fails(new TransferRecord().judge(null), /there were no transfers, .*\n.*no sums/);
+    fails(new TransferRecord().judge(null), /"transfers" count is 0, .*\n.*"sums" count is 0/);
   });
 });
 
