@@ -1,21 +1,21 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Derived, isBuilding, untilBuilt } from './api/await-build.ts';
 export { connect, type ConnectOptions } from './connect.ts';
-export {
-  Database,
-  type ExecResult,
-  type GetOptions,
-  type InsertOptions,
-  type QueryResult,
-  type ReadOptions,
-  type RowWriteOptions,
-  Table,
-  type TableQuery,
-  Tenant,
-  type TransactionResult,
-  type WriteOptions,
-  type WriteResult,
-} from './api/database.ts';
+export type {
+  ExecResult,
+  GetOptions,
+  InsertOptions,
+  QueryResult,
+  ReadOptions,
+  RowWriteOptions,
+  TableQuery,
+  TransactionResult,
+  WriteOptions,
+  WriteResult,
+} from './api/call-types.ts';
+export { Database } from './api/database.ts';
+export { Table } from './api/table.ts';
+export { Tenant } from './api/tenant.ts';
 export {
   type ChangeBatch,
   type RowChange,

@@ -1,27 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { hostname } from 'node:os';
-import {
-  checkpointIntervalOpsDefault,
-  ownVersions,
-  pipelineMax,
-  type RandomState,
-  replicaId,
-  seedRandom,
-} from '@kimberlite/base';
-import { Host, type HostOptions, type Journal, type MembersChanged, type Replaced } from '@kimberlite/host';
+import { type RandomState, seedRandom } from '@kimberlite/base';
+import { Host, type HostOptions, type Journal } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
-import { encodeMembership, type MemberChange, type Membership, membersOf, quorumsOfGroup } from '@kimberlite/vsr';
-import {
-  createCodec,
-  createKernelStateMachine,
-  describeDivergence,
-  type MemberAddress,
-  type PeerHello,
-} from '@kimberlite/wire';
-import { Access } from './network/origin-check.ts';
+import { membersOf } from '@kimberlite/vsr';
+import { createCodec, createKernelStateMachine, describeDivergence, type MemberAddress } from '@kimberlite/wire';
+import type { Access } from './network/origin-check.ts';
 import { Acquaintances } from './network/peer/wiped-peer-check.ts';
-import { type Address, formatAddress, isWildcard, parseAddress, reachable } from './network/address.ts';
-import { type AdminActions, type ChangeAnswer, type ReplaceAnswer, runAction } from './admin/admin-actions.ts';
+import { type Address, formatAddress } from './network/address.ts';
+import { type AdminActions, runAction } from './admin/admin-actions.ts';
 import { AdminHttp, type Pages } from './admin/admin-http.ts';
 import { ClientNetwork } from './network/client/client-network.ts';
 import { createClock } from './platform/clock.ts';
@@ -38,6 +24,16 @@ import { createAppliedEffects } from './replica-effects.ts';
 import { SocketBudget } from './network/socket-budget.ts';
 import { NodeTimers } from './platform/timers.ts';
 import { version } from './version.ts';
+import { NodeActions } from './admin/node-actions.ts';
+import { ClusterIdentity } from './cluster-identity.ts';
+import {
+  accessOf,
+  advertisedUrls,
+  type BoundAddresses,
+  memberAddresses,
+  type NodeUrls,
+} from './network/node-addresses.ts';
+import { expire } from './platform/expire.ts';
 
 export interface StartOptions {
   readonly config: NodeConfig;
@@ -81,9 +77,6 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
 
 /** How much longer than the grace a stop may take to close sockets and files. */
 const closeMaxMs = 2000;
-/** How long a replacement may take to be committed. */
-const replaceMaxMs = 10_000;
-
 /** All parts of one node and the wires between them. */
 class Node {
   private readonly config: NodeConfig;
@@ -95,11 +88,8 @@ class Node {
   private readonly acquaintances: Acquaintances;
   private readonly timers: NodeTimers;
   private readonly descriptors: DescriptorPlan;
-  private readonly actions: AdminActions = {
-    replace: (replica) => this.replace(replica),
-    change: (change, dryRun) => this.change(change, dryRun),
-    transfer: () => this.host.transfer(),
-  };
+  private readonly identity: ClusterIdentity;
+  private readonly actions: AdminActions;
   private readonly peers: PeerNetwork;
   private readonly clients: ClientNetwork;
   private readonly admin: AdminHttp;
@@ -107,7 +97,7 @@ class Node {
   private readonly failed: Promise<Error>;
   private readonly left: Promise<void>;
   private leave: () => void = () => {};
-  private bound: { client: Address; peer: Address; admin: Address };
+  private bound: BoundAddresses;
   private readonly giveUp: (error: Error) => void;
   private fatal: Error | null = null;
   private stopping: Promise<void> | undefined;
@@ -130,7 +120,7 @@ class Node {
     this.acquaintances = new Acquaintances(config.dataDir, this.journal, config.replicas.length);
     this.descriptors = planDescriptors(config.clientsMax);
     this.peers = this.makePeers(random);
-    const access = this.makeAccess();
+    const access = accessOf(config, () => this.members());
     this.clients = this.makeClients(access);
     this.giveUp = (error) => {
       this.fatal = error;
@@ -140,6 +130,9 @@ class Node {
     };
     const hostOptions = this.makeHostOptions(this.giveUp);
     this.host = new Host(hostOptions);
+    const { host, acquaintances } = this;
+    this.identity = new ClusterIdentity({ config, host, acquaintances, journal: this.journal, fail: this.giveUp });
+    this.actions = new NodeActions(host, this.journal, () => this.identity.checkpointInterval());
     this.metrics.watchReplica(() => this.host.status());
     this.metrics.watchPeers(() => this.connections());
     this.metrics.watchHealth(() => this.host.statusRow(), this.heap);
@@ -180,8 +173,7 @@ class Node {
     this.watchStorage();
     const opened = new Promise<void>((resolve) =>
       this.host.start(() => {
-        this.checkInterval();
-        this.checkFounding();
+        this.identity.checkConfig();
         if (this.fatal !== null) return;
         // Not before: what this node says of itself has to be what its directory holds.
         this.peers.dial();
@@ -219,133 +211,12 @@ class Node {
     this.journal.write('info', 'stopped', {});
   }
 
-  /** As the directory was formatted; until that has been read, as configured. */
-  private checkpointInterval(): number {
-    const formatted = this.host.inspect()?.checkpointing.interval;
-    return formatted ?? this.config.checkpointInterval ?? checkpointIntervalOpsDefault;
-  }
-
-  private checkInterval(): void {
-    const { checkpointInterval } = this.config;
-    if (checkpointInterval === null || checkpointInterval === this.checkpointInterval()) return;
-    const formatted = this.checkpointInterval();
-    const fix = `leave the key out, or write ${formatted}; all nodes of a cluster have the same`;
-    this.giveUp(
-      new Error(
-        `checkpointInterval is ${checkpointInterval}, and the directory was formatted with ${formatted}: ${fix}`,
-      ),
-    );
-  }
-
-  /**
-   * The configuration says who the cluster is only as it is founded. Were it believed later, new directories, which are
-   * empty, would outvote what is in the others.
-   */
-  private checkFounding(): void {
-    const { length } = this.config.replicas;
-    const { founded } = this.acquaintances;
-    this.noteBeginning();
-    if (founded === 1 && length === 1) this.acquaintances.found();
-    if (founded === length || this.host.group().epoch > 0) return;
-    const found = `\`replicas\` lists ${length}, and the cluster was founded with ${founded}`;
-    const fix = 'list those alone; others join and leave with `kimberlite member`';
-    // It would serve beside the cluster that the new ones make. More than one may be told of a later group by the others.
-    if (founded === 1) return this.giveUp(new Error(`${found}: ${fix}`));
-    this.journal.write('error', `${found}, which still holds: ${fix}`, {});
-  }
-
-  /**
-   * Of five nodes two may list three replicas and three list five: either are a majority by their own count. Whoever meets the others
-   * before any of its own must not begin a second cluster beside theirs. Those who have met go on: one stray node stops no cluster.
-   */
-  private refuseToFound(message: string): void {
-    const replica = this.host.inspect();
-    if (this.fatal !== null || replica === undefined || replica.durable.replaced || replica.group.epoch > 0) return;
-    if (this.acquaintances.hasMet() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
-    const fix = 'nothing was written here yet, so where the list of this node was wrong, format a new directory for it';
-    this.giveUp(new Error(`${message}; ${fix}`));
-  }
-
-  /** Known at the first start alone: later the directory holds what the cluster has made of it. */
-  private noteBeginning(): void {
-    const durable = this.host.inspect()?.durable;
-    if (durable === undefined || durable.view > 0 || durable.replaced) return;
-    const { stable } = durable;
-    this.acquaintances.begin(stable === null ? 'nothing' : `op ${stable.op} (${stable.checksum.slice(0, 16)})`);
-  }
-
-  /** The log goes back to where the cluster began for a while: later that is let go of. */
-  private firstOp(): string | null {
-    const replica = this.host.inspect();
-    if (replica === undefined || replica.applied <= replica.logLow) return null;
-    const { log, logLow } = replica;
-    return log.get(logLow)?.header?.parent === noParent ? (log.get(logLow + 1)?.id ?? null) : null;
-  }
-
-  /**
-   * A machine that was fenced off is refused in the handshake, which tells it why, and also after a restart, when the log
-   * that says so has not been read yet. One whose number came with an epoch is heard, to be told that it was removed.
-   */
-  private noteFences(): void {
-    const living = this.host.inspect()?.members.livingKnown ?? [];
-    const { incarnations } = this.host.group();
-    for (const [replica, incarnation] of living.entries()) {
-      if (replica === this.config.replica || incarnation <= (incarnations[replica] ?? 0)) continue;
-      this.acquaintances.heard(replica, { incarnation, view: 0 });
-    }
-  }
-
-  private async replace(replica: number): Promise<ReplaceAnswer> {
-    this.journal.write('warn', `asked to fence off the machine of replica ${replica}, which is said to be gone`, {});
-    const asked = new Promise<Replaced>((resolve) => this.host.replaceMember(replica, resolve));
-    const result = await Promise.race([asked, expire(replaceMaxMs)]);
-    if (result === 'late') return { ok: false, reason: 'no quorum of the others has committed it in time' };
-    if (!result.ok) return result;
-    const { incarnation, view, membership } = result;
-    const checkpointInterval = this.checkpointInterval();
-    return { ok: true, incarnation, view, checkpointInterval, membership: membership && hexOf(membership) };
-  }
-
-  private async change(change: MemberChange, dryRun: boolean): Promise<ChangeAnswer> {
-    if (change.type === 'add' && !parseAddress(change.address).ok) {
-      return { ok: false, reason: `"${change.address}" is no peer address of the form "host:port"`, again: false };
-    }
-    if (!dryRun) this.journal.write('info', 'asked to change the members', { ...change });
-    const asked = new Promise<MembersChanged>((resolve) => this.host.changeMembers(change, dryRun, resolve));
-    const result = await Promise.race([asked, expire(replaceMaxMs)]);
-    if (result === 'late') return { ok: false, reason: 'no quorum has committed it in time' };
-    if (!result.ok) return result;
-    const { group } = result.membership;
-    const { replication, viewChange } = quorumsOfGroup(group);
-    return {
-      ok: true,
-      dryRun,
-      epoch: group.epoch,
-      voters: group.voters,
-      standbys: group.standbys,
-      canLose: group.voters.length - Math.max(replication, viewChange),
-      checkpointInterval: this.checkpointInterval(),
-      membership: hexOf(result.membership),
-    };
-  }
-
-  private urls(): { readonly endpoint: string; readonly adminUrl: string } {
-    const { advertisedClient, advertisedAdmin } = this.config;
-    return {
-      endpoint: advertisedClient ?? `ws://${formatAddress(reachable(this.bound.client))}`,
-      adminUrl: advertisedAdmin ?? `http://${formatAddress(reachable(this.bound.admin))}`,
-    };
+  private urls(): NodeUrls {
+    return advertisedUrls(this.config, this.bound);
   }
 
   private members(): readonly MemberAddress[] {
-    const hellos = this.peers.hellos();
-    return [...membersOf(this.host.group())]
-      .sort((a, b) => a - b)
-      .map((replica) => {
-        if (replica === this.config.replica) return { replica: this.config.replica, ...this.urls() };
-        const hello = hellos[replica];
-        return { replica: replicaId(replica), endpoint: hello?.endpoint ?? null, adminUrl: hello?.adminUrl ?? null };
-      });
+    return memberAddresses(this.host.group(), { replica: this.config.replica, ...this.urls() }, this.peers.hellos());
   }
 
   /** By the other members, whether the connection is up. */
@@ -372,41 +243,15 @@ class Node {
     };
   }
 
-  /** Null until the directory has been read. */
-  private hello(): PeerHello | null {
-    const { clusterId, replica } = this.config;
-    const own = this.host.inspect();
-    if (own === undefined) return null;
-    const { epoch, voters } = this.host.group();
-    return {
-      cluster: clusterId,
-      replica,
-      incarnation: own.members.incarnation,
-      view: own.durable.view,
-      epoch,
-      voters,
-      protocolVersion: ownVersions.newest,
-      protocolVersionOldest: ownVersions.oldest,
-      // 0 until the log has been read.
-      versionInForce: this.host.status()?.versionInForce ?? 0,
-      pipelineMax,
-      // The log has no slots to run out of: what bounds it is the distance between checkpoints.
-      slots: 0,
-      checkpointInterval: this.checkpointInterval(),
-      ...this.acquaintances.origin(),
-      ...this.urls(),
-    };
-  }
-
   private makePeers(random: RandomState): PeerNetwork {
     const { replica, replicas, peerSecret, peerQueueBytes } = this.config;
     return new PeerNetwork({
       replica,
       addresses: replicas,
-      hello: () => this.hello(),
+      hello: () => this.identity.hello(this.urls()),
       acquaintances: {
         problem: (other, their) => {
-          this.noteFences();
+          this.identity.noteFences();
           return this.acquaintances.problem(other, their);
         },
         heard: (other, their) => this.acquaintances.heard(other, their),
@@ -418,22 +263,11 @@ class Node {
       forwarded: (upgrade) => this.clients.acceptForwarded(upgrade),
       random,
       receive: (from, frame) => this.host.receivePeer(from, frame),
-      disagreed: (message) => this.refuseToFound(message),
+      disagreed: (message) => {
+        if (this.fatal === null) this.identity.refuseToFound(message);
+      },
       journal: this.journal,
       metrics: this.metrics,
-    });
-  }
-
-  private makeAccess(): Access {
-    const { allowedOrigins, allowedHosts, client, peer, admin, replicas, advertisedClient, advertisedAdmin } =
-      this.config;
-    const advertised = [advertisedClient, advertisedAdmin].flatMap((url) =>
-      url === null ? [] : [new URL(url).hostname],
-    );
-    const named = [client, peer, admin, ...replicas].map(({ host }) => host).filter((host) => !isWildcard(host));
-    return new Access({
-      hosts: [...named, ...advertised, ...allowedHosts, hostname()],
-      origins: () => allowedOrigins ?? this.members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl])),
     });
   }
 
@@ -489,8 +323,7 @@ class Node {
         journal: this.journal,
         applied: {
           execute: (applied) => {
-            this.acquaintances.noteFirstOp(() => this.firstOp());
-            this.noteFences();
+            this.identity.noteApplied();
             effects.execute(applied);
           },
         },
@@ -502,15 +335,4 @@ class Node {
       describe: () => ({ ...this.urls(), dataDir, pid: process.pid, version }),
     };
   }
-}
-
-/** Of the root, and of what a backup begins with. */
-const noParent = '0'.repeat(32);
-
-const hexOf = (membership: Membership): string => Buffer.from(encodeMembership(membership)).toString('hex');
-
-function expire(ms: number): Promise<'late'> {
-  return new Promise((resolve) => {
-    setTimeout(() => resolve('late'), ms).unref();
-  });
 }

@@ -1,4 +1,5 @@
-import type { Database, WriteOptions } from './database.ts';
+import type { WriteOptions } from './call-types.ts';
+import type { Database } from './database.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 
 /** What a large table gets in the background, while writes go on. */

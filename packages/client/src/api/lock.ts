@@ -1,4 +1,4 @@
-import type { Tenant } from './database.ts';
+import type { Tenant } from './tenant.ts';
 import { type CallOptions, durationRule, invalidOption, isDuration } from '../transport/driver.ts';
 import { randomClientId } from '../random-client-id.ts';
 import { failure, KimberliteError } from '../session/failure.ts';

@@ -1,7 +1,7 @@
 import { isNatural } from '@kimberlite/base';
 import type { ChangeFilter, Query } from '@kimberlite/kernel';
 import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire/client';
-import type { QueryResult } from '../api/database.ts';
+import type { QueryResult } from '../api/call-types.ts';
 import { type Driver, invalidOption } from '../transport/driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';

@@ -1,0 +1,108 @@
+import type { Expiring, Row, Value } from '@kimberlite/kernel';
+import { invalidOption } from '../transport/driver.ts';
+import { KimberliteError } from '../session/failure.ts';
+import type { Columns, Default, Found, Only, RowInput } from './typed-rows.ts';
+import type { TableWatchOptions, Watch } from '../watch/watch.ts';
+import type {
+  GetOptions,
+  InsertOptions,
+  QueryResult,
+  ReadOptions,
+  RowWriteOptions,
+  TableQuery,
+  WriteOptions,
+  WriteResult,
+} from './call-types.ts';
+import type { Database } from './database.ts';
+
+/**
+ * One table. Rows and keys are plain objects of column name to value, or of the type that was given: `table<Patient>('patients')`.
+ */
+export class Table<R extends object = Row, New extends object = RowInput<R>> {
+  readonly tenantId: number;
+  readonly name: string;
+  private readonly database: Database;
+
+  constructor(database: Database, tenantId: number, name: string) {
+    this.database = database;
+    this.tenantId = tenantId;
+    this.name = name;
+  }
+
+  insert(row: New, options?: InsertOptions): Promise<WriteResult> {
+    return this.database.exec({ type: 'Insert', ...this.names(), row: asRow(row), ...expiry(options) }, options);
+  }
+
+  /** Changes columns outside the primary key of a row that exists. */
+  update(key: Columns<R>, set: Columns<R>, options?: RowWriteOptions): Promise<WriteResult> {
+    const change = { key: asRow(key), set: asRow(set), ...version(options), ...expiry(options) };
+    return this.database.exec({ type: 'Update', ...this.names(), ...change }, options);
+  }
+
+  /** Inserts the row, or replaces all of it. */
+  upsert(row: New, options?: RowWriteOptions): Promise<WriteResult> {
+    const change = { row: asRow(row), ...version(options), ...expiry(options) };
+    return this.database.exec({ type: 'Upsert', ...this.names(), ...change }, options);
+  }
+
+  delete(key: Columns<R>, options?: WriteOptions & { readonly ifVersion?: number }): Promise<WriteResult> {
+    return this.database.exec({ type: 'Delete', ...this.names(), key: asRow(key), ...version(options) }, options);
+  }
+
+  /** The row with this primary key, or null. `select` may name `$version`. */
+  async get<const Options extends GetOptions = Default>(
+    key: Columns<R>,
+    options?: Options & Only<Options, GetOptions>,
+  ): Promise<Found<R, Options> | null> {
+    // By nothing any row would be found: the wrong one, where it is the only one.
+    if (typeof key !== 'object' || key === null || Object.keys(key).length === 0) {
+      throw new KimberliteError(invalidOption('key: must name the columns of the primary key, such as { id: 1 }'));
+    }
+    const where = Object.fromEntries(Object.entries(key).map(([column, value]) => [column, { eq: value as Value }]));
+    const { tenantId, name: table } = this;
+    // A second row shows that this is no whole key: which of the rows was meant?
+    const byKey = { tenantId, table, where, limit: 2 };
+    const select = options?.select;
+    const { rows } = await this.database.query(select === undefined ? byKey : { ...byKey, select }, options);
+    if (rows.length < 2) return (rows[0] ?? null) as Found<R, Options> | null;
+    const rule = `"${table}" has several such rows: give every column of the primary key, or use query`;
+    throw new KimberliteError(invalidOption(`key: ${rule}`));
+  }
+
+  async query<const Query extends TableQuery = Default>(
+    query?: Query & Only<Query, TableQuery>,
+    options?: ReadOptions,
+  ): Promise<QueryResult<Found<R, Query>>> {
+    const { cursor, ...rest }: TableQuery = query ?? {};
+    const whole = cursor === undefined ? rest : { ...rest, cursor };
+    const found = await this.database.query({ ...whole, ...this.names() }, options);
+    return found as QueryResult<Found<R, Query>>;
+  }
+
+  /**
+   * Changes of its rows as they commit: `for await (const change of table.watch({ from }))`. Without `from`, those of calls
+   * issued from now on. Goes on by itself after a reconnect or a failover; `Resync` says that it cannot without a gap.
+   */
+  watch({ where, ...options }: TableWatchOptions = {}): Watch<R> {
+    const watch: Watch<object> = this.database.watch(
+      { ...this.names(), ...(where === undefined ? {} : { where }) },
+      options,
+    );
+    return watch as Watch<R>;
+  }
+
+  private names(): { readonly tenantId: number; readonly table: string } {
+    return { tenantId: this.tenantId, table: this.name };
+  }
+}
+
+/** What is in it is checked when it is sent. */
+const asRow = (row: object): Row => row as Row;
+
+const version = (options: { readonly ifVersion?: number } = {}): { ifVersion?: number } =>
+  options.ifVersion === undefined ? {} : { ifVersion: options.ifVersion };
+
+const expiry = ({ expiresAt, ttlMs }: Expiring = {}): Expiring => ({
+  ...(expiresAt !== undefined && { expiresAt }),
+  ...(ttlMs !== undefined && { ttlMs }),
+});

@@ -1,0 +1,62 @@
+import { type Host, type Journal, type MembersChanged, type Replaced } from '@kimberlite/host';
+import type { KernelState } from '@kimberlite/kernel';
+import { encodeMembership, type MemberChange, type Membership, quorumsOfGroup } from '@kimberlite/vsr';
+import { parseAddress } from '../network/address.ts';
+import type { AdminActions, ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';
+import { expire } from '../platform/expire.ts';
+
+/** How long a replacement may take to be committed. */
+const replaceMaxMs = 10_000;
+
+const hexOf = (membership: Membership): string => Buffer.from(encodeMembership(membership)).toString('hex');
+
+/** Runs operator actions on this node's replica. */
+export class NodeActions implements AdminActions {
+  private readonly host: Host<KernelState>;
+  private readonly journal: Journal;
+  private readonly checkpointInterval: () => number;
+
+  constructor(host: Host<KernelState>, journal: Journal, checkpointInterval: () => number) {
+    this.host = host;
+    this.journal = journal;
+    this.checkpointInterval = checkpointInterval;
+  }
+
+  transfer(): TransferAnswer {
+    return this.host.transfer();
+  }
+
+  async replace(replica: number): Promise<ReplaceAnswer> {
+    this.journal.write('warn', `asked to fence off the machine of replica ${replica}, which is said to be gone`, {});
+    const asked = new Promise<Replaced>((resolve) => this.host.replaceMember(replica, resolve));
+    const result = await Promise.race([asked, expire(replaceMaxMs)]);
+    if (result === 'late') return { ok: false, reason: 'no quorum of the others has committed it in time' };
+    if (!result.ok) return result;
+    const { incarnation, view, membership } = result;
+    const checkpointInterval = this.checkpointInterval();
+    return { ok: true, incarnation, view, checkpointInterval, membership: membership && hexOf(membership) };
+  }
+
+  async change(change: MemberChange, dryRun: boolean): Promise<ChangeAnswer> {
+    if (change.type === 'add' && !parseAddress(change.address).ok) {
+      return { ok: false, reason: `"${change.address}" is no peer address of the form "host:port"`, again: false };
+    }
+    if (!dryRun) this.journal.write('info', 'asked to change the members', { ...change });
+    const asked = new Promise<MembersChanged>((resolve) => this.host.changeMembers(change, dryRun, resolve));
+    const result = await Promise.race([asked, expire(replaceMaxMs)]);
+    if (result === 'late') return { ok: false, reason: 'no quorum has committed it in time' };
+    if (!result.ok) return result;
+    const { group } = result.membership;
+    const { replication, viewChange } = quorumsOfGroup(group);
+    return {
+      ok: true,
+      dryRun,
+      epoch: group.epoch,
+      voters: group.voters,
+      standbys: group.standbys,
+      canLose: group.voters.length - Math.max(replication, viewChange),
+      checkpointInterval: this.checkpointInterval(),
+      membership: hexOf(result.membership),
+    };
+  }
+}

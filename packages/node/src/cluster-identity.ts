@@ -1,0 +1,150 @@
+import { checkpointIntervalOpsDefault, ownVersions, pipelineMax } from '@kimberlite/base';
+import type { Host, Journal } from '@kimberlite/host';
+import type { KernelState } from '@kimberlite/kernel';
+import type { PeerHello } from '@kimberlite/wire';
+import type { Acquaintances } from './network/peer/wiped-peer-check.ts';
+import type { NodeConfig } from './config/config.ts';
+import type { NodeUrls } from './network/node-addresses.ts';
+
+/** Of the root, and of what a backup begins with. */
+const noParent = '0'.repeat(32);
+
+export interface ClusterIdentityOptions {
+  readonly config: NodeConfig;
+  readonly host: Host<KernelState>;
+  readonly acquaintances: Acquaintances;
+  readonly journal: Journal;
+  /** Stops the node. */
+  readonly fail: (error: Error) => void;
+}
+
+/** Tracks which cluster this node belongs to, checks the configuration against that, and presents it to peers. */
+export class ClusterIdentity {
+  private readonly config: NodeConfig;
+  private readonly host: Host<KernelState>;
+  private readonly acquaintances: Acquaintances;
+  private readonly journal: Journal;
+  private readonly fail: (error: Error) => void;
+
+  constructor({ config, host, acquaintances, journal, fail }: ClusterIdentityOptions) {
+    this.config = config;
+    this.host = host;
+    this.acquaintances = acquaintances;
+    this.journal = journal;
+    this.fail = fail;
+  }
+
+  /** Compares the configuration with the data directory. Call once the log is open. */
+  checkConfig(): void {
+    this.checkInterval();
+    this.checkFounding();
+  }
+
+  /** Call after each applied op. */
+  noteApplied(): void {
+    this.acquaintances.noteFirstOp(() => this.firstOp());
+    this.noteFences();
+  }
+
+  /** As the directory was formatted; until that has been read, as configured. */
+  checkpointInterval(): number {
+    const formatted = this.host.inspect()?.checkpointing.interval;
+    return formatted ?? this.config.checkpointInterval ?? checkpointIntervalOpsDefault;
+  }
+
+  private checkInterval(): void {
+    const { checkpointInterval } = this.config;
+    if (checkpointInterval === null || checkpointInterval === this.checkpointInterval()) return;
+    const formatted = this.checkpointInterval();
+    const fix = `leave the key out, or write ${formatted}; all nodes of a cluster have the same`;
+    this.fail(
+      new Error(
+        `checkpointInterval is ${checkpointInterval}, and the directory was formatted with ${formatted}: ${fix}`,
+      ),
+    );
+  }
+
+  /**
+   * The configuration says who the cluster is only as it is founded. Were it believed later, new directories, which are
+   * empty, would outvote what is in the others.
+   */
+  private checkFounding(): void {
+    const { length } = this.config.replicas;
+    const { founded } = this.acquaintances;
+    this.noteBeginning();
+    if (founded === 1 && length === 1) this.acquaintances.found();
+    if (founded === length || this.host.group().epoch > 0) return;
+    const found = `\`replicas\` lists ${length}, and the cluster was founded with ${founded}`;
+    const fix = 'list those alone; others join and leave with `kimberlite member`';
+    // It would serve beside the cluster that the new ones make. More than one may be told of a later group by the others.
+    if (founded === 1) return this.fail(new Error(`${found}: ${fix}`));
+    this.journal.write('error', `${found}, which still holds: ${fix}`, {});
+  }
+
+  /**
+   * Of five nodes two may list three replicas and three list five: either are a majority by their own count. Whoever meets the others
+   * before any of its own must not begin a second cluster beside theirs. Those who have met go on: one stray node stops no cluster.
+   */
+  refuseToFound(message: string): void {
+    const replica = this.host.inspect();
+    if (replica === undefined || replica.durable.replaced || replica.group.epoch > 0) return;
+    if (this.acquaintances.hasMet() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
+    const fix = 'nothing was written here yet, so where the list of this node was wrong, format a new directory for it';
+    this.fail(new Error(`${message}; ${fix}`));
+  }
+
+  /** Known at the first start alone: later the directory holds what the cluster has made of it. */
+  private noteBeginning(): void {
+    const durable = this.host.inspect()?.durable;
+    if (durable === undefined || durable.view > 0 || durable.replaced) return;
+    const { stable } = durable;
+    this.acquaintances.begin(stable === null ? 'nothing' : `op ${stable.op} (${stable.checksum.slice(0, 16)})`);
+  }
+
+  /** The log goes back to where the cluster began for a while: later that is let go of. */
+  private firstOp(): string | null {
+    const replica = this.host.inspect();
+    if (replica === undefined || replica.applied <= replica.logLow) return null;
+    const { log, logLow } = replica;
+    return log.get(logLow)?.header?.parent === noParent ? (log.get(logLow + 1)?.id ?? null) : null;
+  }
+
+  /**
+   * A machine that was fenced off is refused in the handshake, which tells it why, and also after a restart, when the log
+   * that says so has not been read yet. One whose number came with an epoch is heard, to be told that it was removed.
+   */
+  noteFences(): void {
+    const living = this.host.inspect()?.members.livingKnown ?? [];
+    const { incarnations } = this.host.group();
+    for (const [replica, incarnation] of living.entries()) {
+      if (replica === this.config.replica || incarnation <= (incarnations[replica] ?? 0)) continue;
+      this.acquaintances.heard(replica, { incarnation, view: 0 });
+    }
+  }
+
+  /** Null until the directory has been read. */
+  hello(urls: NodeUrls): PeerHello | null {
+    const { clusterId, replica } = this.config;
+    const own = this.host.inspect();
+    if (own === undefined) return null;
+    const { epoch, voters } = this.host.group();
+    return {
+      cluster: clusterId,
+      replica,
+      incarnation: own.members.incarnation,
+      view: own.durable.view,
+      epoch,
+      voters,
+      protocolVersion: ownVersions.newest,
+      protocolVersionOldest: ownVersions.oldest,
+      // 0 until the log has been read.
+      versionInForce: this.host.status()?.versionInForce ?? 0,
+      pipelineMax,
+      // The log has no slots to run out of: what bounds it is the distance between checkpoints.
+      slots: 0,
+      checkpointInterval: this.checkpointInterval(),
+      ...this.acquaintances.origin(),
+      ...urls,
+    };
+  }
+}

@@ -1,0 +1,56 @@
+import { hostname } from 'node:os';
+import { replicaId } from '@kimberlite/base';
+import { type Group, membersOf } from '@kimberlite/vsr';
+import type { MemberAddress, PeerHello } from '@kimberlite/wire';
+import { Access } from './origin-check.ts';
+import { type Address, formatAddress, isWildcard, reachable } from './address.ts';
+import type { NodeConfig } from '../config/config.ts';
+
+/** Where the node listens, after the system has chosen any port that was 0. */
+export interface BoundAddresses {
+  readonly client: Address;
+  readonly peer: Address;
+  readonly admin: Address;
+}
+
+/** The URLs that a node advertises. */
+export interface NodeUrls {
+  readonly endpoint: string;
+  readonly adminUrl: string;
+}
+
+export function advertisedUrls(config: NodeConfig, bound: BoundAddresses): NodeUrls {
+  const { advertisedClient, advertisedAdmin } = config;
+  return {
+    endpoint: advertisedClient ?? `ws://${formatAddress(reachable(bound.client))}`,
+    adminUrl: advertisedAdmin ?? `http://${formatAddress(reachable(bound.admin))}`,
+  };
+}
+
+/** Each member's URLs, from its last handshake. */
+export function memberAddresses(
+  group: Group,
+  own: MemberAddress,
+  hellos: readonly (PeerHello | null)[],
+): readonly MemberAddress[] {
+  return [...membersOf(group)]
+    .sort((a, b) => a - b)
+    .map((replica) => {
+      if (replica === own.replica) return own;
+      const hello = hellos[replica];
+      return { replica: replicaId(replica), endpoint: hello?.endpoint ?? null, adminUrl: hello?.adminUrl ?? null };
+    });
+}
+
+/** The host names and web origins that the client and admin ports accept. */
+export function accessOf(config: NodeConfig, members: () => readonly MemberAddress[]): Access {
+  const { allowedOrigins, allowedHosts, client, peer, admin, replicas, advertisedClient, advertisedAdmin } = config;
+  const advertised = [advertisedClient, advertisedAdmin].flatMap((url) =>
+    url === null ? [] : [new URL(url).hostname],
+  );
+  const named = [client, peer, admin, ...replicas].map(({ host }) => host).filter((host) => !isWildcard(host));
+  return new Access({
+    hosts: [...named, ...advertised, ...allowedHosts, hostname()],
+    origins: () => allowedOrigins ?? members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl])),
+  });
+}
