@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { showLine } from '../packages/cli/src/dev/node-lines.ts';
 import { processTerminal } from '../packages/cli/src/terminal.ts';
 import { run } from '../packages/cli/test/harness.ts';
-import { createJournal } from '../packages/node/src/logging/logger.ts';
+import { createLogger } from '../packages/node/src/logging/logger.ts';
 import { bin, kimberlite, temporaryDirectory } from './support/dev-cluster.ts';
 
 const text = 'é\nforged\r\u001b[31m\u0007\u007f\u009b\u202e\u2066\u2028';
@@ -88,7 +88,7 @@ test('watch escapes values in a real process', async () => {
 test('a log line is escaped without loss, also when dev shows it', () => {
   const lines: string[] = [];
   const to = { write: (line: string) => void lines.push(line) };
-  createJournal({ level: 'info', replica: 0, standing: () => undefined, to }).write('warn', text, { name: text });
+  createLogger({ level: 'info', replica: 0, standing: () => undefined, to }).write('warn', text, { name: text });
   const logged = lines.join('');
   expectInert(logged);
   expect(logged).toMatch(/}\n$/);

@@ -10,13 +10,13 @@ import {
 } from '@kimberlite/vsr';
 import { FewATurn } from './clients/work-slices.ts';
 import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
-import type { ScrubWatch } from './monitors/scrub-schedule.ts';
+import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
 
 export interface EffectRunnerOptions<State> {
   readonly host: Pick<HostOptions<State>, 'ports' | 'codec'>;
   /** Undefined until it is open. */
   readonly log: () => Log | undefined;
-  readonly scrub: ScrubWatch;
+  readonly scrub: ScrubSchedule;
   /** Of this replica, as peers are told it. */
   readonly incarnation: () => number;
   readonly post: (event: Event) => void;

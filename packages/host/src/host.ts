@@ -16,16 +16,16 @@ import {
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
 import { ClientIntake } from './clients/client-intake.ts';
 import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
-import { DivergenceTeller } from './monitors/divergence-log.ts';
+import { DivergenceLog } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
-import { HealthWatch } from './monitors/quorum-health.ts';
+import { QuorumHealth } from './monitors/quorum-health.ts';
 import { HeapGuard } from './memory/heap-guard.ts';
 import { HeapMeter } from './memory/heap-meter.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
-import { type Loading, loadingOf, ProgressTeller, waitsForPeople } from './monitors/progress-log.ts';
-import { RoomWatch } from './monitors/disk-space.ts';
-import { scrubSecondsDefault, ScrubWatch, unusedAbove } from './monitors/scrub-schedule.ts';
+import { type Loading, loadingOf, ProgressLog, waitsForPeople } from './monitors/progress-log.ts';
+import { DiskSpaceMonitor } from './monitors/disk-space.ts';
+import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './monitors/scrub-schedule.ts';
 import { statusRow } from './monitors/status-row.ts';
 import { WarningLog } from './monitors/warning-log.ts';
 
@@ -45,16 +45,16 @@ export class Host<State> {
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
   private readonly effects: EffectRunner<State>;
-  private readonly room: RoomWatch;
-  private readonly scrub: ScrubWatch;
+  private readonly diskSpace: DiskSpaceMonitor;
+  private readonly scrub: ScrubSchedule;
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
   private readonly queue: Event[] = [];
   private draining = false;
-  private readonly divergence: DivergenceTeller;
+  private readonly divergence: DivergenceLog;
   private readonly clock: ClockMonitor;
-  private readonly progress: ProgressTeller;
-  private readonly healthWatch: HealthWatch<State>;
+  private readonly progress: ProgressLog;
+  private readonly quorumHealth: QuorumHealth<State>;
   private readonly heapMeter: HeapMeter<State> | undefined;
   private readonly heapGuard: HeapGuard<State> | undefined;
   private readonly warningLog: WarningLog;
@@ -69,17 +69,17 @@ export class Host<State> {
   constructor(options: HostOptions<State>) {
     this.options = options;
     this.ports = options.ports;
-    this.divergence = new DivergenceTeller(options.ports);
-    this.healthWatch = new HealthWatch(options);
+    this.divergence = new DivergenceLog(options.ports);
+    this.quorumHealth = new QuorumHealth(options);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock } = options.ports;
     const model = options.stateMachine.heapModel;
     if (heap !== undefined && model !== undefined) {
-      this.heapMeter = new HeapMeter({ heap, model, clock, peerLimits: (r) => this.healthWatch.peerLimits(r) });
+      this.heapMeter = new HeapMeter({ heap, model, clock, peerLimits: (r) => this.quorumHealth.peerLimits(r) });
       this.heapGuard = new HeapGuard(this.heapMeter, model);
     }
     const log = (): Log | undefined => this.log;
-    this.room = new RoomWatch(options.ports, log);
+    this.diskSpace = new DiskSpaceMonitor(options.ports, log);
     const post = (event: Event): void => this.post(event);
     this.clients = new ClientIntake({
       host: options,
@@ -88,8 +88,8 @@ export class Host<State> {
       post,
     });
     this.clock = new ClockMonitor(options.ports);
-    this.progress = new ProgressTeller(options.ports, () => this.clients.tellView());
-    this.scrub = new ScrubWatch({
+    this.progress = new ProgressLog(options.ports, () => this.clients.tellView());
+    this.scrub = new ScrubSchedule({
       ports: options.ports,
       seconds: options.scrubSeconds ?? scrubSecondsDefault,
       log,
@@ -108,7 +108,7 @@ export class Host<State> {
         this.clients.applied({ ...applied, isOld: applied.replay || applied.op <= this.headAtBoot }),
       annotate: (message) =>
         (message.type === 'heartbeat-ok' || message.type === 'pong') && this.replica !== undefined
-          ? { vitals: this.healthWatch.vitals(this.replica), ...message }
+          ? { vitals: this.quorumHealth.vitals(this.replica), ...message }
           : message,
       onGroup: (group) => this.progress.announceGroup(group),
       onRemoved: () => this.onRemoved(),
@@ -125,7 +125,7 @@ export class Host<State> {
     const listener = mark === undefined ? {} : { mark };
     const onFatal = (error: Error): void => this.fail(error);
     const onFull = (full: boolean): void => {
-      this.room.changed(full);
+      this.diskSpace.changed(full);
       this.post({ type: 'disk-full', full });
     };
     openLog({ disk, hasher, crc32, cluster, replica, onFatal, onFull, ...listener }, (result) => {
@@ -155,7 +155,7 @@ export class Host<State> {
     }
     const incarnation = this.options.codec.peerIncarnation(frame);
     if ('view' in message.value) this.ports.network.heard?.(from, incarnation, message.value.view);
-    if (!this.room.takes(message.value.type)) return;
+    if (!this.diskSpace.takes(message.value.type)) return;
     this.post({ type: 'message', message: message.value, incarnation });
   }
 
@@ -172,7 +172,7 @@ export class Host<State> {
   }
 
   timerFired(timer: HostTimer): void {
-    if (timer === 'space') this.room.look();
+    if (timer === 'space') this.diskSpace.look();
     else if (timer === 'scrub') this.scrub.due();
     else if (timer === 'watch') this.clients.watches.look();
     else this.post({ type: 'timer', timer });
@@ -254,7 +254,7 @@ export class Host<State> {
   /** Undefined until the replica has booted. */
   health(): ReplicaHealth | undefined {
     const isHeapFull = this.heapMeter?.isFull ?? false;
-    return this.replica && this.healthWatch.report(this.replica, this.ports.clock.read().monotonicUs, isHeapFull);
+    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, isHeapFull);
   }
 
   /** The conditions that an operator should act on now, at most one for each code. */
@@ -335,7 +335,7 @@ export class Host<State> {
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
       const effects = step(replica, this.guardHeap(replica, event), this.ports.clock.read());
-      if (event.type === 'message') this.healthWatch.observe(replica, event.message);
+      if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
       // Before what it says on sound ground again, and behind what it said when it did not know yet.
       if (this.divergence.isTold) this.divergence.look(replica);
       for (const effect of effects) this.effects.execute(effect);
@@ -361,7 +361,7 @@ export class Host<State> {
 
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
-    this.healthWatch.contacts(replica, replica.now);
+    this.quorumHealth.contacts(replica, replica.now);
     if (replica.serving) this.heapMeter?.read(replica);
     this.warningLog.update(this.warnings());
   }

@@ -9,7 +9,7 @@ import {
   step,
 } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { ProgressTeller, waitsForPeople } from '../src/monitors/progress-log.ts';
+import { ProgressLog, waitsForPeople } from '../src/monitors/progress-log.ts';
 
 const cluster = clusterId('ab'.repeat(16));
 
@@ -45,7 +45,7 @@ function forgetful(): { readonly replica: Replica<null>; readonly ask: () => voi
 test('a replica that finds no checkpoint to trust says so once, with what can be done', () => {
   const lines: string[] = [];
   const journal = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressTeller({ journal, network: {} as never }, () => {});
+  const teller = new ProgressLog({ journal, network: {} as never }, () => {});
   const { replica, ask } = forgetful();
   teller.look(replica);
   expect(lines).toContain('info state sync: there is no state here to go on from');
@@ -63,7 +63,7 @@ test('a replica that finds no checkpoint to trust says so once, with what can be
 test('a state that was fetched before there is a primary is not said to be unreadable', () => {
   const lines: string[] = [];
   const journal = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressTeller({ journal, network: {} as never }, () => {});
+  const teller = new ProgressLog({ journal, network: {} as never }, () => {});
   const { replica } = forgetful();
   const ref = { header: { op: toOp(7) }, contentBytes: 9 };
   replica.loading = { ref, next: 0 } as never;

@@ -2,7 +2,7 @@ import { checkpointIntervalOpsDefault, ownVersions, pipelineMax } from '@kimberl
 import type { Host, Journal } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
 import type { PeerHello } from '@kimberlite/wire';
-import type { Acquaintances } from './network/peer/wiped-peer-check.ts';
+import type { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { NodeUrls } from './network/node-addresses.ts';
 
@@ -12,7 +12,7 @@ const noParent = '0'.repeat(32);
 export interface ClusterIdentityOptions {
   readonly config: NodeConfig;
   readonly host: Host<KernelState>;
-  readonly acquaintances: Acquaintances;
+  readonly wipedPeerCheck: WipedPeerCheck;
   readonly journal: Journal;
   /** Stops the node. */
   readonly fail: (error: Error) => void;
@@ -22,14 +22,14 @@ export interface ClusterIdentityOptions {
 export class ClusterIdentity {
   private readonly config: NodeConfig;
   private readonly host: Host<KernelState>;
-  private readonly acquaintances: Acquaintances;
+  private readonly wipedPeerCheck: WipedPeerCheck;
   private readonly journal: Journal;
   private readonly fail: (error: Error) => void;
 
-  constructor({ config, host, acquaintances, journal, fail }: ClusterIdentityOptions) {
+  constructor({ config, host, wipedPeerCheck, journal, fail }: ClusterIdentityOptions) {
     this.config = config;
     this.host = host;
-    this.acquaintances = acquaintances;
+    this.wipedPeerCheck = wipedPeerCheck;
     this.journal = journal;
     this.fail = fail;
   }
@@ -42,7 +42,7 @@ export class ClusterIdentity {
 
   /** Call after each applied op. */
   noteApplied(): void {
-    this.acquaintances.noteFirstOp(() => this.firstOp());
+    this.wipedPeerCheck.noteFirstOp(() => this.firstOp());
     this.noteFences();
   }
 
@@ -70,9 +70,9 @@ export class ClusterIdentity {
    */
   private checkFounding(): void {
     const { length } = this.config.replicas;
-    const { founded } = this.acquaintances;
+    const { founded } = this.wipedPeerCheck;
     this.noteBeginning();
-    if (founded === 1 && length === 1) this.acquaintances.found();
+    if (founded === 1 && length === 1) this.wipedPeerCheck.found();
     if (founded === length || this.host.group().epoch > 0) return;
     const found = `\`replicas\` lists ${length}, and the cluster was founded with ${founded}`;
     const fix = 'list those alone; others join and leave with `kimberlite member`';
@@ -88,7 +88,7 @@ export class ClusterIdentity {
   refuseToFound(message: string): void {
     const replica = this.host.inspect();
     if (replica === undefined || replica.durable.replaced || replica.group.epoch > 0) return;
-    if (this.acquaintances.hasMet() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
+    if (this.wipedPeerCheck.hasMet() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
     const fix = 'nothing was written here yet, so where the list of this node was wrong, format a new directory for it';
     this.fail(new Error(`${message}; ${fix}`));
   }
@@ -98,7 +98,7 @@ export class ClusterIdentity {
     const durable = this.host.inspect()?.durable;
     if (durable === undefined || durable.view > 0 || durable.replaced) return;
     const { stable } = durable;
-    this.acquaintances.begin(stable === null ? 'nothing' : `op ${stable.op} (${stable.checksum.slice(0, 16)})`);
+    this.wipedPeerCheck.begin(stable === null ? 'nothing' : `op ${stable.op} (${stable.checksum.slice(0, 16)})`);
   }
 
   /** The log goes back to where the cluster began for a while: later that is let go of. */
@@ -118,7 +118,7 @@ export class ClusterIdentity {
     const { incarnations } = this.host.group();
     for (const [replica, incarnation] of living.entries()) {
       if (replica === this.config.replica || incarnation <= (incarnations[replica] ?? 0)) continue;
-      this.acquaintances.heard(replica, { incarnation, view: 0 });
+      this.wipedPeerCheck.heard(replica, { incarnation, view: 0 });
     }
   }
 
@@ -143,7 +143,7 @@ export class ClusterIdentity {
       // The log has no slots to run out of: what bounds it is the distance between checkpoints.
       slots: 0,
       checkpointInterval: this.checkpointInterval(),
-      ...this.acquaintances.origin(),
+      ...this.wipedPeerCheck.origin(),
       ...urls,
     };
   }

@@ -4,8 +4,8 @@ import { Host, type HostOptions, type Journal } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
 import { membersOf } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine, describeDivergence, type MemberAddress } from '@kimberlite/wire';
-import type { Access } from './network/origin-check.ts';
-import { Acquaintances } from './network/peer/wiped-peer-check.ts';
+import type { OriginCheck } from './network/origin-check.ts';
+import { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import { type Address, formatAddress } from './network/address.ts';
 import { type AdminActions, runAction } from './admin/admin-actions.ts';
 import { AdminHttp, type Pages } from './admin/admin-http.ts';
@@ -14,7 +14,7 @@ import { createClock } from './platform/clock.ts';
 import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
-import { createJournal } from './logging/logger.ts';
+import { createLogger } from './logging/logger.ts';
 import { NodeMetrics } from './admin/metrics.ts';
 import { PeerNetwork } from './network/peer/peer-network.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
@@ -27,7 +27,7 @@ import { version } from './version.ts';
 import { NodeActions } from './admin/node-actions.ts';
 import { ClusterIdentity } from './cluster-identity.ts';
 import {
-  accessOf,
+  originCheckOf,
   advertisedUrls,
   type BoundAddresses,
   memberAddresses,
@@ -85,7 +85,7 @@ class Node {
   private readonly metrics = new NodeMetrics();
   private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
-  private readonly acquaintances: Acquaintances;
+  private readonly wipedPeerCheck: WipedPeerCheck;
   private readonly timers: NodeTimers;
   private readonly descriptors: DescriptorPlan;
   private readonly identity: ClusterIdentity;
@@ -107,7 +107,7 @@ class Node {
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.journal =
-      journal ?? createJournal({ level: config.logLevel, replica: config.replica, standing: () => this.host.status() });
+      journal ?? createLogger({ level: config.logLevel, replica: config.replica, standing: () => this.host.status() });
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -117,10 +117,10 @@ class Node {
       this.leave = resolve;
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
-    this.acquaintances = new Acquaintances(config.dataDir, this.journal, config.replicas.length);
+    this.wipedPeerCheck = new WipedPeerCheck(config.dataDir, this.journal, config.replicas.length);
     this.descriptors = planDescriptors(config.clientsMax);
     this.peers = this.makePeers(random);
-    const access = accessOf(config, () => this.members());
+    const access = originCheckOf(config, () => this.members());
     this.clients = this.makeClients(access);
     this.giveUp = (error) => {
       this.fatal = error;
@@ -130,8 +130,8 @@ class Node {
     };
     const hostOptions = this.makeHostOptions(this.giveUp);
     this.host = new Host(hostOptions);
-    const { host, acquaintances } = this;
-    this.identity = new ClusterIdentity({ config, host, acquaintances, journal: this.journal, fail: this.giveUp });
+    const { host, wipedPeerCheck } = this;
+    this.identity = new ClusterIdentity({ config, host, wipedPeerCheck, journal: this.journal, fail: this.giveUp });
     this.actions = new NodeActions(host, this.journal, () => this.identity.checkpointInterval());
     this.metrics.watchReplica(() => this.host.status());
     this.metrics.watchPeers(() => this.connections());
@@ -206,7 +206,7 @@ class Node {
     this.heap.close();
     const closed = Promise.all([this.clients.stop(), this.peers.close(), this.admin.stop()]);
     await Promise.race([closed, expire(closeMaxMs)]);
-    await this.acquaintances.close();
+    await this.wipedPeerCheck.close();
     await this.directory.close();
     this.journal.write('info', 'stopped', {});
   }
@@ -249,12 +249,12 @@ class Node {
       replica,
       addresses: replicas,
       hello: () => this.identity.hello(this.urls()),
-      acquaintances: {
+      wipedPeerCheck: {
         problem: (other, their) => {
           this.identity.noteFences();
-          return this.acquaintances.problem(other, their);
+          return this.wipedPeerCheck.problem(other, their);
         },
-        heard: (other, their) => this.acquaintances.heard(other, their),
+        heard: (other, their) => this.wipedPeerCheck.heard(other, their),
       },
       secret: peerSecret,
       codec: this.codec,
@@ -271,7 +271,7 @@ class Node {
     });
   }
 
-  private makeClients(access: Access): ClientNetwork {
+  private makeClients(access: OriginCheck): ClientNetwork {
     const { clusterId, replica, clientsMax, clientQueueBytes, clientQueueBytesTotal } = this.config;
     return new ClientNetwork({
       access,
@@ -301,7 +301,7 @@ class Node {
     return {
       cluster: clusterId,
       replica,
-      replicaCount: this.acquaintances.founded,
+      replicaCount: this.wipedPeerCheck.founded,
       hasher: nodeHasher,
       crc32: nodeCrc32,
       codec: this.codec,

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { clusterId, replicaId } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Access } from '../src/network/origin-check.ts';
+import { OriginCheck } from '../src/network/origin-check.ts';
 import type { AdminActions } from '../src/admin/admin-actions.ts';
 import { AdminHttp, type AdminOptions } from '../src/admin/admin-http.ts';
 import { ListenError } from '../src/network/listen.ts';
@@ -60,7 +60,7 @@ async function admin(changes: Partial<AdminOptions> = {}) {
   metrics.watchReplica(() => ({ ...row, applied: 8, hasUnfinishedWork: true }));
   const http = new AdminHttp({
     budget: new SocketBudget('admin', 256, new RecordingJournal()),
-    access: new Access({ hosts: ['db-1.example.com'], origins: () => ['http://db-0.example.com:7021'] }),
+    access: new OriginCheck({ hosts: ['db-1.example.com'], origins: () => ['http://db-0.example.com:7021'] }),
     pages: { '/': '<!doctype html><title>page</title>' },
     registry: metrics.registry,
     status: () => row,
@@ -244,14 +244,14 @@ it.each([
   ['FD00:0::12', '[fd00::12]:7021'],
   ['[fd00::12]', '[fd00:0:0::12]'],
 ])('a node that is called %s is reached as %s', (name, host) => {
-  expect(new Access({ hosts: [name], origins: () => [] }).hostAllowed(host, '10.0.0.1')).toBe(true);
+  expect(new OriginCheck({ hosts: [name], origins: () => [] }).hostAllowed(host, '10.0.0.1')).toBe(true);
 });
 
 it('a busy port is named with its key and the fix', async () => {
   const port = await admin();
   const second = new AdminHttp({
     budget: new SocketBudget('admin', 256, new RecordingJournal()),
-    access: new Access({ hosts: [], origins: () => [] }),
+    access: new OriginCheck({ hosts: [], origins: () => [] }),
     pages: {},
     registry: quietMetrics().registry,
     status: () => row,

@@ -4,7 +4,7 @@ import { err, replicaId } from '@kimberlite/base';
 import { createCodec, type ServerMessage } from '@kimberlite/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { Access } from '../src/network/origin-check.ts';
+import { OriginCheck } from '../src/network/origin-check.ts';
 import { ClientLink } from '../src/network/client/client-link.ts';
 import { requestAction } from '../src/admin/action-socket.ts';
 import { ClientNetwork, type ClientNetworkOptions } from '../src/network/client/client-network.ts';
@@ -29,7 +29,7 @@ async function server(bounds: Bounds = {}) {
   const closed: number[] = [];
   const received: { readonly from: number; readonly bytes: Uint8Array }[] = [];
   const network = new ClientNetwork({
-    access: new Access({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
+    access: new OriginCheck({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
     codec,
     replica: replicaId(0),
     connectionsMax: 10,
@@ -134,7 +134,7 @@ describe('who may connect', () => {
 });
 
 it('a name is required, and where the connection arrived is one', () => {
-  const access = new Access({ hosts: [], origins: () => [] });
+  const access = new OriginCheck({ hosts: [], origins: () => [] });
   expect([undefined, '', ':7001', '/'].map((header) => access.hostAllowed(header, '10.0.0.1'))).toEqual(
     Array(4).fill(false),
   );

@@ -67,7 +67,7 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     replica: replicaId(replica),
     addresses,
     hello: () => (changes.opening === true ? null : hello),
-    acquaintances: { problem: () => changes.remembered ?? null, heard: () => {} },
+    wipedPeerCheck: { problem: () => changes.remembered ?? null, heard: () => {} },
     secret: changes.secret ?? null,
     codec,
     queueBytesMax: changes.queueBytesMax ?? 1_000_000,

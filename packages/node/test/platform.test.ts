@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { crc32, decodeUtf8, encodeUtf8, sha256Hasher } from '@kimberlite/base';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
-import { createJournal, openLogStream } from '../src/logging/logger.ts';
+import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
 import { NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../src/network/truncate-utf8.ts';
@@ -161,7 +161,7 @@ describe('journal', () => {
     execFileSync('mkfifo', [pipe]);
     const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
     onTestFinished(() => closeSync(fd));
-    const journal = createJournal({ level: 'info', replica: 0, standing: () => undefined, to: openLogStream(fd) });
+    const journal = createLogger({ level: 'info', replica: 0, standing: () => undefined, to: openLogStream(fd) });
     // More than a pipe holds.
     const count = 1000;
     for (let line = 0; line < count; line++) journal.write('info', 'x'.repeat(200), { line });
@@ -181,7 +181,7 @@ describe('journal', () => {
 
   it("puts replica, view and op on each line; the line's own win", () => {
     const lines: string[] = [];
-    const journal = createJournal({
+    const journal = createLogger({
       level: 'info',
       replica: 2,
       standing: () => ({ view: 7, op: 40 }),

@@ -5,7 +5,7 @@ const passingMs = 1_000;
 const passedLookMs = 20;
 
 /** What the rows are at a time that has only just passed is certain milliseconds later, when the ops from before it have committed. */
-export async function oncePassed(ask: () => Promise<CallResult>): Promise<CallResult> {
+export async function awaitTimestamp(ask: () => Promise<CallResult>): Promise<CallResult> {
   const untilMs = performance.now() + passingMs;
   for (;;) {
     const result = await ask();

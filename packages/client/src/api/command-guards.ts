@@ -35,7 +35,7 @@ function mistakeInParts({ if: conditions, commands }: Members): string | null {
 }
 
 /** Of a command, the parts of a transaction, or the options it was called with. Null: none. */
-export function mistakeOf(given: unknown): CallFailure | null {
+export function checkCommand(given: unknown): CallFailure | null {
   if (!isMembers(given)) return null;
   const mistake = mistakeIn(given, 'ifVersion') ?? ('commands' in given ? mistakeInParts(given) : null);
   return mistake === null ? null : invalidOption(mistake);

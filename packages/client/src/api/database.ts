@@ -10,11 +10,11 @@ import {
 } from '@kimberlite/wire/client';
 import { beginWatch } from '../watch/begin-watch.ts';
 import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';
-import { mistakeOf } from './command-guards.ts';
+import { checkCommand } from './command-guards.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { CallResult, Level } from '../session/session-types.ts';
-import { oncePassed } from './await-timestamp.ts';
+import { awaitTimestamp } from './await-timestamp.ts';
 import { type ClusterStatus, clusterStatus } from '../status/status.ts';
 import { type RowChange, Watch, type WatchOptions } from '../watch/watch.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
@@ -72,7 +72,7 @@ export class Database {
     const packed = encodeQuery(valid.value);
     const isOfTime = valid.value.at !== undefined && 'timestamp' in valid.value.at;
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
-    const result = orThrow(await (isOfTime ? oncePassed(askOnce) : askOnce()));
+    const result = orThrow(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
     if (result.type !== 'answer') throw new TypeError('a query is answered');
     const { answer, staleForUs } = result;
     const { cursor, position, timestamp, plan } = answer;
@@ -136,7 +136,7 @@ export class Database {
       const failure = invalidOption(`${leftOut}: belongs into the command, not among the options`);
       return Promise.resolve({ type: 'failure', failure });
     }
-    const mistake = mistakeOf(options) ?? mistakeOf(input);
+    const mistake = checkCommand(options) ?? checkCommand(input);
     if (mistake !== null) return Promise.resolve({ type: 'failure', failure: mistake });
     const valid = validate(idempotencyKey === undefined ? input : { ...input, idempotencyId: idempotencyKey });
     if (!valid.ok) return Promise.resolve({ type: 'failure', failure: rejection(valid.error) });

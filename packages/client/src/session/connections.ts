@@ -1,7 +1,7 @@
 import { backoffMs, type ClientId, type ClusterId, type ReplicaId, type View } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire/client';
-import type { EndpointBook } from './reconnect-policy.ts';
-import { HeldUp } from './process-stall.ts';
+import type { ReconnectPolicy } from './reconnect-policy.ts';
+import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
 import type { RequestsInFlight } from './requests-in-flight.ts';
 import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';
@@ -47,13 +47,13 @@ const shortcutDoublingsMax = 6;
  * looks for the primary while the active one is missing, is not the primary, or has gone quiet. The active one is
  * given up only for a better one, so news of a view change reaches the client by whichever link hears it first.
  */
-export class Links {
+export class Connections {
   active: Link | null = null;
   scout: Link | null = null;
   /** The latest view anybody spoke of. Only durable views are spoken of. */
   known: { readonly view: View; readonly primary: ReplicaId } | null = null;
   cluster: ClusterId | null = null;
-  private readonly book: EndpointBook;
+  private readonly policy: ReconnectPolicy;
   private readonly timing: ClientTiming;
   private readonly flight: RequestsInFlight;
   private readonly client: ClientId;
@@ -61,7 +61,7 @@ export class Links {
   private readonly emit: (output: SessionOutput) => void;
   private nextNumber = 1;
   /** A session with a scout is told the time every few milliseconds. */
-  private readonly heldUp = new HeldUp(stallMs);
+  private readonly stalls = new StallDetector(stallMs);
   /** Connections that were given up for their silence since a request was answered at once. */
   private silences = 0;
   /** The members were asked for, so many times in vain. */
@@ -82,14 +82,14 @@ export class Links {
 
   constructor(
     options: SessionOptions,
-    book: EndpointBook,
+    policy: ReconnectPolicy,
     timing: ClientTiming,
     flight: RequestsInFlight,
     emit: (output: SessionOutput) => void,
   ) {
     this.client = options.client;
     this.codec = options.codec;
-    this.book = book;
+    this.policy = policy;
     this.timing = timing;
     this.flight = flight;
     this.emit = emit;
@@ -127,7 +127,7 @@ export class Links {
     link.sinceMs = nowMs;
     link.replica = welcome.replica;
     link.version = welcome.protocolVersion;
-    this.book.greeted(link.endpoint, welcome, nowMs);
+    this.policy.greeted(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
   }
 
@@ -152,7 +152,7 @@ export class Links {
       this.quiet = null;
       return false;
     }
-    this.book.failed(link.endpoint, reason, nowMs);
+    this.policy.failed(link.endpoint, reason, nowMs);
     if (this.active !== link) {
       if (this.scout === link) this.scout = null;
       else if (this.shortcut === link) this.shortcut = null;
@@ -175,7 +175,7 @@ export class Links {
    * True when another link became the active one.
    */
   maintain(nowMs: number, doubt: boolean, anybodyHelps: boolean): boolean {
-    const lostMs = this.heldUp.lostMs(nowMs);
+    const lostMs = this.stalls.lostMs(nowMs);
     if (this.quiet !== null && nowMs - this.quiet.heardMs > this.timing.callTimeoutMs) this.releaseQuiet();
     for (const link of [this.scout, this.late])
       if (link !== null) link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
@@ -192,7 +192,7 @@ export class Links {
 
   /** The active link is forwarded although the primary has an address of its own, which is tried now and then. */
   seeksShortcut(): boolean {
-    return this.active?.isForwarded === true && this.book.shortcut(this.active.endpoint) !== null;
+    return this.active?.isForwarded === true && this.policy.shortcut(this.active.endpoint) !== null;
   }
 
   /**
@@ -230,7 +230,7 @@ export class Links {
       return;
     this.shortcuts += 1;
     this.shortcutMs = nowMs;
-    const endpoint = this.book.shortcut(active.endpoint);
+    const endpoint = this.policy.shortcut(active.endpoint);
     if (endpoint !== null) this.shortcut = this.open(endpoint, nowMs);
   }
 
@@ -241,15 +241,15 @@ export class Links {
 
   /** There are some to ask for, also while nobody calls. */
   lacksMembers(): boolean {
-    return this.book.isIncomplete() || (this.known !== null && this.book.isBehind(this.known.view));
+    return this.policy.isIncomplete() || (this.known !== null && this.policy.isBehind(this.known.view));
   }
 
   /** Or a client that was there before the others would not know where to go when its own node is gone. */
   private askForMembers(nowMs: number): void {
     const { active, known } = this;
     if (active?.phase !== 'ready' || known === null) return;
-    const isBehind = this.book.isBehind(known.view);
-    if (!isBehind && !this.book.isIncomplete()) {
+    const isBehind = this.policy.isBehind(known.view);
+    if (!isBehind && !this.policy.isIncomplete()) {
       this.askedInVain = 0;
       return;
     }
@@ -299,18 +299,18 @@ export class Links {
     // An open connection is a sign of life: giving up on it would be work for nothing at both ends, and the same again.
     const waitedMs = nowMs - scout.heardMs;
     // The primary itself is worth more patience than somebody who might know where it is.
-    const primary = known === null ? null : this.book.of(known.primary, nowMs);
+    const primary = known === null ? null : this.policy.of(known.primary, nowMs);
     const inTheWay = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
     const patienceMs =
-      inTheWay || this.book.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
+      inTheWay || this.policy.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
     if (waitedMs <= patienceMs) return;
     const reason = `no welcome within ${patienceMs} ms`;
     // A slow route that is known to exist needs the extra time more than an address that has never answered.
-    if (this.late !== null && this.book.isUnproven(this.late.endpoint) && !this.book.isUnproven(scout.endpoint)) {
+    if (this.late !== null && this.policy.isUnproven(this.late.endpoint) && !this.policy.isUnproven(scout.endpoint)) {
       this.drop(this.late, 'no welcome after all', nowMs);
     }
     if (this.late !== null) return void this.drop(scout, reason, nowMs);
-    this.book.failed(scout.endpoint, reason, nowMs);
+    this.policy.failed(scout.endpoint, reason, nowMs);
     this.late = scout;
     this.scout = null;
   }
@@ -375,14 +375,14 @@ export class Links {
 
   private dial(nowMs: number, doubt: boolean): void {
     const except = this.active?.endpoint ?? null;
-    const primary = this.known === null ? null : this.book.of(this.known.primary, nowMs);
+    const primary = this.known === null ? null : this.policy.of(this.known.primary, nowMs);
     // A primary quiet for long is dialled afresh too: it may be the connection that is dead. In turn with others, if
     // there are any who may be dialled now.
     const isDead = this.isDead(doubt, nowMs);
     // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
     const isOther = primary !== except || !this.isPrimary(this.active);
     const useful = primary !== null && (isOther || (isDead && this.nextNumber % 2 === 0));
-    const endpoint = useful ? primary : (this.book.next(except, nowMs) ?? (isDead ? primary : null));
+    const endpoint = useful ? primary : (this.policy.next(except, nowMs) ?? (isDead ? primary : null));
     if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
   }
 
@@ -395,7 +395,7 @@ export class Links {
       unheardMs: Number.POSITIVE_INFINITY,
       askedMs: nowMs,
     };
-    const isForwarded = this.book.viaOf(endpoint) !== null;
+    const isForwarded = this.policy.viaOf(endpoint) !== null;
     this.emit({ type: 'connect', connection: number, endpoint });
     return { number, endpoint, isForwarded, phase: 'dialling', replica: null, version: 0, isAsked: false, ...times };
   }

@@ -2,7 +2,7 @@
  * Time in which the process stood still (a long computation, a laptop's lid). Nobody here could listen then, so whoever is
  * waited for has not been silent.
  */
-export class HeldUp {
+export class StallDetector {
   private readonly usualMs: number;
   private seenMs = 0;
 

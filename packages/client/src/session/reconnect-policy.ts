@@ -48,7 +48,7 @@ const healthiest = (entries: readonly Entry[]): Entry | undefined =>
  * A replica without a working address gets a forwarded route: a URL that asks a reachable node to pass the connection
  * on. Callers dial it and report on it like any other endpoint.
  */
-export class EndpointBook {
+export class ReconnectPolicy {
   private readonly entries: Entry[] = [];
   private readonly timing: ClientTiming;
   private readonly random: RandomState;
@@ -127,7 +127,7 @@ export class EndpointBook {
     return healthiest(this.entries.filter((entry) => entry.replica === replica && entry !== via))?.endpoint ?? null;
   }
 
-  /** Whether there may be members by now that this book lacks: whoever stays connected while they change has to ask. */
+  /** Whether there may be members by now that this policy lacks: whoever stays connected while they change has to ask. */
   isBehind(view: number): boolean {
     return epochOf(view) > this.epoch;
   }

@@ -2,7 +2,7 @@ import { assert, type SessionNumber, sessionNumber } from '@kimberlite/base';
 import type { ClientMessage } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
 import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
-import type { Links } from './connections.ts';
+import type { Connections } from './connections.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Request } from './request.ts';
 import { noRequest, type QueryInFlight, type RequestsInFlight } from './requests-in-flight.ts';
@@ -12,7 +12,7 @@ export const noSession: SessionNumber = sessionNumber(0);
 
 export interface SenderOptions {
   readonly session: SessionOptions;
-  readonly links: Links;
+  readonly links: Connections;
   readonly calls: PendingCalls;
   readonly flight: RequestsInFlight;
   readonly resendMs: number;
@@ -30,7 +30,7 @@ export class Sender {
   private lastSession = 0;
   private outbox: ClientMessage[] = [];
   private readonly options: SessionOptions;
-  private readonly links: Links;
+  private readonly links: Connections;
   private readonly calls: PendingCalls;
   private readonly flight: RequestsInFlight;
   private readonly resendMs: number;

@@ -1,11 +1,11 @@
 import { type RequestNumber, type SessionNumber, speaks, unreachable } from '@kimberlite/base';
 import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
-import { EndpointBook } from './reconnect-policy.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type ClientErrorCode, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, restTickMs, stallMs, tickMs } from './limits.ts';
-import { type Link, Links } from './connections.ts';
+import { type Link, Connections } from './connections.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { type Refusal, Refusals } from './refusals.ts';
 import { rejection } from './rejection.ts';
@@ -44,8 +44,8 @@ const diskFullText = 'The disk of the primary is full: writes are refused until 
 class Session implements ClientSession {
   private readonly options: SessionOptions;
   private readonly timing: ClientTiming;
-  private readonly book: EndpointBook;
-  private readonly links: Links;
+  private readonly policy: ReconnectPolicy;
+  private readonly links: Connections;
   private outputs: SessionOutput[] = [];
 
   private readonly calls: PendingCalls;
@@ -65,12 +65,12 @@ class Session implements ClientSession {
   constructor(options: SessionOptions) {
     this.options = options;
     this.timing = { ...defaultTiming, ...options.timing };
-    this.book = new EndpointBook(options.endpoints, this.timing, options.random, options.forwarding);
+    this.policy = new ReconnectPolicy(options.endpoints, this.timing, options.random, options.forwarding);
     const emit = (output: SessionOutput): void => {
       this.outputs.push(output);
     };
     this.flight = new RequestsInFlight(this.timing, options.hasher);
-    this.links = new Links(options, this.book, this.timing, this.flight, emit);
+    this.links = new Connections(options, this.policy, this.timing, this.flight, emit);
     this.calls = new PendingCalls(emit);
     const { links, calls, flight } = this;
     this.sender = new Sender({ session: options, links, calls, flight, resendMs: this.timing.resendMs });
@@ -97,15 +97,15 @@ class Session implements ClientSession {
   look(): SessionView {
     const { known, active } = this.links;
     return {
-      endpoints: this.book.list(),
-      members: this.book.known(),
+      endpoints: this.policy.list(),
+      members: this.policy.known(),
       cluster: this.links.cluster,
-      connectedTo: active === null ? null : (this.book.viaOf(active.endpoint) ?? active.endpoint),
+      connectedTo: active === null ? null : (this.policy.viaOf(active.endpoint) ?? active.endpoint),
       view: known?.view ?? null,
       primary: known?.primary ?? null,
       registered: this.sender.session !== noSession,
       pending: this.calls.size,
-      troubles: this.book.troubles(),
+      troubles: this.policy.troubles(),
     };
   }
 
@@ -174,7 +174,7 @@ class Session implements ClientSession {
       const { reason, message } = this.refusals.last;
       return `the cluster refused with "${reason}"${message === undefined ? '' : ` (${message})`}`;
     }
-    const troubles = this.book.troubles().join('; ') || 'still dialling';
+    const troubles = this.policy.troubles().join('; ') || 'still dialling';
     if (active === null) return `no endpoint answers (${troubles})`;
     if (!this.links.isPrimary(active))
       return `${active.endpoint} answers, but primary ${known?.primary} of view ${known?.view} is not reached (${troubles})`;
@@ -270,7 +270,7 @@ class Session implements ClientSession {
       }
       case 'status':
         this.links.toldStatus(link, nowMs);
-        return this.book.told(message.row.epoch, message.row.members);
+        return this.policy.told(message.row.epoch, message.row.members);
       // Watches have connections of their own (see `watch-session.ts`).
       case 'changes':
       case 'watch-ended':

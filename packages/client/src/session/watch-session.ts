@@ -15,9 +15,9 @@ import {
   type ServerMessage,
   type WatchedChange,
 } from '@kimberlite/wire/client';
-import { EndpointBook } from './reconnect-policy.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { HeldUp } from './process-stall.ts';
+import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import type { ConnectionNumber, SessionInput, SessionOutput } from './session-types.ts';
 
@@ -109,12 +109,12 @@ const silencesKeptMs = 60_000;
 export class WatchSession {
   private readonly options: WatchSessionOptions;
   private readonly timing: ClientTiming;
-  private readonly book: EndpointBook;
+  private readonly policy: ReconnectPolicy;
   private readonly watches = new Map<WatchId, Watch>();
   private outputs: WatchOutput[] = [];
   private outbox: ClientMessage[] = [];
   private link: Link | null = null;
-  private readonly heldUp = new HeldUp(5 * idleTickMs);
+  private readonly stalls = new StallDetector(5 * idleTickMs);
   private nextNumber = 1;
   private cluster: ClusterId | null;
   /** Endpoints in a row that belonged to another cluster. */
@@ -134,13 +134,13 @@ export class WatchSession {
     // Watchers spread over the replicas: each begins at another one.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
-    this.book = new EndpointBook(
+    this.policy = new ReconnectPolicy(
       [...endpoints.slice(first), ...endpoints.slice(0, first)],
       this.timing,
       random,
       options.forwarding,
     );
-    if (typeof options.reached === 'string') this.book.reached(options.reached);
+    if (typeof options.reached === 'string') this.policy.reached(options.reached);
   }
 
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
@@ -168,7 +168,7 @@ export class WatchSession {
         const { watch: number, body, after } = input;
         if (this.watches.size >= watchesPerConnectionMax)
           return this.fail(number, failure('Overloaded', 'not-applied', tooMany));
-        if (this.link === null) this.book.told(0, input.members ?? []);
+        if (this.link === null) this.policy.told(0, input.members ?? []);
         const watch = { body, through: after, unfinished: [], untaken: 0, credit: 0, strange: 0 };
         this.watches.set(number, watch);
         if (this.link?.isReady === true) this.ask(number, watch);
@@ -199,7 +199,7 @@ export class WatchSession {
   /** Looks after the one connection. */
   private maintain(nowMs: number): void {
     const { link, timing } = this;
-    const lostMs = this.heldUp.lostMs(nowMs);
+    const lostMs = this.stalls.lostMs(nowMs);
     if (this.watches.size === 0) return this.hangUp();
     if (link === null) return this.dial(nowMs);
     link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
@@ -218,7 +218,7 @@ export class WatchSession {
       this.silentMs = nowMs;
       return this.drop(link, 'the connection has gone silent', nowMs);
     }
-    if (this.book.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs) {
+    if (this.policy.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs) {
       this.askedMs = nowMs;
       this.outbox.push({ type: 'status' });
     }
@@ -228,7 +228,7 @@ export class WatchSession {
   }
 
   private dial(nowMs: number): void {
-    const endpoint = this.book.next(null, nowMs);
+    const endpoint = this.policy.next(null, nowMs);
     if (endpoint === null) return;
     const number = this.nextNumber++;
     const version = this.options.codec.versions.newest;
@@ -255,7 +255,7 @@ export class WatchSession {
   }
 
   private lose(link: Link, reason: string, nowMs: number): void {
-    this.book.failed(link.endpoint, reason, nowMs);
+    this.policy.failed(link.endpoint, reason, nowMs);
     this.link = null;
     this.outbox = [];
     // The next replica tells of that position from its beginning.
@@ -304,7 +304,7 @@ export class WatchSession {
         this.unwelcomed = 0;
         link.isReady = true;
         link.version = message.protocolVersion;
-        this.book.greeted(link.endpoint, message, nowMs);
+        this.policy.greeted(link.endpoint, message, nowMs);
         for (const [number, watch] of this.watches) this.ask(number, watch);
         return;
       case 'changes':
@@ -316,10 +316,10 @@ export class WatchSession {
         if (message.code === 'wrong-cluster') this.onStranger(message.message);
         return;
       case 'view':
-        if (this.book.isBehind(message.view)) this.outbox.push({ type: 'status' });
+        if (this.policy.isBehind(message.view)) this.outbox.push({ type: 'status' });
         return;
       case 'status':
-        return this.book.told(message.row.epoch, message.row.members);
+        return this.policy.told(message.row.epoch, message.row.members);
       case 'reply':
       case 'notice':
         return;
@@ -350,7 +350,7 @@ export class WatchSession {
     // The tenant was there when the watch began, with the columns that it names. A replica that lags behind has not come
     // to them yet; one of the others has.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
-    if (ended.reason === 'elsewhere' || (isEarly && ++watch.strange < this.book.routeCount(nowMs))) {
+    if (ended.reason === 'elsewhere' || (isEarly && ++watch.strange < this.policy.routeCount(nowMs))) {
       return this.drop(link, ended.message, nowMs);
     }
     if (ended.reason === 'gone') return this.fail(ended.watch, resync(ended.message, ended.oldest));
@@ -360,7 +360,7 @@ export class WatchSession {
   /** Another cluster answers where this one did: it was restored, and its positions are others. */
   private onStranger(message: string): void {
     this.strangers += 1;
-    if (this.strangers < this.book.list().length) return;
+    if (this.strangers < this.policy.list().length) return;
     for (const number of [...this.watches.keys()])
       this.fail(number, resync(`${message}. If it was restored, connect anew`, null));
   }

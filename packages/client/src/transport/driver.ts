@@ -1,7 +1,7 @@
 import { assert, seedRandom } from '@kimberlite/base';
 import { createClientCodec } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
-import { HeldUp } from '../session/process-stall.ts';
+import { StallDetector } from '../session/process-stall.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { createClientSession } from '../session/session.ts';
 import type {
@@ -157,9 +157,9 @@ export class Driver {
    */
   open(timeoutMs: number, lookupMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     let lookupLeftMs = lookupMs;
-    const heldUp = new HeldUp(2 * lookMs);
+    const stalls = new StallDetector(2 * lookMs);
     let nowMs = performance.now();
-    heldUp.lostMs(nowMs);
+    stalls.lostMs(nowMs);
     let untilMs = nowMs + timeoutMs;
     return new Promise((resolve) => {
       const end = (welcomed: boolean): void => {
@@ -171,7 +171,7 @@ export class Driver {
       const aborted = (): void => end(false);
       const look = (): void => {
         nowMs = performance.now();
-        untilMs += heldUp.lostMs(nowMs);
+        untilMs += stalls.lostMs(nowMs);
         if (lookupLeftMs > 0 && this.look().endpoints.some(this.platform.awaitsDns)) {
           lookupLeftMs -= lookMs;
           untilMs += lookMs;

@@ -27,7 +27,7 @@ import type {
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
 import { Connections } from './connections.ts';
 import type { HostOptions } from '../host-options.ts';
-import { createKeepsUp } from '../monitors/catch-up-progress.ts';
+import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { Watches } from './watches.ts';
 
@@ -84,7 +84,7 @@ export class ClientIntake<State> {
         const booted = replica();
         return booted === undefined ? null : trustedState(booted);
       },
-      keepsUp: createKeepsUp(replica),
+      keepsUp: trackCatchUpProgress(replica),
       tell: (connection, message) => this.connections.tell(connection, message),
       schedule: () => this.scheduleTurn(),
     });

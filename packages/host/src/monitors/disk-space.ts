@@ -13,7 +13,7 @@ const pauseMaxMs = 8_000;
 export const logWaitingBytesMax = 33_554_432;
 
 /** Where the log waits for room on the disk: says so, looks again now and then, and keeps what piles up meanwhile bounded. */
-export class RoomWatch {
+export class DiskSpaceMonitor {
   private readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
   private readonly log: () => Log | undefined;
   private nextPauseMs = pauseMs;

@@ -3,7 +3,7 @@ import { describeDivergence } from '@kimberlite/wire';
 import type { Ports } from '../ports.ts';
 
 /** Tells people when a replica has diverged, how far it has come with its state, and when it is well again. */
-export class DivergenceTeller {
+export class DivergenceLog {
   private readonly ports: Pick<Ports, 'journal' | 'metrics'>;
   /** What was said last; null: the replica is believed. */
   private told: string | null = null;

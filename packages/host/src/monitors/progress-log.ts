@@ -40,7 +40,7 @@ export function waitsForPeople<State>(replica: Replica<State> | undefined): stri
 }
 
 /** Tells people, and clients where it is theirs to know, what the replica has come to. */
-export class ProgressTeller {
+export class ProgressLog {
   private readonly ports: Pick<Ports, 'journal' | 'network'>;
   private readonly onView: () => void;
   private view: { view: number; status: string } = { view: -1, status: '' };

@@ -20,7 +20,7 @@ const isRecent = (atUs: number | undefined, nowUs: number): boolean => atUs !== 
 const isPrimary = <S>(r: Replica<S>): boolean => r.status === 'normal' && primaryIn(r.group, r.view) === r.self;
 
 /** Derives a replica's health from the messages it exchanges. It only observes: no protocol decision depends on it. */
-export class HealthWatch<State> {
+export class QuorumHealth<State> {
   private readonly options: Pick<HostOptions<State>, 'ports' | 'connections'>;
   /** When each open connection was first seen. Its handshake counts as a round trip. */
   private readonly connectedUs = new Map<number, number>();

@@ -32,7 +32,7 @@ export interface DamageStatus {
   readonly damageRepaired: number;
 }
 
-export interface ScrubWatchOptions {
+export interface ScrubScheduleOptions {
   readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
   readonly seconds: number;
   readonly log: () => Log | undefined;
@@ -46,8 +46,8 @@ export interface ScrubWatchOptions {
  * The background scrub, paced so that it costs nobody anything; and the ledger of damage: what was found, by whomever,
  * and what became of it.
  */
-export class ScrubWatch {
-  private readonly options: ScrubWatchOptions;
+export class ScrubSchedule {
+  private readonly options: ScrubScheduleOptions;
   private found = 0;
   private repaired = 0;
   /** Prepares found damaged and not appended again yet, by op. */
@@ -59,7 +59,7 @@ export class ScrubWatch {
   /** Ends of passes until the usual pace returns. */
   private hurriedPasses = 0;
 
-  constructor(options: ScrubWatchOptions) {
+  constructor(options: ScrubScheduleOptions) {
     this.options = options;
   }
 

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
-import type { Access } from '../network/origin-check.ts';
+import type { OriginCheck } from '../network/origin-check.ts';
 import type { Address } from '../network/address.ts';
 import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
@@ -13,7 +13,7 @@ import { headerBytesMax, livenessTickMs } from '../network/socket-limits.ts';
 export type Pages = Readonly<Record<string, string>>;
 
 export interface AdminOptions {
-  readonly access: Access;
+  readonly access: OriginCheck;
   readonly budget: SocketBudget;
   readonly pages: Pages;
   readonly registry: Registry;

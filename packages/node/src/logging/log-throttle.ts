@@ -4,11 +4,11 @@ const repeatAfterMs = 60_000;
 const linesMax = 100;
 
 /** Which lines about strangers have been written lately. */
-export class SaidLately {
+export class LogThrottle {
   private readonly atMs = new Map<string, number>();
 
   /** True: it is to be written, and counts as written now. */
-  isNews(text: string): boolean {
+  shouldLog(text: string): boolean {
     const now = performance.now();
     if (now - (this.atMs.get(text) ?? -repeatAfterMs) < repeatAfterMs) return false;
     if (this.atMs.size >= linesMax) this.atMs.clear();

@@ -3,7 +3,7 @@ import type { Journal } from '@kimberlite/host';
 import { type DestinationStream, destination, type Logger, pino } from 'pino';
 import type { LogLevel } from '../config/config.ts';
 
-export interface JournalOptions {
+export interface LoggerOptions {
   readonly level: LogLevel;
   readonly replica: number;
   /** Where the replica stands, for every line; undefined before it has booted. */
@@ -13,12 +13,12 @@ export interface JournalOptions {
 }
 
 /** JSON lines with `replica`, `view` and `op` on each. */
-export function createJournal(options: JournalOptions): Journal {
-  const logger = createLogger(options);
+export function createLogger(options: LoggerOptions): Journal {
+  const logger = createPino(options);
   return { write: (level, message, fields) => logger[level](fields, message) };
 }
 
-function createLogger({ level, replica, standing, to }: JournalOptions): Logger {
+function createPino({ level, replica, standing, to }: LoggerOptions): Logger {
   const settings = {
     level,
     base: { replica },

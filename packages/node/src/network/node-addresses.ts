@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { replicaId } from '@kimberlite/base';
 import { type Group, membersOf } from '@kimberlite/vsr';
 import type { MemberAddress, PeerHello } from '@kimberlite/wire';
-import { Access } from './origin-check.ts';
+import { OriginCheck } from './origin-check.ts';
 import { type Address, formatAddress, isWildcard, reachable } from './address.ts';
 import type { NodeConfig } from '../config/config.ts';
 
@@ -43,13 +43,13 @@ export function memberAddresses(
 }
 
 /** The host names and web origins that the client and admin ports accept. */
-export function accessOf(config: NodeConfig, members: () => readonly MemberAddress[]): Access {
+export function originCheckOf(config: NodeConfig, members: () => readonly MemberAddress[]): OriginCheck {
   const { allowedOrigins, allowedHosts, client, peer, admin, replicas, advertisedClient, advertisedAdmin } = config;
   const advertised = [advertisedClient, advertisedAdmin].flatMap((url) =>
     url === null ? [] : [new URL(url).hostname],
   );
   const named = [client, peer, admin, ...replicas].map(({ host }) => host).filter((host) => !isWildcard(host));
-  return new Access({
+  return new OriginCheck({
     hosts: [...named, ...advertised, ...allowedHosts, hostname()],
     origins: () => allowedOrigins ?? members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl])),
   });

@@ -4,7 +4,7 @@ import { isLoopback } from './address.ts';
 // stranger's page from our own: `Origin` names the page; `Host` names what the browser was told to reach, so that a
 // page whose own name was made to resolve to this machine (DNS rebinding) is found out.
 
-export interface AccessOptions {
+export interface OriginCheckOptions {
   /** Names and addresses under which this node is reached, besides loopback. */
   readonly hosts: readonly string[];
   /** Origins of pages that may connect; asked anew each time, since members become known as they are met. */
@@ -30,11 +30,11 @@ function canonicalOrigin(origin: string): string {
   return isLoopback(host) ? `${url.protocol}//localhost:${url.port}` : url.origin;
 }
 
-export class Access {
+export class OriginCheck {
   private readonly hosts: ReadonlySet<string>;
   private readonly origins: () => readonly string[];
 
-  constructor(options: AccessOptions) {
+  constructor(options: OriginCheckOptions) {
     this.hosts = new Set(options.hosts.map(canonicalHost));
     this.origins = options.origins;
   }

@@ -2,7 +2,7 @@ import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Journal } from '@kimberlite/host';
 import type { PortKey } from './listen.ts';
-import { SaidLately } from '../logging/log-throttle.ts';
+import { LogThrottle } from '../logging/log-throttle.ts';
 
 /**
  * Bounds the file descriptors that one port's sockets hold. At the bound, a new socket displaces the oldest one that
@@ -15,7 +15,7 @@ export class SocketBudget {
   private readonly sockets = new Set<Duplex>();
   /** The sockets that may be displaced, oldest first. */
   private readonly handshaking = new Set<Duplex>();
-  private readonly logged = new SaidLately();
+  private readonly logged = new LogThrottle();
 
   constructor(port: PortKey, socketsMax: number, journal: Journal) {
     this.port = port;
@@ -39,7 +39,7 @@ export class SocketBudget {
     this.release(oldest);
     oldest.destroy();
     const message = `dropping connections on the ${this.port} port: its ${this.socketsMax} file descriptors are in use; close unused connections or raise the open file limit (ulimit -n)`;
-    if (this.logged.isNews(message)) this.journal.write('warn', message, { port: this.port });
+    if (this.logged.shouldLog(message)) this.journal.write('warn', message, { port: this.port });
   }
 
   /** The socket has finished its handshake and is never displaced. */

@@ -4,7 +4,7 @@ import type { ReplicaId } from '@kimberlite/base';
 import { type Clients, type ConnectionId, FewATurn, type Journal } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { Access } from '../origin-check.ts';
+import type { OriginCheck } from '../origin-check.ts';
 import { type Act, actionPath, serveAction } from '../../admin/action-socket.ts';
 import type { Address } from '../address.ts';
 import { actionHeader } from '../../admin/admin-actions.ts';
@@ -13,7 +13,7 @@ import { FramePacer } from './frame-pacer.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
 import type { PeerForwarding } from '../peer/peer-forwarding.ts';
-import { SaidLately } from '../../logging/log-throttle.ts';
+import { LogThrottle } from '../../logging/log-throttle.ts';
 import type { SocketBudget } from '../socket-budget.ts';
 import {
   clientsPerTurn,
@@ -28,7 +28,7 @@ import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 
 export interface ClientNetworkOptions {
   readonly replica: ReplicaId;
-  readonly access: Access;
+  readonly access: OriginCheck;
   readonly codec: Pick<Codec, 'encodeServerFrame'>;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
@@ -71,7 +71,7 @@ export class ClientNetwork implements Clients {
   private readonly actions = new Set<WebSocket>();
   /** After a failover all clients come at once: heartbeats and messages of peers go in between. */
   private readonly entrance = new FewATurn((turn) => setImmediate(turn), clientsPerTurn);
-  private readonly saidToStrangers = new SaidLately();
+  private readonly refusalThrottle = new LogThrottle();
   private readonly frames: FramePacer<ConnectionId>;
   private lastId = 0;
   /** Added to connections with much waiting since the total was looked at. */
@@ -182,7 +182,7 @@ export class ClientNetwork implements Clients {
     const { metrics, journal } = this.options;
     const { origin, host } = request.headers;
     metrics.countReason('client_refusals_total', reason);
-    if (this.saidToStrangers.isNews(why)) journal.write('warn', 'turned away a client', { why, origin, host });
+    if (this.refusalThrottle.shouldLog(why)) journal.write('warn', 'turned away a client', { why, origin, host });
     refuseUpgrade(socket, status, why);
   }
 

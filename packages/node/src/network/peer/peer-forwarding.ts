@@ -8,7 +8,7 @@ import { forwardingVersion } from '@kimberlite/wire';
 import { type Address, formatAddress } from '../address.ts';
 import { actionHeader } from '../../admin/admin-actions.ts';
 import type { PeerNames } from './peer-names.ts';
-import { SaidLately } from '../../logging/log-throttle.ts';
+import { LogThrottle } from '../../logging/log-throttle.ts';
 import { handshakeTimeoutMs } from '../socket-limits.ts';
 import { closeTogether, joinSockets } from '../tunnel.ts';
 import type { Upgrade } from '../websocket-upgrade.ts';
@@ -52,7 +52,7 @@ export class PeerForwarding {
   private readonly names: PeerNames;
   private readonly journal: Journal;
   private readonly routes = new Map<number, Route>();
-  private readonly logged = new SaidLately();
+  private readonly logged = new LogThrottle();
 
   constructor(replica: ReplicaId, names: PeerNames, journal: Journal) {
     this.replica = replica;
@@ -141,7 +141,7 @@ export class PeerForwarding {
 
   private warn(problem: string): string {
     const message = `${problem}; if it is running, check that this node may dial its peer port`;
-    if (this.logged.isNews(message)) this.journal.write('warn', message, {});
+    if (this.logged.shouldLog(message)) this.journal.write('warn', message, {});
     return message;
   }
 }

@@ -4,16 +4,16 @@ import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax }
 import type { Journal, Network } from '@kimberlite/host';
 import type { Codec, PeerHello } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { Acquaintances } from './wiped-peer-check.ts';
+import type { WipedPeerCheck } from './wiped-peer-check.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
-import { redialDelayMs } from './reconnect-backoff.ts';
+import { reconnectDelayMs } from './reconnect-backoff.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
 import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
 import type { HandshakeSide } from './peer-handshake.ts';
 import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
 import { PeerNames } from './peer-names.ts';
-import { SaidLately } from '../../logging/log-throttle.ts';
+import { LogThrottle } from '../../logging/log-throttle.ts';
 import type { SocketBudget } from '../socket-budget.ts';
 import { dialOptions, serverSocketOptions, strangersMax, upgradeServerOptions } from '../socket-limits.ts';
 import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
@@ -24,7 +24,7 @@ export interface PeerNetworkOptions {
   readonly addresses: readonly Address[];
   /** Null until this node knows what its directory holds: nobody is met before. */
   readonly hello: () => PeerHello | null;
-  readonly acquaintances: Pick<Acquaintances, 'problem' | 'heard'>;
+  readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'heard'>;
   readonly secret: string | null;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
   readonly queueBytesMax: number;
@@ -64,7 +64,7 @@ interface Peer {
 const addressText = ({ address }: Peer): string | null => (address === null ? null : formatAddress(address));
 
 /** False: it was said already. */
-function isNews(peer: Peer, text: string): boolean {
+function shouldLog(peer: Peer, text: string): boolean {
   const at = addressText(peer);
   if (peer.said.get(at) === text) return false;
   peer.said.set(at, text);
@@ -85,7 +85,7 @@ export class PeerNetwork implements Network {
   private readonly server: Server;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
   private readonly strangers = new Set<PeerLink>();
-  private readonly saidToStrangers = new SaidLately();
+  private readonly refusalThrottle = new LogThrottle();
   private closed = false;
   private dialling = false;
 
@@ -154,7 +154,7 @@ export class PeerNetwork implements Network {
 
   /** A message says in which view its sender is. */
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
-    this.options.acquaintances.heard(from, { incarnation, view });
+    this.options.wipedPeerCheck.heard(from, { incarnation, view });
 
   readonly versionTo = (to: ReplicaId): number => this.peers[to]?.version ?? ownVersions.newest;
 
@@ -196,7 +196,7 @@ export class PeerNetwork implements Network {
 
   private onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const refuse = (status: number, why: string): void => {
-      if (this.saidToStrangers.isNews(why))
+      if (this.refusalThrottle.shouldLog(why))
         this.options.journal.write('warn', 'turned away a connection on the peer port', { why });
       this.options.metrics.countReason('peer_refusals_total', 'stranger');
       refuseUpgrade(socket, status, why);
@@ -247,8 +247,8 @@ export class PeerNetwork implements Network {
     own: PeerHello,
     incoming?: Duplex,
   ): PeerLink {
-    const { acquaintances, secret, codec, queueBytesMax } = this.options;
-    const remembered = (their: PeerHello): string | null => acquaintances.problem(their.replica, their);
+    const { wipedPeerCheck, secret, codec, queueBytesMax } = this.options;
+    const remembered = (their: PeerHello): string | null => wipedPeerCheck.problem(their.replica, their);
     const known: { peer: Peer | null } = { peer: null };
     const link: PeerLink = new PeerLink(webSocket, {
       handshake: { side, own, remembered, expected: dialled?.replica ?? null, secret, codec },
@@ -280,7 +280,7 @@ export class PeerNetwork implements Network {
 
   private onAccepted(peer: Peer, link: PeerLink, hello: PeerHello, version: number, key: Uint8Array): void {
     const old = peer.link;
-    this.options.acquaintances.heard(hello.replica, hello);
+    this.options.wipedPeerCheck.heard(hello.replica, hello);
     peer.link = link;
     peer.hello = hello;
     peer.version = version;
@@ -323,11 +323,11 @@ export class PeerNetwork implements Network {
     peer.failures = failuresBeforeWord * 2;
     const text = `another process runs as replica ${this.options.replica}: stop one of the two`;
     this.options.metrics.countReason('peer_refusals_total', 'replaced');
-    if (isNews(peer, text)) this.options.journal.write('error', text, { peer: peer.replica });
+    if (shouldLog(peer, text)) this.options.journal.write('error', text, { peer: peer.replica });
   }
 
   private redial(peer: Peer, connectionRefused: boolean): void {
-    const delayMs = redialDelayMs({ failures: peer.failures, connectionRefused, random: this.options.random });
+    const delayMs = reconnectDelayMs({ failures: peer.failures, connectionRefused, random: this.options.random });
     // Where it was a moment ago it is looked for once more.
     if (peer.failures > 0 && peer.elsewhere !== null) {
       [peer.address, peer.elsewhere] = [peer.elsewhere, peer.address];
@@ -344,15 +344,15 @@ export class PeerNetwork implements Network {
     const fields = { peer: peer?.replica ?? null, code, byThem };
     const text = byThem ? `a replica refuses this one: ${message}` : `refused a replica: ${message}`;
     if (peer === null) {
-      if (this.saidToStrangers.isNews(text)) this.options.journal.write('error', text, fields);
+      if (this.refusalThrottle.shouldLog(text)) this.options.journal.write('error', text, fields);
       return;
     }
-    if (!isNews(peer, text)) return;
+    if (!shouldLog(peer, text)) return;
     this.options.journal.write('error', text, { ...fields, address: addressText(peer) });
   }
 
   private sayOnce(peer: Peer, reason: string): void {
-    if (!isNews(peer, reason)) return;
+    if (!shouldLog(peer, reason)) return;
     const fields = { peer: peer.replica, address: addressText(peer), reason };
     this.options.journal.write('warn', 'cannot reach a replica; trying on', fields);
   }

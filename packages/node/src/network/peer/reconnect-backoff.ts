@@ -13,7 +13,11 @@ const refusedMaxMs = 80;
 const otherMaxMs = 1000;
 
 /** Delay before the next attempt, after `failures` attempts in a row; jittered, so that a cluster does not knock in step. */
-export function redialDelayMs(options: { failures: number; connectionRefused: boolean; random: RandomState }): number {
+export function reconnectDelayMs(options: {
+  failures: number;
+  connectionRefused: boolean;
+  random: RandomState;
+}): number {
   const { failures, connectionRefused, random } = options;
   const cap = connectionRefused ? refusedMaxMs : otherMaxMs;
   const full = backoffMs(firstMs, failures, { maxMs: cap });

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { nodeHasher } from '../../platform/checksums.ts';
 
 /** What a replica said of itself: which of the machines with that identity it is, and the highest view it was in. */
-export interface Acquaintance {
+export interface PeerRecord {
   readonly incarnation: number;
   readonly view: number;
   readonly firstOp?: string | undefined;
@@ -28,7 +28,7 @@ const stored = z.strictObject({
 });
 
 interface Remembered {
-  readonly replicas: readonly (Acquaintance | null)[];
+  readonly replicas: readonly (PeerRecord | null)[];
   /** Left out in files from before it was kept. */
   readonly founded?: number | undefined;
   readonly began?: string | undefined;
@@ -45,10 +45,10 @@ const checksumOf = ({ replicas, founded, began, firstOp }: Remembered): string =
  * before has lost its memory, and must not take part under the same identity (Table H). Kept in a file beside the data, for
  * the time when all nodes were stopped; without it, or with a damaged one, the memory begins anew.
  */
-export class Acquaintances {
+export class WipedPeerCheck {
   private readonly directory: string;
   private readonly journal: Journal;
-  private readonly known: (Acquaintance | null)[];
+  private readonly known: (PeerRecord | null)[];
   /**
    * With how many replicas the cluster was founded: what the configuration says, until another replica was met that says the
    * same. From then on the configuration has no say in it.
@@ -108,7 +108,7 @@ export class Acquaintances {
   }
 
   /** Why a replica that says this of itself is not to be heard; null: it may be. */
-  problem(replica: number, { incarnation, view }: Acquaintance): string | null {
+  problem(replica: number, { incarnation, view }: PeerRecord): string | null {
     const before = this.known[replica] ?? null;
     if (before === null || incarnation > before.incarnation) return null;
     if (incarnation < before.incarnation) {
@@ -119,7 +119,7 @@ export class Acquaintances {
     return `empty it, run \`kimberlite recover\`: its directory is new or an old copy (view ${view}, it was in ${before.view})`;
   }
 
-  heard(replica: number, { incarnation, view, firstOp }: Acquaintance): void {
+  heard(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
     // Whoever has met nobody yet belongs to those it meets: it may come too late to see that op itself.
     if (!this.isFounded && firstOp !== undefined) this.noteFirstOp(() => firstOp);
     this.found();
