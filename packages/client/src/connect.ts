@@ -31,10 +31,10 @@ function checkEndpoints(endpoints: unknown): asserts endpoints is readonly strin
   const complain = (what: string): never => {
     throw new TypeError(`connect: ${what}; give endpoints like ['ws://127.0.0.1:7001'].`);
   };
-  if (!Array.isArray(endpoints) || endpoints.length === 0) complain('endpoints is not a list with at least one entry');
+  if (!Array.isArray(endpoints) || endpoints.length === 0) complain('endpoints must be a non-empty array');
   for (const endpoint of endpoints as readonly unknown[]) {
     if (typeof endpoint !== 'string' || !/^wss?:\/\/[^/\s]+\/?$/.test(endpoint))
-      complain(`${JSON.stringify(endpoint)} is no endpoint`);
+      complain(`${JSON.stringify(endpoint)} is not a valid endpoint`);
   }
 }
 
@@ -42,7 +42,7 @@ function checkEndpoints(endpoints: unknown): asserts endpoints is readonly strin
 const pageAdvice = (origin: string | null): string =>
   origin === null
     ? ''
-    : ` Nodes turn away web pages whose origin is not among their allowedOrigins; this page's is ${origin}.`;
+    : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}.`;
 
 /**
  * Connects to a cluster. Resolves when any replica has answered, whether or not there is a primary just now;
@@ -72,6 +72,6 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   await driver.close();
   if (isAborted()) throw abortedFailure();
   const said = troubles.length > 0 ? troubles.join('; ') : `${endpoints.join(', ')}: no answer`;
-  const text = `No Kimberlite node answered within ${connectTimeoutMs} ms (${said}). Check that the cluster runs, that these are its client ports, and that nothing in between blocks WebSockets.${pageAdvice(here.origin)}`;
+  const text = `No Kimberlite node answered within ${connectTimeoutMs} ms (${said}). Check that the cluster is running, that these are its client ports, and that nothing in between blocks WebSockets.${pageAdvice(here.origin)}`;
   throw new KimberliteError({ ...failure('ConnectFailed', 'not-applied', text), retryable: true });
 }

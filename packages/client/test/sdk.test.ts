@@ -160,7 +160,7 @@ describe('the SDK over real sockets', () => {
       const table = tx.table('patients').insert({ id: 1, name: 'Ada' });
       late = () => table.insert({ id: 2, name: 'Bob' });
     });
-    expect(late).toThrow(/on its way/);
+    expect(late).toThrow(/after its callback has returned/);
     expect((await patients.query()).rows).toHaveLength(1);
   });
 
@@ -268,7 +268,7 @@ describe('the SDK over real sockets', () => {
   it('tells who gives an AbortController that its signal is meant', async () => {
     const patients = await clinic();
     const signal = new AbortController() as unknown as AbortSignal;
-    await expect(connect({ endpoints: [server.endpoint], signal })).rejects.toThrow(/give its signal/);
+    await expect(connect({ endpoints: [server.endpoint], signal })).rejects.toThrow(/pass controller\.signal/);
     const watched = patients.watch({ signal })[Symbol.asyncIterator]().next();
     for (const call of [patients.get({ id: 1 }, { signal }), watched]) {
       expect(await failureOf(call)).toMatchObject({ code: 'InvalidCommand', outcome: 'not-applied' });
@@ -355,7 +355,10 @@ describe('the SDK over real sockets', () => {
     await tenant.dropIndex('by_name');
     await patients.insert({ id: 2_000, name: 'n1200' });
     const refused = await failureOf(tenant.createIndex('patients', 'by_name', unique));
-    expect(refused).toMatchObject({ code: 'StateTransitionFailed', message: expect.stringContaining('was given up') });
+    expect(refused).toMatchObject({
+      code: 'StateTransitionFailed',
+      message: expect.stringContaining('failed to build'),
+    });
   });
 
   // The row was gone at once.
@@ -483,7 +486,7 @@ describe('connecting', () => {
   it('refuses endpoints that are none', async () => {
     await expect(connect({ endpoints: [] })).rejects.toThrow(/endpoints/);
     await expect((connect as () => Promise<unknown>)()).rejects.toThrow(/give endpoints like/);
-    await expect(connect({ endpoints: ['127.0.0.1:7001'] })).rejects.toThrow(/no endpoint/);
+    await expect(connect({ endpoints: ['127.0.0.1:7001'] })).rejects.toThrow(/not a valid endpoint/);
   });
 
   it('gives up when the caller does', async () => {

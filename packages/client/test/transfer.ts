@@ -3,7 +3,7 @@ import { KimberliteError, type Tenant } from '../src/index.ts';
 // The example of docs/guides/transactions.md, word for word.
 
 export async function transfer(bank: Tenant, id: string, from: number, to: number, amount: number): Promise<void> {
-  if (from === to) throw new Error('from one account to another');
+  if (from === to) throw new Error('the accounts must differ');
   const accounts = bank.table<{ id: number; balance: number }>('accounts');
   const select = ['balance', '$version'] as const;
   for (;;) {
@@ -12,7 +12,7 @@ export async function transfer(bank: Tenant, id: string, from: number, to: numbe
     // Check this last: if the balances already include this transfer, its row exists too.
     if ((await bank.table('transfers').get({ id })) !== null) return;
     if (payer === null || payee === null || payer.balance < amount)
-      throw new Error('no such account, or not enough in it');
+      throw new Error('unknown account or insufficient funds');
     try {
       await bank.transaction((tx) => {
         tx.table('transfers').insert({ id, from, to, amount });

@@ -145,7 +145,7 @@ export class Host<State> {
     const message = this.options.codec.decodePeerMessage(frame);
     if (!message.ok || message.value.from !== from) {
       this.ports.metrics.count('peer_frames_bad_total', 1);
-      const why = message.ok ? `names replica ${message.value.from}` : message.error.message;
+      const why = message.ok ? `claims to be from replica ${message.value.from}` : message.error.message;
       // A link that keeps damaging frames must not fill the journal with them.
       if (this.badPeerFrames % badFramesPerLine === 0) {
         this.ports.journal.write('warn', 'dropped a frame from a peer', { from, why, before: this.badPeerFrames });
@@ -184,7 +184,7 @@ export class Host<State> {
    */
   replaceMember(replica: number, done: (result: Replaced) => void): void {
     if (this.replica === undefined || this.phase !== 'running') {
-      return done({ ok: false, reason: 'this node is not up yet, or is stopping' });
+      return done({ ok: false, reason: 'this node is starting or stopping; try again shortly' });
     }
     this.post({ type: 'replace-member', replica, ticket: this.effects.awaitReplaced(done) });
   }
@@ -192,7 +192,7 @@ export class Host<State> {
   /** Asks for another group (see `MemberChange`). Answered by the primary alone, once the change is committed. */
   changeMembers(change: MemberChange, dryRun: boolean, done: (result: MembersChanged) => void): void {
     if (this.replica === undefined || this.phase !== 'running') {
-      return done({ ok: false, reason: 'this node is not up yet, or is stopping', again: true });
+      return done({ ok: false, reason: 'this node is starting or stopping; try again shortly', again: true });
     }
     this.post({ type: 'change-members', change, ticket: this.effects.awaitChanged(done), dryRun });
   }
@@ -200,10 +200,11 @@ export class Host<State> {
   /** Asks the other replicas to take over from this one, which goes on as a backup. */
   transfer(): { readonly ok: true } | { readonly ok: false; readonly reason: string } {
     if (this.replica === undefined || this.phase !== 'running') {
-      return { ok: false, reason: 'this node is not up yet, or is stopping' };
+      return { ok: false, reason: 'this node is starting or stopping; try again shortly' };
     }
     if (replicaStatus(this.replica).role !== 'primary') return { ok: false, reason: 'this node is not the primary' };
-    if (this.group().voters.length === 1) return { ok: false, reason: 'there is no other replica with a vote' };
+    if (this.group().voters.length === 1)
+      return { ok: false, reason: 'there is no other voter to take over; add or promote a replica first' };
     this.post({ type: 'transfer' });
     return { ok: true };
   }
@@ -368,7 +369,7 @@ export class Host<State> {
 
   private onRemoved(): void {
     this.removed = true;
-    this.ports.journal.write('warn', 'this replica was removed from the cluster; it is not needed any more', {});
+    this.ports.journal.write('warn', 'this replica was removed from the cluster and is no longer needed', {});
     this.ports.removed?.();
   }
 

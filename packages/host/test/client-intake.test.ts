@@ -58,7 +58,7 @@ test('what cannot be told to one client costs that one its connection, and the o
   intake.endTurn();
   expect([1, 2, 3].map(heard)).toEqual([['welcome'], ['error'], ['welcome']]);
   expect(closed).toEqual([2]);
-  expect(lines).toEqual(['error a client cannot be told something']);
+  expect(lines).toEqual(['error cannot encode a message for a client']);
   intake.tellView();
   intake.endTurn();
   expect(heard(2)).toHaveLength(1);

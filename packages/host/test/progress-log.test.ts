@@ -48,14 +48,14 @@ test('a replica that finds no checkpoint to trust says so once, with what can be
   const teller = new ProgressLog({ journal, network: {} as never }, () => {});
   const { replica, ask } = forgetful();
   teller.look(replica);
-  expect(lines).toContain('info state sync: there is no state here to go on from');
+  expect(lines).toContain('info state sync: this replica has no usable state');
   expect(waitsForPeople(replica)).toBe(null);
   for (let round = 0; round < 110; round++) {
     ask();
     teller.look(replica);
   }
   expect(
-    lines.filter((line) => /^error this replica cannot go on: .*start the nodes that are down/.test(line)),
+    lines.filter((line) => /^error this replica cannot continue: .*start the nodes that are down/.test(line)),
   ).toHaveLength(1);
   expect(waitsForPeople(replica)).toMatch(/restore the newest backup/);
 });
@@ -72,7 +72,7 @@ test('a state that was fetched before there is a primary is not said to be unrea
   replica.loading = null;
   replica.syncing = { ...replica.syncing, phase: 'ready' };
   teller.look(replica);
-  expect(lines).toContain('info the state is read');
+  expect(lines).toContain('info state loaded');
   expect(lines.filter((line) => line.startsWith('warn'))).toEqual([]);
 });
 

@@ -56,10 +56,10 @@ export class ClusterIdentity {
     const { checkpointInterval } = this.config;
     if (checkpointInterval === null || checkpointInterval === this.checkpointInterval()) return;
     const formatted = this.checkpointInterval();
-    const fix = `leave the key out, or write ${formatted}; all nodes of a cluster have the same`;
+    const fix = `remove the key or set it to ${formatted}; all nodes must use the same value`;
     this.fail(
       new Error(
-        `checkpointInterval is ${checkpointInterval}, and the directory was formatted with ${formatted}: ${fix}`,
+        `checkpointInterval is ${checkpointInterval}, but the directory was formatted with ${formatted}; ${fix}`,
       ),
     );
   }
@@ -74,11 +74,11 @@ export class ClusterIdentity {
     this.noteBeginning();
     if (founded === 1 && length === 1) this.wipedPeerCheck.found();
     if (founded === length || this.host.group().epoch > 0) return;
-    const found = `\`replicas\` lists ${length}, and the cluster was founded with ${founded}`;
-    const fix = 'list those alone; others join and leave with `kimberlite member`';
+    const found = `\`replicas\` lists ${length}, but the cluster was created with ${founded}`;
+    const fix = 'list only the original replicas, and change membership with `kimberlite member`';
     // It would serve beside the cluster that the new ones make. More than one may be told of a later group by the others.
-    if (founded === 1) return this.fail(new Error(`${found}: ${fix}`));
-    this.journal.write('error', `${found}, which still holds: ${fix}`, {});
+    if (founded === 1) return this.fail(new Error(`${found}; ${fix}`));
+    this.journal.write('error', `${found}, and that membership still applies; ${fix}`, {});
   }
 
   /**
@@ -89,7 +89,7 @@ export class ClusterIdentity {
     const replica = this.host.inspect();
     if (replica === undefined || replica.durable.replaced || replica.group.epoch > 0) return;
     if (this.wipedPeerCheck.hasMet() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
-    const fix = 'nothing was written here yet, so where the list of this node was wrong, format a new directory for it';
+    const fix = 'this node has no data yet, so if its list is wrong, correct it and format a new data directory';
     this.fail(new Error(`${message}; ${fix}`));
   }
 

@@ -63,9 +63,7 @@ export function formatJoining(
 function decodeMembership(hex: string): Membership {
   const membership = readMembership(new FixedReader(Buffer.from(hex, 'hex')));
   if (membership.ok) return membership.value;
-  throw new StartError(
-    `the answer of the primary cannot be read: ${membership.error}; run the same release everywhere`,
-  );
+  throw new StartError(`cannot decode the primary's reply: ${membership.error}; run the same release on all nodes`);
 }
 
 /**
@@ -93,8 +91,8 @@ function storeFoundation(
       if (!opened.ok) return fail(opened.error.message);
       const { log } = opened.value;
       log.writeCheckpoint(ref.header, content()[Symbol.iterator](), (written) => {
-        if (written === null) return fail('there is no space for it');
-        assert(written.checksum === ref.checksum, 'a state gives the same bytes twice');
+        if (written === null) return fail('not enough disk space; free some and restore into an empty directory');
+        assert(written.checksum === ref.checksum, 'encoding a state is deterministic');
         log.trim(op(ref.header.op + 1), [ref]);
         log.close(resolve);
       });

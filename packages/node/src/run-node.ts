@@ -49,7 +49,7 @@ export async function runNode(options: RunOptions): Promise<number> {
   }
   endOnUnexpected(node.journal);
   void node.opened.then(() => announce(node, config, say));
-  const removed = node.left.then(() => 'it was removed from the cluster: stopping');
+  const removed = node.left.then(() => 'removed from the cluster: stopping');
   const end = await Promise.race([asked, removed, node.failed]);
   if (typeof end === 'string') {
     node.journal.write('info', end, {});
@@ -65,7 +65,7 @@ export async function runNode(options: RunOptions): Promise<number> {
 }
 
 function takeLeave({ replica, dataDir }: NodeConfig, say: (line: string) => void): void {
-  say(`replica ${replica} was removed from the cluster, which goes on without it; ${dataDir} is not needed any more`);
+  say(`replica ${replica} was removed from the cluster; ${dataDir} is no longer needed`);
   // So that whoever starts nodes again leaves this one alone.
   process.send?.({ type: 'removed', replica }, () => {});
 }
@@ -93,7 +93,7 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
     if (presses >= killAtSignal) process.exit(1);
     ask(`${signal}: stopping`);
   };
-  const onParentGone = (): void => ask('the parent process has gone: stopping');
+  const onParentGone = (): void => ask('the parent process exited: stopping');
   for (const signal of stopSignals) process.on(signal, onSignal);
   // Only a process that was started with an IPC channel ever gets this.
   process.on('disconnect', onParentGone);
@@ -110,7 +110,7 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
 function endOnUnexpected(journal: Journal): void {
   const end = (error: unknown): void => {
     const message = error instanceof Error ? error.message : String(error);
-    journal.write('error', `unexpected: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
+    journal.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
     process.exit(1);
   };
   process.on('uncaughtException', end);

@@ -56,7 +56,7 @@ export interface RunningNode {
   readonly opened: Promise<void>;
   /** Resolves when the replica was removed from the cluster and is not needed any more. The process should end then. */
   readonly left: Promise<void>;
-  /** Resolves, with the reason, if the replica cannot go on. The process should end then. */
+  /** Resolves, with the reason, if the replica cannot continue. The process should end then. */
   readonly failed: Promise<Error>;
   /** Hands over, closes everything, releases the directory. Bounded by `stopGraceMs` and a little. */
   readonly stop: () => Promise<void>;
@@ -125,7 +125,7 @@ class Node {
     this.giveUp = (error) => {
       this.fatal = error;
       this.timers.close();
-      this.journal.write('error', `the replica cannot go on: ${error.message}`, { stack: error.stack });
+      this.journal.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
       fail(error);
     };
     const hostOptions = this.makeHostOptions(this.giveUp);
@@ -183,7 +183,7 @@ class Node {
     const { endpoint, adminUrl } = this.urls();
     const { replica, clusterId, replicas, dataDir } = this.config;
     const about = { cluster: clusterId, replicas: replicas.map(formatAddress), dataDir, endpoint, adminUrl, version };
-    this.journal.write('info', `replica ${replica} of ${replicas.length} starts`, { ...about, pid: process.pid });
+    this.journal.write('info', `replica ${replica} of ${replicas.length} is starting`, { ...about, pid: process.pid });
     return {
       ...this.bound,
       endpoint,
@@ -201,7 +201,8 @@ class Node {
     this.clients.refuseNew();
     const handedOver = new Promise<'done'>((resolve) => this.host.stop(() => resolve('done')));
     const late = await Promise.race([handedOver, this.failed, expire(this.config.stopGraceMs)]);
-    if (late === 'late') this.journal.write('warn', 'nobody took over in time; leaving all the same', {});
+    if (late === 'late')
+      this.journal.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
     this.timers.close();
     this.heap.close();
     const closed = Promise.all([this.clients.stop(), this.peers.close(), this.admin.stop()]);

@@ -334,7 +334,7 @@ describe('a client that does not read its replies', () => {
       return closed.length > 0;
     });
     expect(closed).toEqual([1]);
-    expect(journal.text()).toContain('does not read its replies');
+    expect(journal.text()).toContain('is not reading its replies');
     expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="slow-reader"}')).toBe(1);
     expect(well.socket.readyState).toBe(WebSocket.OPEN);
   });
@@ -383,7 +383,7 @@ describe('a client that does not read its replies', () => {
     );
     for (let i = 0; i < 100; i++) network.send(1, frame);
     await eventually('it is closed', () => closed.length === 1, 20_000);
-    expect(journal.text()).toContain('does not read its replies');
+    expect(journal.text()).toContain('is not reading its replies');
   });
 });
 

@@ -26,9 +26,9 @@ test('the default admits 10,000 clients where descriptors allow', () => {
 
 test('a limit that is too low is reported, with one that would do', () => {
   expect(descriptorProblems(2048, 1024)).toMatchObject([
-    { key: 'clientsMax', message: expect.stringContaining('takes 758 clients'), fix: expect.stringContaining('2950') },
+    { key: 'clientsMax', message: expect.stringContaining('only 758 clients'), fix: expect.stringContaining('2950') },
   ]);
   expect(descriptorProblems(2048, 2950)).toEqual([]);
   expect(descriptorProblems(2048, Number.POSITIVE_INFINITY)).toEqual([]);
-  expect(descriptorProblems(1, 100)).toMatchObject([{ message: expect.stringContaining('files may not fit') }]);
+  expect(descriptorProblems(1, 100)).toMatchObject([{ message: expect.stringContaining('open its own files') }]);
 });

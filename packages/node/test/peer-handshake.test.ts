@@ -126,25 +126,25 @@ describe('the handshake of replicas', () => {
       'versions were skipped',
       release(3, 4, 0),
       release(1, 2, 2),
-      /^install a newer release on replica 0, or one in bet/,
+      /^no common protocol .*install a newer or intermediate release on replica 0$/,
     ],
     [
       'it went back',
       release(1, 1, 0),
       release(1, 2, 2),
-      /^install a newer release on replica 2: version 2 is in force/,
+      /^protocol 2 is in force.*install a newer release on replica 2$/,
     ],
     [
       'the other one has gone on',
       release(1, 2, 2),
       release(1, 1, 1),
-      /^install a newer release on replica 0: version 2/,
+      /^protocol 2 is in force.*install a newer release on replica 0$/,
     ],
     [
       'too new for what is in force',
       release(2, 3, 0),
       release(1, 2, 1),
-      /^install a release in between on replica 2: ve/,
+      /^protocol 1 is in force.*install an intermediate release on replica 2$/,
     ],
   ])('releases that cannot run together are told apart on both sides, with what to do: %s', (_, theirs, ours, text) => {
     for (const step of meeting(theirs, ours)) {
@@ -152,6 +152,18 @@ describe('the handshake of replicas', () => {
       if (step.type === 'refused') expect(step.refusal.message).toMatch(text);
       // What does not fit a close frame would be cut.
       if (step.type === 'refused') expect(step.refusal.message.length).toBeLessThanOrEqual(123);
+    }
+  });
+
+  it.each([
+    [{ cluster: clusterId('b'.repeat(32)) }, {}],
+    [{ began: `op 999999999999 (${'a'.repeat(16)})` }, { began: `op 999999999999 (${'b'.repeat(16)})` }],
+    [{ voters: [0, 1, 2, 3, 4, 5] }, { voters: [0, 1, 2, 3, 4] }],
+    [{ checkpointInterval: 1_048_576 }, { checkpointInterval: 1_048_575 }],
+  ])('fits the refusal of %j into a close reason', (theirs, ours) => {
+    for (const step of meeting(theirs, ours)) {
+      expect(step.type).toBe('refused');
+      if (step.type === 'refused') expect(Buffer.byteLength(step.refusal.message)).toBeLessThanOrEqual(123);
     }
   });
 

@@ -260,12 +260,12 @@ describe('what does not belong together is told apart, on both sides', () => {
     ['another pipeline', { hello: { pipelineMax: 9 } }, 'wrong-limits', /pipelineMax/],
     ['another number of slots', { hello: { slots: 7 } }, 'wrong-limits', /slots/],
     ['another checkpoint interval', { hello: { checkpointInterval: 7 } }, 'wrong-limits', /checkpointInterval/],
-    ['another beginning', { hello: { began: 'op 9 (ab)' } }, 'wrong-cluster', /restore all nodes with one backup/],
+    ['another beginning', { hello: { began: 'op 9 (ab)' } }, 'wrong-cluster', /restore all from one backup/],
     [
       'other data under one clusterId',
       { hello: { firstOp: 'b'.repeat(32) } },
       'wrong-cluster',
-      /two clusters have this/,
+      /two clusters with different data/,
     ],
     ['the same replica', { hello: { replica: replicaId(0) } }, 'wrong-replica', /both nodes run as replica 0/],
     ['a secret where there is none', { secret: 'only here, long enough' }, 'wrong-secret', /peerSecret/],
@@ -304,7 +304,7 @@ describe('what does not belong together is told apart, on both sides', () => {
     const two = await node(2, [one.at, nowhere, nowhere]);
     two.network.dial();
     await eventually('the dialler says so', () =>
-      two.journal.text('error').includes('replica 1 answers where replica 0 should'),
+      two.journal.text('error').includes('replica 1 answered at the address of replica 0'),
     );
     expect(connected(two, 0)).toBe(false);
   });
@@ -314,7 +314,7 @@ describe('what does not belong together is told apart, on both sides', () => {
     // Configured as replica 2, so that it dials, but introduces itself as 1.
     const one = await node(2, [two.at, nowhere, nowhere], { hello: { replica: replicaId(1) } });
     one.network.dial();
-    await eventually('it is refused', () => two.journal.text('error').includes('no business to dial'));
+    await eventually('it is refused', () => two.journal.text('error').includes('only the higher id dials'));
   });
 
   it('the same refusal again and again is one line', async () => {
@@ -347,8 +347,8 @@ describe('what does not belong together is told apart, on both sides', () => {
       return seen >= 6;
     });
     const said = there.journal.lines.filter(({ fields }) => fields['peer'] === refusing).map(({ message }) => message);
-    expect(said).toEqual(['a replica refuses this one: empty it']);
-    expect(there.network.problems().get(replicaId(refusing))).toContain('it refuses us: forgotten');
+    expect(said).toEqual(['refused by a replica: empty it']);
+    expect(there.network.problems().get(replicaId(refusing))).toContain('refused by the peer: forgotten');
   });
 });
 
@@ -369,7 +369,7 @@ describe('strangers on the peer port', () => {
     const two = await node(2, [zero.at, nowhere, nowhere]);
     two.network.dial();
     await eventually('it is said', () => two.journal.text().includes('cannot reach a replica'));
-    expect(two.network.problems().get(replicaId(0))).toBe('HTTP 503: this node is reading its directory');
+    expect(two.network.problems().get(replicaId(0))).toBe('HTTP 503: this node is still opening its data directory');
     expect(zero.journal.lines).toEqual([]);
     expect(await sample(zero.metrics, 'kimberlite_peer_refusals_total{reason="stranger"}')).toBe(0);
   });
@@ -403,7 +403,7 @@ describe('strangers on the peer port', () => {
     const zero = await node(0, [nowhere, nowhere, nowhere], { secret: 'a secret of some length' });
     const { socket, ended } = await dial(`ws://127.0.0.1:${zero.at.port}/peer`);
     socket.on('message', (data: Buffer) => socket.send(data));
-    expect(await ended).toMatch(/^4006 .*played back/);
+    expect(await ended).toMatch(/^4006 .*echoed the handshake challenge/);
   });
 
   it('silence is ended by the deadline', async () => {

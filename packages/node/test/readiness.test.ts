@@ -55,7 +55,7 @@ describe('readiness', () => {
       { health: { ...health, contacts: [], hasQuorum: false } },
       /\[-\]peers has no contact.*none/,
     ],
-    ['a stop', { stopping: true }, /\[-\]serving this node is being stopped\n/],
+    ['a stop', { stopping: true }, /\[-\]serving this node is stopping\n/],
     [
       'no majority',
       {
@@ -64,7 +64,7 @@ describe('readiness', () => {
           [2, 'wrong-cluster:\nx'],
         ]),
       },
-      /\[-\]peers connects 1 of 3 replicas, less than a majority \(replica 1: ECONNREFUSED; replica 2: wrong-cluster: x\)\n/,
+      /\[-\]peers reaches 1 of 3 replicas, less than a majority \(replica 1: ECONNREFUSED; replica 2: wrong-cluster: x\)\n/,
     ],
   ])('says so of %s', (_, changes, line) => expect(ready(changes)).toMatch(line));
 

@@ -128,7 +128,7 @@ describe('a cluster of three nodes', () => {
       (seen) => seen.some((row) => row.role === 'primary' && row.status === 'normal'),
     );
     expect(Math.max(...after.map((row) => row.view))).toBeGreaterThan(view);
-    expect(leaving.lines.text()).not.toContain('nobody took over in time');
+    expect(leaving.lines.text()).not.toContain('the handover did not finish');
 
     const again = await start(leavingConfig(all, primary));
     await until(
@@ -145,7 +145,7 @@ describe('a cluster of three nodes', () => {
     const first = await start({ ...alone, replicas: alone.replicas.slice(0, 1) });
     await first.opened;
     await first.stop();
-    expect((await (await start(alone)).failed).message).toMatch(/lists 3.*founded with 1: .*kimberlite member/);
+    expect((await (await start(alone)).failed).message).toMatch(/lists 3.*created with 1; .*kimberlite member/);
   });
 
   it('stays as large as it was founded when its configuration says otherwise', async () => {
@@ -162,7 +162,7 @@ describe('a cluster of three nodes', () => {
     const node = await start(leavingConfig(all, 0));
     await node.opened;
     expect((await statusOf(node)).voters).toEqual([0, 1, 2]);
-    expect(node.lines.text()).toMatch(/lists 5.*founded with 3.*kimberlite member/);
+    expect(node.lines.text()).toMatch(/lists 5.*created with 3.*kimberlite member/);
   });
 
   it('answers a client, and a page only from its own dashboards', async () => {

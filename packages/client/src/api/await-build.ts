@@ -40,7 +40,7 @@ export async function untilBuilt(
       if (row === undefined || row['state'] === 'ready') return;
       if (row['state'] === 'failed') {
         const { problem } = row;
-        const message = `the ${kind} "${name}" was given up: ${String(problem)}; drop it, mend that, and create it anew`;
+        const message = `the ${kind} "${name}" failed to build: ${String(problem)}; drop it, fix the cause and create it again`;
         throw end({ code: 'StateTransitionFailed', message, details: { [kind]: name, problem } });
       }
     } catch (error) {

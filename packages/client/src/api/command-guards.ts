@@ -16,10 +16,10 @@ const expiresAtMin = 100_000_000_000_000;
 
 function mistakeIn(given: Members, guard: 'ifVersion' | 'version'): string | null {
   if (isUnsaid(given, guard))
-    return `${guard}: is undefined and would guard nothing; was $version selected? Or leave it out`;
+    return `${guard}: is undefined, so no version would be checked; select $version when you read the row, or omit ${guard}`;
   const { expiresAt } = given;
   if (typeof expiresAt !== 'number' || expiresAt >= expiresAtMin) return null;
-  return 'expiresAt: must be in microseconds since 1970: date.getTime() * 1000. Or give ttlMs, in milliseconds';
+  return `expiresAt: must be in microseconds since 1970, and ${expiresAt} is too small; use date.getTime() * 1000, or ttlMs for a duration`;
 }
 
 function mistakeInParts({ if: conditions, commands }: Members): string | null {

@@ -26,7 +26,7 @@ function levelOf(consistency: unknown = 'linearizable'): Level {
   if (typeof consistency === 'object' && consistency !== null && 'atLeast' in consistency) {
     if (isNatural(consistency.atLeast)) return { type: 'at-least', position: consistency.atLeast };
   }
-  const rule = "must be 'linearizable', 'local', or { atLeast: position } with a position from 0";
+  const rule = "must be 'linearizable', 'local', or { atLeast: position } with a non-negative integer position";
   throw new KimberliteError(invalidOption(`consistency: ${rule}`));
 }
 
@@ -50,7 +50,7 @@ export class Database {
     if (!isList(commands)) return writeResult(await this.submit(commands, options));
     if (options.idempotencyKey !== undefined) {
       // All would have the same, and only the first would take effect.
-      const rule = 'is for one command; of a list, give each command an idempotencyId of its own';
+      const rule = 'applies to a single command; in a list, give each command its own idempotencyId';
       throw new KimberliteError(invalidOption(`idempotencyKey: ${rule}`));
     }
     // All are issued in this turn, in order, so they travel together.
@@ -73,7 +73,7 @@ export class Database {
     const isOfTime = valid.value.at !== undefined && 'timestamp' in valid.value.at;
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
     const result = orThrow(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
-    if (result.type !== 'answer') throw new TypeError('a query is answered');
+    if (result.type !== 'answer') throw new TypeError('internal error: expected a query result');
     const { answer, staleForUs } = result;
     const { cursor, position, timestamp, plan } = answer;
     const rows = this.ints === 'bigint' ? answer.rows.map((row) => withBigints(row, answer.types)) : answer.rows;
@@ -128,12 +128,14 @@ export class Database {
     const { idempotencyKey } = options;
     const unknown = Object.keys(options).find((name) => !writeOptions.includes(name));
     if (unknown !== undefined) {
-      const rule = `is no option of a write; there are ${writeOptions.join(', ')}`;
+      const rule = `is not a write option; valid options are ${writeOptions.join(', ')}`;
       return Promise.resolve({ type: 'failure', failure: invalidOption(`${unknown}: ${rule}`) });
     }
     const leftOut = rowOptions.find((name) => isLeftOut(name, options, input));
     if (leftOut !== undefined) {
-      const failure = invalidOption(`${leftOut}: belongs into the command, not among the options`);
+      const failure = invalidOption(
+        `${leftOut}: is not an option of this call; with exec or a transaction, set it on a command that supports it`,
+      );
       return Promise.resolve({ type: 'failure', failure });
     }
     const mistake = checkCommand(options) ?? checkCommand(input);
@@ -179,7 +181,7 @@ const isList = (value: CommandInput | readonly CommandInput[]): value is readonl
 
 function writeResult(result: CallResult): WriteResult {
   const settled = orThrow(result);
-  if (settled.type !== 'outcome') throw new TypeError('a command has an outcome');
+  if (settled.type !== 'outcome') throw new TypeError('internal error: expected a command outcome');
   const { position, timestamp, op, isReplay, result: value } = settled.outcome;
   return { position, timestamp, op, isReplay, ...(value === undefined ? {} : { result: value }) };
 }

@@ -111,7 +111,7 @@ export class Lock {
   private confirmed(askedMs: number): void {
     const leftMs = askedMs + this.ttlMs - performance.now();
     clearTimeout(this.expiry);
-    if (leftMs <= 0) return this.giveUp('its time was over before the answer came');
+    if (leftMs <= 0) return this.giveUp('its TTL elapsed before the reply arrived');
     this.expiry = inBackground(() => this.giveUp('it could not be renewed in time'), leftMs);
     this.renewIn(Math.min(this.ttlMs / 3, leftMs));
   }
@@ -129,7 +129,7 @@ export class Lock {
       if (!this.ended.signal.aborted) this.confirmed(askedMs);
     } catch (error) {
       if (this.ended.signal.aborted) return;
-      if (isGone(error)) this.lose('it expired, or was taken away');
+      if (isGone(error)) this.lose('it expired or was deleted');
       else this.renewIn(ttlMs / 10);
     }
   }
@@ -154,7 +154,7 @@ export class Lock {
   private lose(why: string): void {
     this.isOver = true;
     this.end();
-    this.losing.abort(new Error(`the lock "${this.name}" is lost: ${why}`));
+    this.losing.abort(new Error(`the lock "${this.name}" was lost: ${why}`));
   }
 }
 
@@ -176,7 +176,7 @@ const codeOf = (error: unknown): string | null => (error instanceof KimberliteEr
 export async function acquireLock(tenant: Tenant, name: string, options: LockOptions): Promise<Lock> {
   const { ttlMs = ttlMsDefault, timeoutMs = timeoutMsDefault, signal } = options;
   if (!Number.isSafeInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > ttlMsMax) {
-    const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${ttlMsMax}`;
+    const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${ttlMsMax}, not ${String(ttlMs)}`;
     throw new KimberliteError(invalidOption(`ttlMs: ${rule}`));
   }
   if (!isDuration(timeoutMs)) throw new KimberliteError(invalidOption(`timeoutMs: ${durationRule}`));
@@ -208,7 +208,13 @@ export async function acquireLock(tenant: Tenant, name: string, options: LockOpt
     // Looking costs no write.
     while (performance.now() < untilMs && (await rows.get({ name }, inTime())) !== null) await pause(lookMs, signal);
   } while (performance.now() < untilMs);
-  throw new KimberliteError(failure('Timeout', 'not-applied', `the lock "${name}" is held by another`));
+  throw new KimberliteError(
+    failure(
+      'Timeout',
+      'not-applied',
+      `the lock "${name}" was not acquired within ${timeoutMs} ms; retry when its holder releases it, or raise timeoutMs`,
+    ),
+  );
 }
 
 async function createTable(tenant: Tenant, options: CallOptions): Promise<void> {

@@ -65,7 +65,7 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     const select = options?.select;
     const { rows } = await this.database.query(select === undefined ? byKey : { ...byKey, select }, options);
     if (rows.length < 2) return (rows[0] ?? null) as Found<R, Options> | null;
-    const rule = `"${table}" has several such rows: give every column of the primary key, or use query`;
+    const rule = `matches several rows of "${table}"; give every column of the primary key, or use query`;
     throw new KimberliteError(invalidOption(`key: ${rule}`));
   }
 

@@ -70,7 +70,9 @@ export class TransactionBuilder {
   private assertOpen(): void {
     if (!this.isClosed) return;
     throw new KimberliteError(
-      invalidOption('the transaction is on its way; read what it needs first, and then build it without waiting'),
+      invalidOption(
+        'cannot add to a transaction after its callback has returned; read first, then build the transaction synchronously',
+      ),
     );
   }
 }
@@ -85,7 +87,7 @@ export function buildTransaction(tenantId: number, build: (tx: TransactionBuilde
   const command = tx.close(tenantId);
   if (!(built instanceof Promise)) return command;
   built.catch(() => undefined);
-  const rule = 'the function that builds a transaction must not be async: read what it needs first, then build it';
+  const rule = 'the transaction callback must not be async; read first, then build the transaction synchronously';
   throw new KimberliteError(invalidOption(rule));
 }
 
@@ -94,5 +96,5 @@ export function resultsOf(result: unknown): readonly (CommandResult | null)[] {
   if (typeof result === 'object' && result !== null && 'results' in result && Array.isArray(result.results)) {
     return result.results as readonly (CommandResult | null)[];
   }
-  throw new TypeError('a transaction has a result for each of its commands');
+  throw new TypeError('internal error: the transaction reply has no results');
 }

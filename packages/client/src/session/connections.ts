@@ -304,10 +304,10 @@ export class Connections {
     const patienceMs =
       inTheWay || this.policy.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
     if (waitedMs <= patienceMs) return;
-    const reason = `no welcome within ${patienceMs} ms`;
+    const reason = `no handshake reply within ${patienceMs} ms`;
     // A slow route that is known to exist needs the extra time more than an address that has never answered.
     if (this.late !== null && this.policy.isUnproven(this.late.endpoint) && !this.policy.isUnproven(scout.endpoint)) {
-      this.drop(this.late, 'no welcome after all', nowMs);
+      this.drop(this.late, 'the handshake timed out', nowMs);
     }
     if (this.late !== null) return void this.drop(scout, reason, nowMs);
     this.policy.failed(scout.endpoint, reason, nowMs);
@@ -325,7 +325,7 @@ export class Connections {
       this.scout = late;
       this.late = null;
     } else if (nowMs - late.heardMs > lateFactor * this.timing.greetingTimeoutMs) {
-      this.drop(late, 'no welcome after all', nowMs);
+      this.drop(late, 'the handshake timed out', nowMs);
     }
   }
 

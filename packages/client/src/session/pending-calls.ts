@@ -80,7 +80,7 @@ export class PendingCalls {
   /** A call that waited goes out in this request or query. */
   place(call: Call, at: Request | QueryInFlight): void {
     const entry = this.live.get(call.id);
-    assert(entry !== undefined && entry.at === null, 'what is issued was waiting');
+    assert(entry !== undefined && entry.at === null, 'only a queued call is sent');
     entry.at = at;
     call.isQueued = false;
     this.count(call, -1);
@@ -114,7 +114,7 @@ export class PendingCalls {
   private whyNot(packed: Uint8Array): CallFailure | null {
     const bytesMax = requestBodyBytesMax - batchOverheadBytes;
     if (packed.length > bytesMax) {
-      const text = `One command or query may have ${bytesMax} bytes; this one has ${packed.length}. Split it.`;
+      const text = `The command or query has ${packed.length} bytes, but the limit is ${bytesMax}. Split it into smaller ones.`;
       return failure('RequestTooLarge', 'not-applied', text);
     }
     if (this.live.size < pendingCallsMax && this.bytes + packed.length <= pendingBytesMax) return null;

@@ -179,7 +179,7 @@ export class Sender {
   flush(emit: (output: SessionOutput) => void): void {
     const { active } = this.links;
     if (this.outbox.length === 0) return;
-    assert(active !== null, 'messages are made only for a connection that is there');
+    assert(active !== null, 'outgoing messages need an active connection');
     for (const frame of this.options.codec.encodeClientFrames(this.outbox, active.version)) {
       emit({ type: 'send', connection: active.number, frame });
     }

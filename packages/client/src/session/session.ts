@@ -32,7 +32,7 @@ function lastEvicted(messages: readonly ServerMessage[]): readonly ServerMessage
     ? [...messages.filter((message) => !isEvicted(message)), ...messages.filter(isEvicted)]
     : messages;
 }
-const diskFullText = 'The disk of the primary is full: writes are refused until there is room, reads go on.';
+const diskFullText = 'The disk of the primary is full. Free disk space to resume writes; reads still work.';
 
 /**
  * One client of a cluster as a state machine: calls in, frames and results out, no clock, no socket.
@@ -162,7 +162,7 @@ class Session implements ClientSession {
     for (const id of this.calls.late(nowMs, sent)) {
       // Reads go on without room on a disk.
       const isFull = this.refusals.isDiskFull(nowMs) && this.calls.find(id)?.call.type === 'command';
-      const why = isFull ? diskFullText : `No answer in time: ${this.situation()}.`;
+      const why = isFull ? diskFullText : `The call timed out: ${this.situation()}.`;
       this.giveUp(id, this.refusals.lateCode(isFull), why);
     }
   }
@@ -174,10 +174,10 @@ class Session implements ClientSession {
       const { reason, message } = this.refusals.last;
       return `the cluster refused with "${reason}"${message === undefined ? '' : ` (${message})`}`;
     }
-    const troubles = this.policy.troubles().join('; ') || 'still dialling';
+    const troubles = this.policy.troubles().join('; ') || 'still connecting';
     if (active === null) return `no endpoint answers (${troubles})`;
     if (!this.links.isPrimary(active))
-      return `${active.endpoint} answers, but primary ${known?.primary} of view ${known?.view} is not reached (${troubles})`;
+      return `${active.endpoint} answers, but primary ${known?.primary} of view ${known?.view} is unreachable (${troubles})`;
     return `${active.endpoint} has not replied`;
   }
 
@@ -237,7 +237,11 @@ class Session implements ClientSession {
     switch (message.type) {
       case 'welcome':
         if (!speaks(this.options.codec.versions, message.protocolVersion)) {
-          this.links.drop(link, `wrong-version: the node wants to speak ${message.protocolVersion}`, nowMs);
+          this.links.drop(
+            link,
+            `wrong-version: the node chose unsupported protocol version ${message.protocolVersion}`,
+            nowMs,
+          );
           return;
         }
         // Two may have been greeted before the first had said whose they are.
@@ -317,7 +321,7 @@ class Session implements ClientSession {
     this.refusals.wrote();
     const outcomes = decodeOutcomes(reply.body);
     if (!outcomes.ok || outcomes.value.length !== request.calls.length) {
-      const text = `the reply cannot be read: ${outcomes.ok ? 'another number of outcomes' : outcomes.error.message}`;
+      const text = `cannot decode the reply: ${outcomes.ok ? 'the number of outcomes does not match the request' : outcomes.error.message}`;
       for (const call of request.calls) this.calls.fail(call, failure('ProtocolError', 'unknown', text));
       return;
     }
@@ -337,7 +341,7 @@ class Session implements ClientSession {
     if (!answer.ok) {
       return this.calls.fail(
         query.call,
-        failure('ProtocolError', 'not-applied', `the answer cannot be read: ${answer.error.message}`),
+        failure('ProtocolError', 'not-applied', `cannot decode the query result: ${answer.error.message}`),
       );
     }
     if (!answer.value.ok) return this.calls.fail(query.call, rejection(answer.value.error));
@@ -358,7 +362,7 @@ class Session implements ClientSession {
     }
     if (refusal.reason === 'invalid' && request !== undefined) {
       const certain = certainlyNotAdmitted(request) ? 'not-applied' : 'unknown';
-      const message = refusal.message ?? 'the primary found the request invalid';
+      const message = refusal.message ?? 'the primary rejected the request as invalid';
       for (const call of request.calls) {
         this.calls.fail(call, { code: 'InvalidCommand', message, retryable: false, outcome: certain });
       }
@@ -388,7 +392,7 @@ class Session implements ClientSession {
     query.onWire = false;
     if (refusal.reason === 'invalid') {
       this.flight.queries.delete(number);
-      const message = refusal.message ?? 'the replica found the query invalid';
+      const message = refusal.message ?? 'the replica rejected the query as invalid';
       return this.calls.fail(query.call, { code: 'InvalidCommand', message, retryable: false, outcome: 'not-applied' });
     }
     this.onRefusal(refusal, nowMs);
@@ -413,7 +417,8 @@ class Session implements ClientSession {
         again.push(...request.calls);
         continue;
       }
-      const text = 'The session was evicted while the command was in flight: too many clients, or too long idle.';
+      const text =
+        'The session was evicted while the command was in flight (too many clients, or idle for too long). Check whether it took effect, or retry with its idempotency key.';
       for (const call of request.calls) this.calls.fail(call, failure('SessionEvicted', 'unknown', text));
     }
     for (const { call } of this.flight.queries.values()) again.push(call);
@@ -428,7 +433,7 @@ class Session implements ClientSession {
     const request = session === this.sender.session ? this.flight.requests.get(number) : undefined;
     if (request === undefined) return;
     this.flight.forget(request);
-    const text = `Request ${number} of session ${session} was used before with another body.`;
+    const text = `Request ${number} of session ${session} was already used with a different body.`;
     for (const call of request.calls) this.calls.fail(call, failure('ProtocolError', 'unknown', text));
   }
 

@@ -21,7 +21,7 @@ import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import type { ConnectionNumber, SessionInput, SessionOutput } from './session-types.ts';
 
-const tooMany = `A client has at most ${watchesPerConnectionMax} watches at once: share them, or connect once more.`;
+const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
 
 /** Number of a watch, chosen by the shell; never used twice. */
 export type WatchId = number;
@@ -208,7 +208,7 @@ export class WatchSession {
       const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.unwelcomed, { doublingsMax: unwelcomedMax });
       if (quietMs <= welcomeMs) return;
       this.unwelcomed += 1;
-      return this.drop(link, `no welcome within ${welcomeMs} ms`, nowMs);
+      return this.drop(link, `no handshake reply within ${welcomeMs} ms`, nowMs);
     }
     if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
     // On a slow line a large message is as quiet until all of it is there, and would begin anew on the next connection.
@@ -216,7 +216,7 @@ export class WatchSession {
     if (quietMs > 2 * patienceMs) {
       this.silences += 1;
       this.silentMs = nowMs;
-      return this.drop(link, 'the connection has gone silent', nowMs);
+      return this.drop(link, 'the node stopped responding', nowMs);
     }
     if (this.policy.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs) {
       this.askedMs = nowMs;
@@ -297,7 +297,7 @@ export class WatchSession {
     switch (message.type) {
       case 'welcome':
         if (!speaks(this.options.codec.versions, message.protocolVersion)) {
-          return this.drop(link, `the node wants to speak ${message.protocolVersion}`, nowMs);
+          return this.drop(link, `the node chose unsupported protocol version ${message.protocolVersion}`, nowMs);
         }
         this.cluster ??= message.cluster;
         this.strangers = 0;
@@ -362,7 +362,7 @@ export class WatchSession {
     this.strangers += 1;
     if (this.strangers < this.policy.list().length) return;
     for (const number of [...this.watches.keys()])
-      this.fail(number, resync(`${message}. If it was restored, connect anew`, null));
+      this.fail(number, resync(`${message}. If the cluster was restored, connect a new client`, null));
   }
 
   private fail(watch: WatchId, why: CallFailure): void {
@@ -385,7 +385,7 @@ export const resync = (why: string, oldest: number | null): CallFailure => ({
   ...failure(
     'Resync',
     'not-applied',
-    `The watch cannot go on without a gap: ${why}. Read the table again, and watch from the position of that answer.`,
+    `The watch cannot continue without a gap: ${why}. Read the table again, and watch from the position of that result.`,
   ),
   details: { oldest },
 });

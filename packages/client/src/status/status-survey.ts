@@ -108,7 +108,7 @@ class RowFinder {
 
 function checked(found: Row | string, wanted: Wanted | null): Row | string {
   if (typeof found === 'string' || wanted === null) return found;
-  if (found.cluster !== wanted.cluster) return `there is a node of cluster ${found.cluster}`;
+  if (found.cluster !== wanted.cluster) return `the node belongs to another cluster (${found.cluster})`;
   return found.replica === wanted.replica ? found : `replica ${found.replica} answered at ${found.via}`;
 }
 
@@ -137,6 +137,6 @@ async function firstRow(attempts: readonly Attempt[]): Promise<Row | string> {
   const results = await Promise.all(started);
   return (
     results.find((found) => typeof found !== 'string') ??
-    ([...new Set(results)].join('; ') || 'no endpoint of it is known')
+    ([...new Set(results)].join('; ') || 'its endpoint is unknown')
   );
 }

@@ -68,7 +68,7 @@ function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
       adminUrl,
       role: null,
       status: null,
-      trouble: troubles.get(replica) ?? 'no endpoint of it is known',
+      trouble: troubles.get(replica) ?? 'its endpoint is unknown',
     });
   }
   const listed = new Set(replicas.map((row) => row.endpoint));

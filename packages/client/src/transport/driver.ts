@@ -34,12 +34,12 @@ interface Waiter {
 }
 
 export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
-export const durationRule = 'must be a number of milliseconds from 0, or Infinity';
+export const durationRule = 'must be a non-negative number of milliseconds, or Infinity';
 
 /** From plain JavaScript an AbortController is given as easily: it would bring the process down once it is listened to. */
 export const isSignal = (value: unknown): value is AbortSignal | undefined =>
   value === undefined || (typeof value === 'object' && value !== null && 'addEventListener' in value);
-export const signalRule = 'must be an AbortSignal; of an AbortController give its signal';
+export const signalRule = 'must be an AbortSignal; for an AbortController, pass controller.signal';
 
 /** Between two looks whether it is time to give up on connecting. */
 const lookMs = 100;
@@ -125,7 +125,7 @@ export class Driver {
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
     const { hasher, crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
-    assert(seed !== undefined, 'one number was asked for');
+    assert(seed !== undefined, 'getRandomValues returns a seed');
     this.session = createClientSession({
       endpoints,
       client: randomClientId(),

@@ -26,7 +26,7 @@ export class Sockets {
     socket.send(output.frame);
     if (socket.unsentBytes() <= unsentBytesMax) return;
     this.end(connection, socket);
-    const reason = `more than ${unsentBytesMax} bytes waited to be taken in`;
+    const reason = `the send buffer exceeded ${unsentBytesMax} bytes`;
     this.platform.defer(() => this.tell({ type: 'disconnected', connection, reason }));
   }
 

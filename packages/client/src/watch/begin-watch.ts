@@ -23,7 +23,8 @@ export async function beginWatch(
 ): Promise<WatchStart> {
   const valid = validateChangeFilter(filter);
   if (!valid.ok) throw new KimberliteError(rejection(valid.error));
-  if (from !== undefined && !isNatural(from)) throw new KimberliteError(invalidOption('from: must be a position'));
+  if (from !== undefined && !isNatural(from))
+    throw new KimberliteError(invalidOption('from: must be a position (a non-negative integer)'));
   const { tenantId, table, where } = valid.value;
   const [{ position }] = await Promise.all([
     ask({ tenantId, table: table ?? '$tables', limit: 1 }, from === undefined),
@@ -31,7 +32,7 @@ export async function beginWatch(
   ]);
   if (table !== null && where !== undefined) await checkWhere(ask, { tenantId, table, where, limit: 1 });
   if (from !== undefined && from > position) {
-    throw new KimberliteError(resync(`the cluster is at position ${position}, not at ${from} yet`, position));
+    throw new KimberliteError(resync(`position ${from} is ahead of the cluster, which is at ${position}`, position));
   }
   return { driver: driver.watches(), body: encodeChangeFilter(valid.value), after: from ?? position };
 }
@@ -41,7 +42,7 @@ async function refuseProjection(ask: Ask, tenantId: number, projection: string):
   const { rows } = await ask({ tenantId, table: '$projections', where: { projection }, limit: 1 });
   const [found] = rows;
   if (found === undefined) return;
-  const rule = `"${projection}" is a projection and has no changes of its own; watch its table, "${String(found['table'])}"`;
+  const rule = `"${projection}" is a projection and cannot be watched; watch its table, "${String(found['table'])}"`;
   throw new KimberliteError(invalidOption(`table: ${rule}`));
 }
 

@@ -41,7 +41,7 @@ export class WatchDriver {
     this.members = members;
     const { crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
-    assert(seed !== undefined, 'one number was asked for');
+    assert(seed !== undefined, 'getRandomValues returns a seed');
     const codec = createClientCodec({ crc32 });
     const random = seedRandom(seed);
     this.session = new WatchSession({

@@ -61,7 +61,7 @@ export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
   private opened: { readonly driver: WatchDriver; readonly id: WatchId } | null = null;
   private readonly signal: AbortSignal | undefined;
   private readonly aborted = (): void =>
-    this.finish({ failure: failure('Aborted', 'not-applied', 'The signal ended the watch.') });
+    this.finish({ failure: failure('Aborted', 'not-applied', 'The caller aborted the watch.') });
 
   constructor(
     start: Promise<WatchStart>,

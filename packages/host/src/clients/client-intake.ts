@@ -161,7 +161,7 @@ export class ClientIntake<State> {
     const their = { oldest: hello.protocolVersionOldest ?? hello.protocolVersion, newest: hello.protocolVersion };
     const version = commonVersion(versions, their);
     if (version === null) {
-      const found = `this node speaks protocol ${describeVersions(versions)}, the client ${describeVersions(their)}`;
+      const found = `this node supports protocol ${describeVersions(versions)}, the client ${describeVersions(their)}`;
       const isOld = their.newest < versions.oldest;
       const fix = isOld ? 'use a newer release of the client' : 'use an older client, or upgrade the cluster first';
       return this.hangUp(connection, 'wrong-version', `${found}: ${fix}`);
@@ -197,7 +197,7 @@ export class ClientIntake<State> {
   }
 
   private checkRequest(request: ClientRequest): string | null {
-    if (this.options.hasher(request.body) !== request.checksum) return 'the checksum is not that of the body';
+    if (this.options.hasher(request.body) !== request.checksum) return 'the checksum does not match the request body';
     const checked = this.options.stateMachine.admit(request.body, request.checksum);
     return checked.ok ? null : checked.error.message;
   }
@@ -290,7 +290,8 @@ export class ClientIntake<State> {
       if (frames === null) failed.push(connection);
       else for (const frame of frames) this.ports.clients.send(connection, frame);
     });
-    for (const connection of failed) this.hangUp(connection, 'too-large', 'what is to be said here cannot be sent');
+    for (const connection of failed)
+      this.hangUp(connection, 'too-large', 'the node cannot encode its reply; see its log');
   }
 
   /**
@@ -302,7 +303,7 @@ export class ClientIntake<State> {
       return this.options.codec.encodeServerFrames(messages, version);
     } catch (error) {
       const types = [...new Set(messages.map(({ type }) => type))].join();
-      this.ports.journal.write('error', 'a client cannot be told something', { types, error: String(error) });
+      this.ports.journal.write('error', 'cannot encode a message for a client', { types, error: String(error) });
       return null;
     }
   }

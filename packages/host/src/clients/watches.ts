@@ -78,13 +78,21 @@ export class Watches<State> {
     if (!reader.ok) return this.refuse(connection, number, reader.error.message);
     const watches = this.byConnection.get(connection) ?? new Map<number, Watch<State>>();
     if (watches.size >= watchesPerConnectionMax) {
-      return this.refuse(connection, number, `a connection has at most ${watchesPerConnectionMax} watches`);
+      return this.refuse(
+        connection,
+        number,
+        `a connection can have at most ${watchesPerConnectionMax} watches; close some first`,
+      );
     }
     const { heapBytes, topic } = reader.value;
     const ownBytes = [...watches.values()].reduce((sum, other) => sum + other.wantsBytes, heapBytes);
     const ownBytesMax = Math.min(wantsBytesMax, wantsBytesTotalMax - this.wantsBytes);
     if (ownBytes > ownBytesMax) {
-      return this.refuse(connection, number, `the watches of a connection ask for at most ${ownBytesMax} bytes`);
+      return this.refuse(
+        connection,
+        number,
+        `the watch filters of this connection need ${ownBytes} bytes, but the limit is ${ownBytesMax}; use fewer or smaller filters`,
+      );
     }
     const watch: Watch<State> = {
       connection,
@@ -168,7 +176,8 @@ export class Watches<State> {
     const isLost = this.looksBehind >= looksBehindMax;
     for (const watches of [...this.byConnection.values()]) {
       for (const watch of [...watches.values()]) {
-        if (isLost) this.end(watch, 'elsewhere', null, 'this replica does not know what is committed; ask another one');
+        if (isLost)
+          this.end(watch, 'elsewhere', null, 'this replica is not keeping up with the cluster; use another one');
         watch.bookmark = true;
         if (!isLost) this.wake(watch);
       }
@@ -197,8 +206,13 @@ export class Watches<State> {
 
   private show(watch: Watch<State>, read: ChangesOnWire): void {
     if (read.type === 'gone') {
-      const why = read.oldest === null ? 'the tenant does not exist' : `the oldest place to begin at is ${read.oldest}`;
-      return this.end(watch, 'gone', read.oldest, `changes after position ${watch.place.through} are gone: ${why}`);
+      const why = read.oldest === null ? 'the tenant does not exist' : `the earliest start position is ${read.oldest}`;
+      return this.end(
+        watch,
+        'gone',
+        read.oldest,
+        `changes after position ${watch.place.through} are no longer available: ${why}`,
+      );
     }
     if (read.type === 'unfit') return this.end(watch, 'gone', null, read.message);
     const { body, next, more } = read;

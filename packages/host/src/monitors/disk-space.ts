@@ -30,10 +30,10 @@ export class DiskSpaceMonitor {
     this.nextPauseMs = pauseMs;
     if (!full) {
       timers.cancel('space');
-      return journal.write('info', 'the disk has room again: writes go on', {});
+      return journal.write('info', 'disk space is available again; writes resume', {});
     }
     const message =
-      'the disk is full: writes wait and new ones are refused, reads go on. Make room on the file system of the data directory; this node goes on by itself.';
+      'the disk is full: pending writes wait and new ones are refused, but reads continue. Free space on the file system of the data directory; the node resumes automatically.';
     journal.write('error', message, { usedBytes: this.log()?.usedBytes() ?? 0 });
     this.arm();
   }
@@ -58,8 +58,8 @@ export class DiskSpaceMonitor {
     if (isTooMuch !== this.isDropping) {
       const { journal } = this.ports;
       this.isDropping = isTooMuch;
-      if (isTooMuch) journal.write('warn', 'the disk does not keep up: prepares are dropped until it does', {});
-      else journal.write('info', 'the disk keeps up again', {});
+      if (isTooMuch) journal.write('warn', 'the disk cannot keep up; dropping prepares until it catches up', {});
+      else journal.write('info', 'the disk has caught up', {});
     }
     if (isTooMuch) this.ports.metrics.count('prepares_dropped_total', 1);
     return !isTooMuch;

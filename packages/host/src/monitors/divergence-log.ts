@@ -25,7 +25,7 @@ export class DivergenceLog {
     const { journal, metrics } = this.ports;
     if (divergence === null) {
       this.told = null;
-      return journal.write('info', 'the state of this replica is that of the others again', { applied });
+      return journal.write('info', 'quarantine ended: the state matches the other replicas again', { applied });
     }
     const now = `${divergence.cause} ${divergence.progress}`;
     if (now === this.told) return;

@@ -31,12 +31,12 @@ function isStuck<State>({ group, self, status, loading, syncing, now, progress }
 /** What a replica waits for that only people can give it, and what they can do; null: nothing. */
 export function waitsForPeople<State>(replica: Replica<State> | undefined): string | null {
   if (replica !== undefined && isStuck(replica)) {
-    return `op ${replica.applied + 1} of its log is damaged, and no standby has brought it; start the standbys; if that does not help, restore the newest backup`;
+    return `op ${replica.applied + 1} of its log is damaged, and no standby has supplied a copy; start the standbys; if that does not help, restore the newest backup`;
   }
   const syncing = replica?.syncing ?? null;
   if (syncing === null || syncing.rounds < roundsInVain) return null;
   if (syncing.phase !== 'asking' && !syncing.isOwn) return null;
-  return 'it has no checkpoint to go on from, and no other node offers one that a majority has alike; start the nodes that are down, and those that are quarantined again, one after the other; if that does not help, restore the newest backup';
+  return 'it has no usable checkpoint, and no peer offers one that a majority agrees on; start the nodes that are down, and restart quarantined nodes one at a time; if that does not help, restore the newest backup';
 }
 
 /** Tells people, and clients where it is theirs to know, what the replica has come to. */
@@ -65,7 +65,7 @@ export class ProgressLog {
   }
 
   announceGroup({ epoch, voters, standbys, addresses }: Group): void {
-    this.ports.journal.write('info', `the cluster's members are others now`, { epoch, voters, standbys });
+    this.ports.journal.write('info', 'cluster membership changed', { epoch, voters, standbys });
     this.ports.network.meet?.(addresses);
   }
 
@@ -82,7 +82,7 @@ export class ProgressLog {
   private announceWaiting(waits: string | null): void {
     if (waits === this.waits) return;
     this.waits = waits;
-    if (waits !== null) this.ports.journal.write('error', `this replica cannot go on: ${waits}`, {});
+    if (waits !== null) this.ports.journal.write('error', `this replica cannot continue: ${waits}`, {});
   }
 
   private announceSync<State>({ syncing, applied, stateLoaded }: Replica<State>): void {
@@ -91,8 +91,8 @@ export class ProgressLog {
     const began = this.syncing === null;
     this.syncing = now;
     const { journal } = this.ports;
-    if (now === null) return journal.write('info', 'state sync is over', { applied });
-    const why = stateLoaded ? 'the log of the others begins above the own one' : 'there is no state here to go on from';
+    if (now === null) return journal.write('info', 'state sync ended', { applied });
+    const why = stateLoaded ? 'peers have trimmed ops that this replica needs' : 'this replica has no usable state';
     if (began) journal.write('info', `state sync: ${why}`, { applied });
     if (now !== 'fetching') return;
     const { header, contentBytes } = syncing?.target ?? {};
@@ -119,10 +119,10 @@ export class ProgressLog {
   private announceLoaded<State>({ stateLoaded, applied, syncing }: Replica<State>, checkpoint: number): void {
     const { journal } = this.ports;
     // It came from peers, and is taken over as soon as a primary has told of the log above it.
-    if (syncing?.phase === 'ready') return journal.write('info', 'the state is read', {});
+    if (syncing?.phase === 'ready') return journal.write('info', 'state loaded', {});
     if (!stateLoaded) return journal.write('warn', 'the checkpoint cannot be read', { checkpoint });
-    if (applied >= checkpoint) return journal.write('info', 'the state is read', {});
-    const message = 'the checkpoint cannot be read: the state is made again of the log, from its first op on';
+    if (applied >= checkpoint) return journal.write('info', 'state loaded', {});
+    const message = 'the checkpoint cannot be read; rebuilding the state from the start of the log';
     journal.write('warn', message, { checkpoint });
   }
 }

@@ -70,7 +70,7 @@ export class ScrubSchedule {
   /** The log is open: what was damaged in it, and what was mended in opening it. */
   opened(mended: number, { slots }: RecoveredLog): void {
     if (mended > 0) {
-      this.note('warn', 'damage found and mended while the log was opened', { pieces: mended });
+      this.note('warn', 'damage found and repaired while opening the log', { pieces: mended });
       this.count(mended, mended);
     }
     for (const { op, id, state } of slots) {
@@ -112,7 +112,7 @@ export class ScrubSchedule {
     if (passEnded) {
       this.hurriedPasses = Math.max(0, this.hurriedPasses - 1);
       this.options.ports.metrics.count('scrub_passes_total', 1);
-      this.note('debug', 'everything on the disk was read once', { bytes: this.passBytes });
+      this.note('debug', 'scrub pass finished', { bytes: this.passBytes });
       this.passBytes = 0;
     }
     this.options.ports.metrics.count('scrub_read_bytes_total', readBytes);
@@ -124,7 +124,7 @@ export class ScrubSchedule {
     switch (damage.kind) {
       case 'superblock':
         this.count(damage.copies, damage.copies);
-        return this.note('warn', 'damaged copies of the superblock were written again', { copies: damage.copies });
+        return this.note('warn', 'repaired damaged copies of the superblock', { copies: damage.copies });
       case 'file-header':
       case 'checkpoint-header':
       case 'header-record':
@@ -132,12 +132,12 @@ export class ScrubSchedule {
       case 'padding':
       case 'stray-bytes':
         this.count(1, 1);
-        return this.note('warn', 'damage found and mended', { ...damage });
+        return this.note('warn', 'damage found and repaired', { ...damage });
       case 'prepare': {
         const { op, id, file, offset } = damage;
         this.prepares.set(op, id);
         this.count(1, 0);
-        this.note('warn', 'a damaged prepare was found: it is fetched from the others', { op, file, offset });
+        this.note('warn', 'found a damaged prepare; requesting it from peers', { op, file, offset });
         return post({ type: 'damage-found', op: toOp(op), id });
       }
       case 'checkpoint':
@@ -156,7 +156,7 @@ export class ScrubSchedule {
     if (this.prepares.get(op) !== id) return;
     this.prepares.delete(op);
     this.count(0, 1);
-    this.note('info', 'a damaged prepare is here again', { op });
+    this.note('info', 'repaired a damaged prepare', { op });
   }
 
   /** Checkpoints that the replica cannot read just now. One that is not among them any more was mended, or replaced. */
@@ -168,7 +168,7 @@ export class ScrubSchedule {
     const repaired = [...before].filter((checksum) => !damaged.has(checksum)).length;
     this.count(found, repaired);
     if (found > 0) this.note('warn', 'a checkpoint is damaged', {});
-    if (repaired > 0) this.note('info', 'a damaged checkpoint is whole again, or was replaced by a newer one', {});
+    if (repaired > 0) this.note('info', 'a damaged checkpoint was repaired or replaced by a newer one', {});
   }
 
   private count(found: number, repaired: number): void {

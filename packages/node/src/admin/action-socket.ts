@@ -17,7 +17,15 @@ export const actionTimeoutMs = 15_000;
 export function serveAction(socket: WebSocket, cluster: unknown, act: Act): void {
   const deadline = setTimeout(() => socket.terminate(), actionTimeoutMs).unref();
   const reply = (answer: ActionAnswer | null): void => {
-    socket.send(JSON.stringify(answer ?? { ok: false, reason: 'this node knows no such action', again: false }));
+    socket.send(
+      JSON.stringify(
+        answer ?? {
+          ok: false,
+          reason: 'unknown action; check that this node runs the same release as the CLI',
+          again: false,
+        },
+      ),
+    );
     socket.close(1000);
   };
   socket.on('error', () => socket.terminate());

@@ -56,7 +56,7 @@ export const actionHeader = 'x-kimberlite-action';
  */
 function misdirected(meant: unknown, own: string): string | null {
   if (meant === own || meant === '1') return null;
-  return `a node of cluster ${own} answers at the admin address that the primary names: give each node an \`admin\` or \`advertisedAdmin\` that is reached from here, or run this on the primary's machine`;
+  return `the primary's admin address leads to a node of another cluster (${own}); set \`admin\` or \`advertisedAdmin\` on each node to an address reachable from here, or run this on the primary's machine`;
 }
 
 export type ActionAnswer = ReplaceAnswer | ChangeAnswer | TransferAnswer;

@@ -74,14 +74,14 @@ export class AdminHttp {
     const { access } = this.options;
     const { host, origin } = request.headers;
     if (!access.hostAllowed(host, request.socket.localAddress)) {
-      const why = `this node is not called "${host ?? ''}": add the name to allowedHosts if it is yours\n`;
+      const why = `host "${host ?? ''}" is not allowed; add it to allowedHosts if it names this node\n`;
       return reply(response, 403, 'text/plain', why);
     }
     response.setHeader('vary', 'Origin');
     if (origin !== undefined) {
       // Its own page names this very address as its origin where a browser sends one at all.
       if (!access.originAllowed(origin) && origin !== `http://${host ?? ''}`) {
-        const why = `pages of ${origin} may not read this: add the origin to allowedOrigins if it is yours\n`;
+        const why = `origin ${origin} is not allowed; add it to allowedOrigins if you trust it\n`;
         return reply(response, 403, 'text/plain', why);
       }
       response.setHeader('access-control-allow-origin', origin);
@@ -93,7 +93,7 @@ export class AdminHttp {
         response,
         405,
         'text/plain',
-        'this port is for reading, and for `kimberlite member`, `recover` and `transfer`\n',
+        'method not allowed; use GET or HEAD, or run actions with `kimberlite member`, `recover` and `transfer`\n',
       );
     }
     const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
@@ -109,7 +109,7 @@ export class AdminHttp {
         response,
         404,
         'text/plain',
-        'try /transfer or /members/N/ with add, promote, remove, hand-over or replace\n',
+        'unknown action; try /transfer or /members/N/ with add, promote, remove, hand-over or replace\n',
       );
     }
     reply(response, answer.ok ? 200 : 409, 'application/json', `${JSON.stringify(answer)}\n`);
@@ -136,7 +136,12 @@ export class AdminHttp {
         response.end(await registry.metrics());
         return;
       default:
-        return reply(response, 404, 'text/plain', 'try /, /status, /metrics, /livez, /readyz or /startupz\n');
+        return reply(
+          response,
+          404,
+          'text/plain',
+          'not found; try /, /status, /metrics, /livez, /readyz or /startupz\n',
+        );
     }
   }
 }

@@ -83,7 +83,7 @@ export class NodeMetrics implements Metrics {
     // Registered before the others, whose values it sets: a scrape reads them in that order.
     new Gauge({
       name: 'kimberlite_replica_status',
-      help: '1 for the status the replica is in',
+      help: '1 for the current status of the replica',
       labelNames: ['status'],
       registers: [this.registry],
       collect() {
@@ -172,17 +172,17 @@ const fromZero = ['damage_found_total', 'damage_repaired_total', 'divergences_to
 const replicaHelp: Readonly<Record<string, string>> = {
   replica_up: '1 once the log is open and the replica runs',
   replica_is_primary: '1 while this replica is the primary of its view',
-  replica_view: 'view this replica is in',
-  replica_op: 'highest op of the log',
-  replica_commit_op: 'highest op known committed',
+  replica_view: 'current view of this replica',
+  replica_op: 'highest op in the log',
+  replica_commit_op: 'highest op known to be committed',
   replica_applied_op: 'highest op the state machine has executed',
   replica_checkpoint_op: 'op of the newest durable checkpoint',
-  unfinished_work: '1 while an index or a projection has not all rows yet ($indexes and $projections say which)',
-  replica_diverged_op: 'op at which this replica was found to differ, while it is quarantined; else 0',
-  replica_heal_ops: 'ops a quarantined replica has yet to replay; else 0',
+  unfinished_work: '1 while an index or a projection is being built (see $indexes and $projections)',
+  replica_diverged_op: 'op at which divergence was detected, while this replica is quarantined; otherwise 0',
+  replica_heal_ops: 'ops a quarantined replica has yet to replay; otherwise 0',
   disk_used_bytes: 'bytes the log takes up in the data directory',
-  disk_low: '1 while the next file of the log cannot be made for want of space',
-  disk_full: '1 while writes wait for space, and are refused to clients if this replica is the primary',
+  disk_low: '1 while there is not enough disk space for the next log file',
+  disk_full: '1 while writes wait for disk space; a primary also refuses new writes',
 };
 
 const healthHelp: Readonly<Record<string, string>> = {
@@ -202,7 +202,7 @@ const otherHelp: Readonly<Record<string, string>> = {
   clock_jump_seconds: 'how far an ignored jump has put the wall clock ahead of log time; otherwise 0',
   log_time_ahead_seconds: 'how far log time is ahead of the wall clock, if by more than a minute; otherwise 0',
   clock_offset_seconds:
-    "how far this machine's clock is from what a majority agrees on; missing where it agrees with none",
+    "offset of this machine's clock from the time that a majority agrees on; absent without such agreement",
   peer_frames_sent_total: 'frames handed to the connection to that replica',
   peer_bytes_sent_total: 'bytes handed to the connection to that replica',
   peer_frames_received_total: 'frames received from that replica',
@@ -215,18 +215,18 @@ const otherHelp: Readonly<Record<string, string>> = {
   client_frames_sent_total: 'frames sent to clients',
   client_bytes_sent_total: 'bytes sent to clients',
   client_refusals_total: 'client connections refused or closed by this node, by reason',
-  peer_frames_bad_total: 'frames from replicas that were damaged or not what they claimed',
-  client_frames_bad_total: 'frames from clients that were damaged or not what they claimed',
-  damage_found_total: 'damaged pieces of the data directory that were found',
-  damage_repaired_total: 'of those, the ones that were written again',
-  scrub_passes_total: 'times that everything on the disk was read once to find damage',
-  scrub_read_bytes_total: 'bytes read by that',
-  prepares_dropped_total: 'prepares of peers dropped because the disk does not keep up with them',
+  peer_frames_bad_total: 'frames from replicas that were corrupt or invalid',
+  client_frames_bad_total: 'frames from clients that were corrupt or invalid',
+  damage_found_total: 'damaged items found in the data directory',
+  damage_repaired_total: 'damaged items repaired in the data directory',
+  scrub_passes_total: 'completed scrubs of the data directory',
+  scrub_read_bytes_total: 'bytes read by the scrubber',
+  prepares_dropped_total: 'incoming prepares dropped because the disk could not keep up',
   ops_applied_total: 'ops the state machine has executed since the start, replayed ones included',
   divergences_total: 'times this replica was found to have diverged since the start',
-  alerts_total: 'alerts that committed commands asked for',
-  rows_expired_total: 'rows that went because their time had come, at this primary',
-  rows_expired_late_seconds_total: 'by how much, all together, they went later than that',
+  alerts_total: 'alerts raised by committed commands',
+  rows_expired_total: 'rows that expired while this replica was the primary',
+  rows_expired_late_seconds_total: 'total delay between the expiry time of rows and their deletion',
 };
 
 /** Every name a scrape may show, without the prefix; what is written about metrics elsewhere is held to it. */

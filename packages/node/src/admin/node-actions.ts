@@ -27,10 +27,14 @@ export class NodeActions implements AdminActions {
   }
 
   async replace(replica: number): Promise<ReplaceAnswer> {
-    this.journal.write('warn', `asked to fence off the machine of replica ${replica}, which is said to be gone`, {});
+    this.journal.write('warn', `fencing off replica ${replica}, which an operator reported as lost`, {});
     const asked = new Promise<Replaced>((resolve) => this.host.replaceMember(replica, resolve));
     const result = await Promise.race([asked, expire(replaceMaxMs)]);
-    if (result === 'late') return { ok: false, reason: 'no quorum of the others has committed it in time' };
+    if (result === 'late')
+      return {
+        ok: false,
+        reason: 'no quorum committed the replacement in time, and it may still take effect; check `kimberlite status`',
+      };
     if (!result.ok) return result;
     const { incarnation, view, membership } = result;
     const checkpointInterval = this.checkpointInterval();
@@ -39,12 +43,16 @@ export class NodeActions implements AdminActions {
 
   async change(change: MemberChange, dryRun: boolean): Promise<ChangeAnswer> {
     if (change.type === 'add' && !parseAddress(change.address).ok) {
-      return { ok: false, reason: `"${change.address}" is no peer address of the form "host:port"`, again: false };
+      return { ok: false, reason: `"${change.address}" is not a valid peer address; use "host:port"`, again: false };
     }
-    if (!dryRun) this.journal.write('info', 'asked to change the members', { ...change });
+    if (!dryRun) this.journal.write('info', 'membership change requested', { ...change });
     const asked = new Promise<MembersChanged>((resolve) => this.host.changeMembers(change, dryRun, resolve));
     const result = await Promise.race([asked, expire(replaceMaxMs)]);
-    if (result === 'late') return { ok: false, reason: 'no quorum has committed it in time' };
+    if (result === 'late')
+      return {
+        ok: false,
+        reason: 'no quorum committed the change in time, and it may still take effect; check `kimberlite status`',
+      };
     if (!result.ok) return result;
     const { group } = result.membership;
     const { replication, viewChange } = quorumsOfGroup(group);

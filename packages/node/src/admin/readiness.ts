@@ -39,7 +39,7 @@ export const readyChecks = (condition: NodeCondition): readonly HealthCheck[] =>
   ...startedChecks(condition),
   { name: 'replica', problem: replicaProblem(condition) },
   { name: 'peers', problem: peersProblem(condition) ?? contactProblem(condition) },
-  { name: 'serving', problem: condition.stopping ? 'this node is being stopped' : null },
+  { name: 'serving', problem: condition.stopping ? 'this node is stopping' : null },
 ];
 
 function logProblem(phase: HostPhase): string | null {
@@ -86,13 +86,13 @@ function contactProblem({ health }: NodeCondition): string | null {
 function peersProblem({ peers, replica, voters }: NodeCondition): string | null {
   const others = voters.filter((voter) => voter !== replica);
   const apart = others.flatMap((voter): [number, string][] => {
-    const problem = peers.get(voter) ?? (peers.has(voter) ? null : 'it was never met');
+    const problem = peers.get(voter) ?? (peers.has(voter) ? null : 'never connected');
     return problem === null ? [] : [[voter, problem]];
   });
   const together = voters.length - apart.length;
   if (together > voters.length / 2) return null;
   const reasons = apart.map(([peer, problem]) => `replica ${peer}: ${oneLine(problem)}`).join('; ');
-  return `connects ${together} of ${voters.length} replicas, less than a majority (${reasons})`;
+  return `reaches ${together} of ${voters.length} replicas, less than a majority (${reasons})`;
 }
 
 /** Each check is a line of its own. */

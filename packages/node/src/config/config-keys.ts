@@ -11,51 +11,64 @@ export interface ConfigKey {
 }
 
 export const configKeys = [
-  { key: 'clusterId', kind: 'text', about: 'the same 32 hex digits on every node of the cluster' },
-  { key: 'replica', kind: 'number', about: 'which entry of `replicas` this node is, from 0' },
-  { key: 'dataDir', kind: 'text', about: 'directory of this node alone, prepared once by `kimberlite format`' },
-  { key: 'replicas', kind: 'list', about: 'peer addresses "host:port" of all replicas, in the same order everywhere' },
-  { key: 'client', kind: 'text', about: 'where clients connect, "host:port" (default 127.0.0.1:7001 + replica)' },
-  { key: 'peer', kind: 'text', about: 'where other replicas connect (default: its own entry of `replicas`)' },
+  { key: 'clusterId', kind: 'text', about: 'cluster id: 32 hex digits, the same on all nodes' },
+  { key: 'replica', kind: 'number', about: 'index of this node in `replicas`, from 0' },
+  {
+    key: 'dataDir',
+    kind: 'text',
+    about: 'data directory of this node (not shared), prepared once by `kimberlite format`',
+  },
+  {
+    key: 'replicas',
+    kind: 'list',
+    about: 'peer addresses "host:port" of all replicas, in the same order on all nodes',
+  },
+  { key: 'client', kind: 'text', about: 'listen address for clients, "host:port" (default 127.0.0.1:7001 + replica)' },
+  { key: 'peer', kind: 'text', about: 'listen address for other replicas (default: own entry in `replicas`)' },
   {
     key: 'admin',
     kind: 'text',
-    about: 'health, metrics and dashboard, "host:port" (default 127.0.0.1:7021 + replica)',
+    about:
+      'listen address for health checks, metrics and the dashboard, "host:port" (default 127.0.0.1:7021 + replica)',
   },
-  { key: 'advertisedClient', kind: 'text', about: 'ws:// or wss:// URL under which clients reach this node' },
-  { key: 'advertisedAdmin', kind: 'text', about: 'http:// or https:// URL under which browsers reach the admin port' },
+  { key: 'advertisedClient', kind: 'text', about: 'ws:// or wss:// URL at which clients reach this node' },
+  { key: 'advertisedAdmin', kind: 'text', about: 'http:// or https:// URL at which browsers reach the admin port' },
   {
     key: 'allowedOrigins',
     kind: 'list',
     about: "origins of web pages that may connect (default: the cluster's dashboards)",
   },
-  { key: 'allowedHosts', kind: 'list', about: 'further host names under which this node may be addressed' },
+  { key: 'allowedHosts', kind: 'list', about: 'additional host names accepted in the Host header' },
   {
     key: 'clientPortActions',
     kind: 'text',
     about: 'allow or deny operator actions on the client port (default allow; deny if only `admin` is on loopback)',
   },
-  { key: 'peerSecret', kind: 'text', about: 'shared secret by which replicas prove themselves to each other' },
+  { key: 'peerSecret', kind: 'text', about: 'shared secret that authenticates replicas to each other' },
   { key: 'logLevel', kind: 'text', about: 'debug, info, warn or error (default info)' },
-  { key: 'peerQueueBytes', kind: 'number', about: 'bytes waiting for one peer before messages to it are dropped' },
+  { key: 'peerQueueBytes', kind: 'number', about: 'bytes queued for one peer before messages to it are dropped' },
   {
     key: 'clientQueueBytes',
     kind: 'number',
-    about: 'bytes waiting for one client before it is closed as a slow reader',
+    about: 'bytes queued for one client before it is disconnected',
   },
-  { key: 'clientQueueBytesTotal', kind: 'number', about: 'the same over all clients; the slowest one is closed' },
-  { key: 'clientsMax', kind: 'number', about: 'client connections at a time' },
+  {
+    key: 'clientQueueBytesTotal',
+    kind: 'number',
+    about: 'bytes queued for all clients before the slowest is disconnected',
+  },
+  { key: 'clientsMax', kind: 'number', about: 'maximum number of client connections' },
   {
     key: 'checkpointInterval',
     kind: 'number',
-    about: 'ops between two checkpoints, the same on all nodes; read by `format` alone (default 16384)',
+    about: 'ops between checkpoints; fixed by `format`, and the same on all nodes (default 16384)',
   },
   {
     key: 'scrubSeconds',
     kind: 'number',
-    about: 'time in which the whole disk is read once to find damage; small ones sooner (default 86400, a day)',
+    about: 'seconds for one scrub of the data directory; small directories finish sooner (default 86400, a day)',
   },
-  { key: 'stopGraceMs', kind: 'number', about: 'time a primary has to hand over before the node leaves' },
+  { key: 'stopGraceMs', kind: 'number', about: 'milliseconds that a stopping primary has to hand over (default 5000)' },
 ] as const satisfies readonly ConfigKey[];
 
 export type ConfigKeyName = (typeof configKeys)[number]['key'];

@@ -27,7 +27,7 @@ function checkReplicas({ replica, replicas }: NodeConfig): readonly ConfigProble
   const problems: ConfigProblem[] = [];
   const count = replicas.length;
   if (count === 0) {
-    return [error('replicas', 'is empty', "List the peer addresses of all replicas, this node's own among them.")];
+    return [error('replicas', 'is empty', "List the peer addresses of all replicas, including this node's.")];
   }
   if (count > replicasMax)
     problems.push(
@@ -42,27 +42,34 @@ function checkReplicas({ replica, replicas }: NodeConfig): readonly ConfigProble
     const name = formatAddress(address);
     const first = seen.get(name);
     if (first !== undefined) {
-      const fix = 'Give every replica a peer address of its own; the order is the same on all nodes.';
-      problems.push(error(`replicas[${index}]`, `is ${name}, which replica ${first} has already`, fix));
+      const fix = 'Give each replica a different peer address, and use the same order on all nodes.';
+      problems.push(error(`replicas[${index}]`, `is ${name}, which replica ${first} already uses`, fix));
     } else seen.set(name, index);
     if (isWildcard(address.host))
       problems.push(
         error(
           `replicas[${index}]`,
-          `is ${name}, which nobody can connect to`,
-          'Write the name or address the other nodes reach it by.',
+          `is ${name}, a wildcard address that peers cannot connect to`,
+          'Use a host name or IP address that the other nodes can reach.',
         ),
       );
     if (address.port === 0)
       problems.push(
-        error(`replicas[${index}]`, 'has port 0, which nobody can connect to', 'Write the port it listens on.'),
+        error(
+          `replicas[${index}]`,
+          'has port 0, which peers cannot connect to',
+          'Use the port that the replica listens on.',
+        ),
       );
   });
   if (count > 1 && count % 2 === 0 && count <= replicasMax) {
-    const message = `has ${count} entries: an even number survives no more losses than ${count - 1} and costs more`;
+    const message = `has ${count} entries: an even number tolerates no more failures than ${count - 1} and costs more`;
     problems.push(warning('replicas', message, 'Use three or five replicas.'));
   }
-  if (count === 1) problems.push(warning('replicas', 'has one entry: losing this node loses service', 'Use three.'));
+  if (count === 1)
+    problems.push(
+      warning('replicas', 'has one entry: the cluster is unavailable if this node fails', 'Use three replicas.'),
+    );
   return problems;
 }
 
@@ -71,8 +78,8 @@ function checkOwnAddress({ replica, replicas, peer }: NodeConfig): readonly Conf
   if (own === undefined) return [];
   const sameHost = own.host === peer.host || isWildcard(peer.host);
   if (sameHost && own.port === peer.port) return [];
-  const message = `is ${formatAddress(peer)}, but the others look for replica ${replica} at ${formatAddress(own)}`;
-  const fix = `Make both the same (or listen on 0.0.0.0:${own.port}), or correct \`replica\`: is this really node ${replica}?`;
+  const message = `is ${formatAddress(peer)}, but other nodes expect replica ${replica} at ${formatAddress(own)}`;
+  const fix = `Make both the same (or listen on 0.0.0.0:${own.port}), or correct \`replica\` if this is not node ${replica}.`;
   return [error('peer', message, fix)];
 }
 
@@ -89,16 +96,16 @@ function checkPorts({ client, peer, admin, replicas, replica }: NodeConfig): rea
   own.forEach(([key, address], index) => {
     for (const [other, taken] of own.slice(0, index)) {
       if (!collides(address, taken)) continue;
-      const message = `is ${formatAddress(address)}, which \`${other}\` uses already`;
+      const message = `is ${formatAddress(address)}, which \`${other}\` already uses`;
       problems.push(error(key, message, 'Give client, peer and admin three different ports.'));
     }
     if (key !== 'peer' && replicas.some((address_, i) => i !== replica && collides(address, address_))) {
       const message = `is ${formatAddress(address)}, which is another replica's peer address`;
-      problems.push(error(key, message, 'Choose a port that is in no entry of `replicas`.'));
+      problems.push(error(key, message, 'Choose a port that is not listed in `replicas`.'));
     }
     if (address.port > 0 && address.port < 1024) {
       const message = `uses port ${address.port}, which only a privileged user may listen on`;
-      problems.push(warning(key, message, 'Use a port from 1024, such as the default.'));
+      problems.push(warning(key, message, 'Use port 1024 or higher, such as the default.'));
     }
   });
   return problems;
@@ -116,14 +123,14 @@ function checkExposure(config: NodeConfig): readonly ConfigProblem[] {
     ['advertisedAdmin', admin, advertisedAdmin],
   ] as const) {
     if (!isWildcard(address.host) || advertised !== null) continue;
-    const message = `is not set although the port listens on ${address.host}, which cannot be told to others`;
-    problems.push(warning(key, message, 'Set the URL under which this node is reached from outside.'));
+    const message = `is not set although the port listens on ${address.host}, a wildcard address that cannot be advertised`;
+    problems.push(warning(key, message, 'Set it to the URL at which other machines reach this node.'));
   }
   return problems;
 }
 
 function checkQueues({ clientQueueBytes, clientQueueBytesTotal }: NodeConfig): readonly ConfigProblem[] {
   if (clientQueueBytesTotal >= clientQueueBytes) return [];
-  const message = `is ${clientQueueBytesTotal}, less than one client's ${clientQueueBytes}`;
+  const message = `is ${clientQueueBytesTotal}, less than \`clientQueueBytes\` (${clientQueueBytes})`;
   return [error('clientQueueBytesTotal', message, 'Make it at least `clientQueueBytes`.')];
 }

@@ -45,7 +45,7 @@ const parsedText = <T>(parse: Parse<T>) =>
   });
 
 const howToMakeId =
-  'Make one with `node -p "crypto.randomBytes(16).toString(\'hex\')"` and give all nodes of the cluster the same.';
+  'Generate one with `node -p "crypto.randomBytes(16).toString(\'hex\')"` and use it on all nodes of the cluster.';
 
 const cluster = parsedText<ClusterId>((value, refuse) => {
   if (/^[0-9a-f]{32}$/.test(value)) return clusterId(value);
@@ -86,7 +86,7 @@ const url = (schemes: readonly string[], example: string) =>
     const parsed = URL.canParse(value) ? new URL(value) : undefined;
     if (parsed !== undefined && schemes.includes(parsed.protocol) && parsed.username === '' && parsed.hash === '')
       return value.replace(/\/+$/, '');
-    return refuse(`is no ${schemes.join(' or ')} URL (${quote(value)})`, `Write something like ${example}.`);
+    return refuse(`is not a valid ${schemes.join(' or ')} URL (${quote(value)})`, `Use a URL such as ${example}.`);
   });
 
 /** `http://host:port`, exactly as a browser sends it. */
@@ -98,14 +98,14 @@ const origin = parsedText<string>((value, refuse) => {
     return parsed.origin;
   return refuse(
     `is not an origin (${quote(value)})`,
-    'Write scheme, host and port and nothing else: "https://app.example.com".',
+    'Use only the scheme, host and port, such as "https://app.example.com".',
   );
 });
 
 const allowedHost = parsedText<string>((value, refuse) => {
   const bare = value.replace(/^\[(.*)\]$/, '$1');
   if (/^[a-z0-9._-]+$/i.test(value) || isIPv6(bare)) return bare.toLowerCase();
-  return refuse(`is not a plain host name (${quote(value)})`, 'Write the name alone, without scheme and port.');
+  return refuse(`is not a plain host name (${quote(value)})`, 'Use the host name without a scheme or port.');
 });
 
 const secretLengthMin = 16;
@@ -114,7 +114,7 @@ const secret = parsedText<string>((value, refuse) =>
     ? value
     : refuse(
         `has ${value.length} characters; at least ${secretLengthMin} are needed`,
-        'Make one with `node -p "crypto.randomBytes(24).toString(\'base64url\')"` and give it to all nodes.',
+        'Generate one with `node -p "crypto.randomBytes(24).toString(\'base64url\')"` and give it to all nodes.',
       ),
 );
 
@@ -131,12 +131,12 @@ const permission = parsedText<'allow' | 'deny'>((value, refuse) =>
 
 const dataDir = parsedText<string>((value, refuse) => {
   if (value === '' || value.includes('\0')) {
-    return refuse('is not a path', 'Write the path of a directory that belongs to this node alone.');
+    return refuse('is not a path', 'Give the path of a directory that no other node uses.');
   }
   return value.startsWith('~/')
     ? refuse(
-        `begins with a ~ that only a shell understands (${quote(value)})`,
-        `Write ${homedir()}${value.slice(1)}; what a node has in a directory called ~ has to be moved there first.`,
+        `begins with a ~ that only a shell expands (${quote(value)})`,
+        `Write ${homedir()}${value.slice(1)}. If the node has data in a directory named ~, move it there first.`,
       )
     : value;
 });

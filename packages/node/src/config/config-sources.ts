@@ -46,7 +46,9 @@ export function parseConfigText(text: string, file: string): Result<RawValues, r
   const [first] = document.errors;
   if (first !== undefined) {
     const what = first.message.split('\n')[0] ?? 'is malformed';
-    return err([problem(file, `is neither YAML nor JSON: ${what}`, 'Correct that place, or quote the value there.')]);
+    return err([
+      problem(file, `is neither YAML nor JSON: ${what}`, 'Fix the syntax at that position, or quote the value.'),
+    ]);
   }
   let content: unknown;
   try {
@@ -55,7 +57,7 @@ export function parseConfigText(text: string, file: string): Result<RawValues, r
     return err([problem(file, `cannot be read: ${String(error)}`, 'Write the values out, without aliases.')]);
   }
   if (!(content instanceof Map)) {
-    return err([problem(file, 'holds no keys', 'Write one "key: value" a line; see `kimberlite start --help`.')]);
+    return err([problem(file, 'contains no keys', 'Write one "key: value" per line; see `kimberlite start --help`.')]);
   }
   const values: RawValues = Object.create(null) as RawValues;
   for (const [key, value] of content) if (!blank(value)) values[String(key)] = value;
@@ -98,7 +100,7 @@ export function strangeVariables(env: Readonly<Record<string, string | undefined
     );
     if (near === undefined) continue;
     const fix = `Did you mean ${variableOf(near)}?`;
-    problems.push({ severity: 'warning', key: name, message: 'is a variable nobody reads', fix });
+    problems.push({ severity: 'warning', key: name, message: 'is not a known variable and is ignored', fix });
   }
   return problems;
 }

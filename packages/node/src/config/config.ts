@@ -96,7 +96,7 @@ function unknownKey(key: string): ConfigProblem {
   );
   const known = configKeys.map((entry) => entry.key).join(', ');
   const fix = near === undefined ? `Remove it. Known keys: ${known}.` : `Did you mean "${near}"?`;
-  return { severity: 'error', key, message: 'is not a key of the configuration', fix };
+  return { severity: 'error', key, message: 'is not a configuration key', fix };
 }
 
 function fromIssue(path: readonly PropertyKey[], message: string, fix: string | undefined): ConfigProblem {

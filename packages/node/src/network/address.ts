@@ -15,18 +15,18 @@ const isHost = (host: string, bracketed: boolean): boolean =>
 
 /** `host:port` or `[ipv6]:port`. The error is half a sentence that follows "is". */
 export function parseAddress(text: string): Result<Address, string> {
-  if (/^[a-z]+:\/\//i.test(text)) return err('a URL where only "host:port" is wanted');
+  if (/^[a-z]+:\/\//i.test(text)) return err('a URL instead of "host:port"');
   const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(text);
   if (match === null) {
     if (/^\d+$/.test(text)) return err('a port without a host');
-    if (!text.includes(':')) return err('without a port');
+    if (!text.includes(':')) return err('missing a port');
     return err('not of the form "host:port" (an IPv6 address goes in brackets)');
   }
   const host = match[1] ?? match[2] ?? '';
   const port = Number(match[3]);
-  if (port > 65_535) return err(`with port ${port}, beyond 65535`);
+  if (port > 65_535) return err(`out of range: port ${port} exceeds 65535`);
   if (!isHost(host, match[1] !== undefined))
-    return err(host === '' ? 'without a host' : `with "${host}", which is no host name or address`);
+    return err(host === '' ? 'missing a host' : `invalid: "${host}" is not a host name or IP address`);
   return ok({ host: host.toLowerCase(), port });
 }
 

@@ -44,9 +44,9 @@ export function descriptorProblems(clientsMax: number, descriptors = descriptors
   const admitted = Math.min(clientsMax, planDescriptors(clientsMax, descriptors).clients);
   const isTooLow = descriptors < descriptorsMin;
   if (admitted === clientsMax && !isTooLow) return [];
-  const risk = isTooLow ? `, and with fewer than ${descriptorsMin} its own files may not fit` : '';
-  const message = `is ${clientsMax}, and this process may have ${descriptors} files open: it takes ${admitted} clients${risk}`;
+  const risk = isTooLow ? `; below ${descriptorsMin}, the node may be unable to open its own files` : '';
+  const message = `is ${clientsMax}, but the limit of ${descriptors} open files allows only ${admitted} clients${risk}`;
   const needed = clientsMax + reservedMax + replicasMax + 3 * idleConnectionsMax;
-  const fix = `Allow ${needed} open files (ulimit -n, LimitNOFILE of systemd)${isTooLow ? '' : ', or make it smaller'}.`;
+  const fix = `Allow ${needed} open files (ulimit -n, LimitNOFILE in systemd)${isTooLow ? '' : ', or lower clientsMax'}.`;
   return [{ severity: 'warning', key: 'clientsMax', message, fix }];
 }

@@ -14,14 +14,14 @@ function explain(error: NodeJS.ErrnoException, address: Address, key: PortKey): 
   const change = `change \`${key}\` (${flagOf(key)}, ${variableOf(key)})${key === 'peer' ? ' and `replicas` on all nodes' : ''}`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${where} is in use by another process, perhaps this very node: stop that one, or ${change}`;
+      return `${where} is in use by another process, possibly another instance of this node; stop that process, or ${change}`;
     case 'EACCES':
-      return `${where} needs a privileged user: use a port from 1024, or ${change}`;
+      return `${where} needs a privileged user; use port 1024 or higher, or ${change}`;
     case 'EADDRNOTAVAIL':
       return `${where} is not an address of this machine: listen on 0.0.0.0, or ${change}`;
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return `${where} has a name that does not resolve: write an address, or ${change}`;
+      return `${where} has a name that does not resolve; use an IP address, or ${change}`;
     default:
       return `${where} cannot be opened (${error.code ?? error.message}): ${change}`;
   }

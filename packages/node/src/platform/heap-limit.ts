@@ -31,6 +31,6 @@ export const heapFlags = (heapMiB = limitMiB()): readonly string[] => (heapMiB <
 
 export function heapProblems(heapMiB = limitMiB()): readonly ConfigProblem[] {
   if (heapMiB >= neededMiB) return [];
-  const message = `of this process ends at ${heapMiB} MiB; a state within its default budget may need ${neededMiB}`;
+  const message = `is limited to ${heapMiB} MiB, but data within the default budget may need ${neededMiB} MiB`;
   return [{ severity: 'warning', key: 'heap', message, fix: `Set NODE_OPTIONS=${heapFlag}.` }];
 }

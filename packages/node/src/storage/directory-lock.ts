@@ -41,7 +41,7 @@ function failure(directory: string, cause: NodeJS.ErrnoException): LockResult {
   if (cause.code === 'ENOENT') {
     return err({
       kind: 'missing-directory',
-      message: `${directory} does not exist. A new node is prepared once with "kimberlite format". If this one had data: is its volume mounted? What is lost comes back with "kimberlite recover", never with format.`,
+      message: `${directory} does not exist. For a new node, run "kimberlite format". If this node had data, check that its volume is mounted. If the data is lost, run "kimberlite recover", never format.`,
     });
   }
   if (cause.code === 'EACCES' || cause.code === 'EPERM' || cause.code === 'EROFS') {

@@ -46,7 +46,7 @@ export class ClientLink {
       if (this.leaving) return;
       this.greeted = true;
       if (isBinary) events.frame(this, plainBytes(data));
-      else events.badFrame(this, 'a text frame; this protocol is binary');
+      else events.badFrame(this, 'received a text frame; send binary frames');
     });
     // Oversized or malformed frames end here; `close` follows.
     socket.on('error', (error) => events.badFrame(this, error.message));

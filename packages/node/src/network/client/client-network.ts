@@ -144,7 +144,7 @@ export class ClientNetwork implements Clients {
     this.stopped = true;
     clearInterval(this.liveness);
     clearTimeout(this.nextPings);
-    for (const link of this.links.values()) this.hangUp(link, 'stopping', 'this node stops; use another one');
+    for (const link of this.links.values()) this.hangUp(link, 'stopping', 'this node is stopping; use another one');
     for (const socket of this.tunnels) socket.destroy();
     for (const socket of this.actions) socket.terminate();
     await new Promise<void>((resolve) => {
@@ -165,11 +165,11 @@ export class ClientNetwork implements Clients {
     const { access, replica } = this.options;
     const { headers, socket, url = '/' } = upgrade.request;
     if (!access.hostAllowed(headers.host, socket.localAddress)) {
-      const why = `this node is not called "${headers.host ?? ''}": add the name to allowedHosts if it is yours`;
+      const why = `host "${headers.host ?? ''}" is not allowed; add it to allowedHosts if it names this node`;
       return this.refuse(upgrade, 403, 'host', why);
     }
     if (!access.originAllowed(headers.origin)) {
-      const why = `pages of ${headers.origin ?? ''} may not connect: add the origin to allowedOrigins if it is yours`;
+      const why = `origin ${headers.origin ?? ''} is not allowed; add it to allowedOrigins if you trust it`;
       return this.refuse(upgrade, 403, 'origin', why);
     }
     const wanted = replicaOfUrl(url);
@@ -182,7 +182,8 @@ export class ClientNetwork implements Clients {
     const { metrics, journal } = this.options;
     const { origin, host } = request.headers;
     metrics.countReason('client_refusals_total', reason);
-    if (this.refusalThrottle.shouldLog(why)) journal.write('warn', 'turned away a client', { why, origin, host });
+    if (this.refusalThrottle.shouldLog(why))
+      journal.write('warn', 'refused a client connection', { why, origin, host });
     refuseUpgrade(socket, status, why);
   }
 
@@ -194,12 +195,17 @@ export class ClientNetwork implements Clients {
     // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
     // Without a reserve for that, a full backup would hold clients of which none can write.
     const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
-    if (this.stopped) this.refuse(upgrade, 503, 'stopping', 'this node stops; use another one');
+    if (this.stopped) this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
     else if (isActionUpgrade(upgrade) && !this.options.allowsActions) {
       const why = 'operator actions are denied on the client port; use the admin port or set clientPortActions: allow';
       this.refuse(upgrade, 403, 'action-denied', why);
     } else if (Math.max(served, forwarded) > connectionsMax) {
-      this.refuse(upgrade, 503, 'too-many', `${connectionsMax} connections are open already: clientsMax on this node`);
+      this.refuse(
+        upgrade,
+        503,
+        'too-many',
+        `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`,
+      );
     } else if (served + 2 * forwarded + reserve > descriptorsMax) {
       const why = `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
       this.refuse(upgrade, 503, 'too-many', why);
@@ -271,7 +277,7 @@ export class ClientNetwork implements Clients {
 
   private expectGreeting(link: ClientLink): void {
     if (link.greeted || !this.links.has(link.id)) return;
-    this.hangUp(link, 'not-greeted', 'no hello in time');
+    this.hangUp(link, 'not-greeted', `no hello received within ${handshakeTimeoutMs} ms`);
   }
 
   private onBadFrame(link: ClientLink, what: string): void {
@@ -288,7 +294,7 @@ export class ClientNetwork implements Clients {
   private hangUp(link: ClientLink, code: ConnectionErrorCode, message: string): void {
     const { metrics, journal, codec } = this.options;
     metrics.countReason('client_refusals_total', code);
-    if (code !== 'stopping') journal.write('warn', 'hung up on a client', { connection: link.id, code, message });
+    if (code !== 'stopping') journal.write('warn', 'disconnected a client', { connection: link.id, code, message });
     link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
     link.close(`${code}: ${message}`);
   }
@@ -297,7 +303,7 @@ export class ClientNetwork implements Clients {
   private dropSlow(link: ClientLink): void {
     const { metrics, journal } = this.options;
     metrics.countReason('client_refusals_total', 'slow-reader');
-    journal.write('warn', 'closed a client that does not read its replies', {
+    journal.write('warn', 'disconnected a client that is not reading its replies', {
       connection: link.id,
       waitingBytes: link.waitingBytes,
     });

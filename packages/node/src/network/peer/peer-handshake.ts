@@ -82,32 +82,39 @@ export class PeerHandshake {
   private onChallenge(frame: Uint8Array): HandshakeStep {
     const reader = new FixedReader(frame);
     if (reader.u32() !== magic || frame.length !== challengeBytes)
-      return refused('bad-frame', 'the first frame is not a challenge: something else than a replica has connected');
+      return refused(
+        'bad-frame',
+        'the first frame is not a replica handshake; check the addresses in `replicas` and in client endpoints',
+      );
     const version = reader.u8();
     if (version !== handshakeVersion)
-      return refused('wrong-version', `handshake version ${version}, here ${handshakeVersion}: run the same release`);
+      return refused(
+        'wrong-version',
+        `handshake versions differ (${version} and ${handshakeVersion}); run the same release on all nodes`,
+      );
     const theySecure = reader.u8() === 1;
     const weSecure = this.options.secret !== null;
     if (theySecure !== weSecure) {
       const who = weSecure
-        ? 'this node has a peerSecret, the other has none'
-        : 'the other node has a peerSecret, this one none';
-      return refused('wrong-secret', `${who}: give all nodes the same`);
+        ? 'the refusing node has a peerSecret but its peer has none'
+        : 'the refusing node has no peerSecret but its peer has one';
+      return refused('wrong-secret', `${who}; set the same peerSecret on all nodes`);
     }
     this.theirNonce = frame.slice(challengeBytes - nonceBytes);
-    if (bytesEqual(this.theirNonce, this.nonce)) return refused('bad-frame', 'the challenge is our own, played back');
+    if (bytesEqual(this.theirNonce, this.nonce))
+      return refused('bad-frame', 'the peer echoed the handshake challenge; check the addresses in `replicas`');
     const hello = this.options.codec.encodePeerHello(this.options.own);
     const proof = this.proof(this.options.side, this.nonce, this.theirNonce, hello);
     return { type: 'introduce', frame: concatBytes([proof, hello]) };
   }
 
   private onIntroduction(frame: Uint8Array, theirNonce: Uint8Array): HandshakeStep {
-    if (frame.length <= proofBytes) return refused('bad-frame', 'the introduction is too short');
+    if (frame.length <= proofBytes) return refused('bad-frame', 'the handshake message is too short');
     const hello = frame.subarray(proofBytes);
     const theirSide: HandshakeSide = this.options.side === 'dialer' ? 'acceptor' : 'dialer';
     const expected = this.proof(theirSide, theirNonce, this.nonce, hello);
     if (!timingSafeEqual(expected, frame.subarray(0, proofBytes)))
-      return refused('wrong-secret', 'the peerSecret of the two nodes differs: give all nodes the same');
+      return refused('wrong-secret', 'peerSecret differs between the two nodes; set the same peerSecret on all nodes');
     const decoded = this.options.codec.decodePeerHello(hello);
     if (!decoded.ok) {
       const code = decoded.error.code === 'version' ? 'wrong-version' : 'bad-frame';
@@ -117,7 +124,7 @@ export class PeerHandshake {
     const refusal = compareHellos(this.options, their);
     if (refusal !== null) return { type: 'refused', refusal };
     const version = commonVersion(rangeOf(this.options.own), rangeOf(their));
-    assert(version !== null, 'two nodes that may speak have a version in common');
+    assert(version !== null, 'compatible nodes have a version in common');
     return { type: 'accepted', hello: their, version, key: this.connectionKey(theirNonce) };
   }
 
@@ -140,7 +147,7 @@ export class PeerHandshake {
 }
 
 const fixes = {
-  checkpointInterval: 'all directories of a cluster are formatted with the same `checkpointInterval`',
+  checkpointInterval: 'format all nodes with the same value',
   pipelineMax: 'run the same release',
   slots: 'run the same release',
 } as const;
@@ -152,14 +159,14 @@ const rangeOf = ({ protocolVersion, protocolVersionOldest }: PeerHello): Version
 
 /**
  * Two releases may run together where they have a version in common, and both speak the one in force. Null: they do.
- * A close frame cuts what is longer than 123 bytes, so what to do comes first.
+ * The message must fit a 123-byte close reason.
  */
 function compareVersions(own: PeerHello, their: PeerHello): string | null {
   const [here, there] = [rangeOf(own), rangeOf(their)];
   if (commonVersion(here, there) === null) {
     const older = there.newest < here.newest ? their.replica : own.replica;
-    const found = `protocol ${describeVersions(there)} there, ${describeVersions(here)} here`;
-    return `install a newer release on replica ${older}, or one in between: ${found}`;
+    const found = `no common protocol (${describeVersions(there)} vs ${describeVersions(here)})`;
+    return `${found}; install a newer or intermediate release on replica ${older}`;
   }
   for (const [{ versionInForce }, other] of [
     [own, their],
@@ -167,9 +174,9 @@ function compareVersions(own: PeerHello, their: PeerHello): string | null {
   ] as const) {
     const range = rangeOf(other);
     if (versionInForce === 0 || speaks(range, versionInForce)) continue;
-    const which = versionInForce > range.newest ? 'a newer release' : 'a release in between';
-    const found = `version ${versionInForce} is in force, and it speaks ${describeVersions(range)}`;
-    return `install ${which} on replica ${other.replica}: ${found}`;
+    const which = versionInForce > range.newest ? 'a newer release' : 'an intermediate release';
+    const found = `protocol ${versionInForce} is in force, but replica ${other.replica} supports ${describeVersions(range)}`;
+    return `${found}; install ${which} on replica ${other.replica}`;
   }
   return null;
 }
@@ -182,34 +189,31 @@ export function compareHellos({ side, own, expected, remembered }: Comparison, t
   const version = compareVersions(own, their);
   if (version !== null) return no('wrong-version', version);
   if (their.cluster !== own.cluster)
-    return no(
-      'wrong-cluster',
-      `the other node is of cluster ${their.cluster}, this one of ${own.cluster}: check clusterId and replicas`,
-    );
+    return no('wrong-cluster', `cluster ${their.cluster} does not match ${own.cluster}; check clusterId and replicas`);
   // Each machine restored with its own backup, or one only formatted: the majority would undo what the others have.
   if (their.began !== undefined && own.began !== undefined && their.began !== own.began)
-    return no(
-      'wrong-cluster',
-      `restore all nodes with one backup: it began with ${their.began}, this with ${own.began}`,
-    );
+    return no('wrong-cluster', `nodes began with ${their.began} and ${own.began}; restore all from one backup`);
   // Somebody used a clusterId twice, and named an address of the one in the other: their logs would be taken for one.
   if (their.firstOp !== undefined && own.firstOp !== undefined && their.firstOp !== own.firstOp)
-    return no('wrong-cluster', 'correct the addresses in `replicas`: two clusters have this clusterId, and other data');
+    return no(
+      'wrong-cluster',
+      'two clusters with different data share this clusterId; correct the addresses in `replicas`',
+    );
   // Of different epochs one has yet to learn of the other's group, and is told over this very connection.
   if (their.epoch === own.epoch && their.voters.join() !== own.voters.join()) {
-    const groups = `replicas ${their.voters.join(', ')} vote there and ${own.voters.join(', ')} here`;
+    const groups = `voters differ (${their.voters.join()} vs ${own.voters.join()})`;
     return {
-      ...no(
-        'wrong-limits',
-        `${groups}: give all nodes the same \`replicas\`; later ones join by \`kimberlite member add\``,
-      ),
+      ...no('wrong-limits', `${groups}; give all nodes the same \`replicas\`, or join with \`kimberlite member add\``),
       isOfGroups: true,
     };
   }
   for (const limit of ['pipelineMax', 'slots', 'checkpointInterval'] as const) {
     if (their[limit] === own[limit]) continue;
     const where = fixes[limit];
-    return no('wrong-limits', `${limit} is ${their[limit]} there and ${own[limit]} here: ${where}`);
+    return no(
+      'wrong-limits',
+      `${limit} is ${their[limit]} on replica ${their.replica} but ${own[limit]} on replica ${own.replica}; ${where}`,
+    );
   }
   const misplaced = compareReplicas({ side, own, expected }, their);
   if (misplaced !== null) return misplaced;
@@ -226,17 +230,19 @@ function compareReplicas(
   // Later a replica may be a standby, or have been removed and not know it.
   if (own.epoch === 0 && epoch === 0 && !own.voters.includes(their)) {
     return no(
-      `replica ${their} is no member of a cluster of ${own.voters.length}: add it with \`kimberlite member add\``,
+      `replica ${their} is not a member of this cluster of ${own.voters.length}; add it with \`kimberlite member add\``,
     );
   }
   switch (side) {
     case 'dialer':
       if (their === expected) return null;
-      return no(`replica ${their} answers where replica ${expected} should: check the order of \`replicas\``);
+      return no(`replica ${their} answered at the address of replica ${expected}; check the order of \`replicas\``);
     case 'acceptor':
       // The higher id dials, so that a pair never has two connections.
       if (their > own.replica) return null;
-      return no(`replica ${their} has no business to dial replica ${own.replica}: check the order of \`replicas\``);
+      return no(
+        `replica ${their} dialled replica ${own.replica}, but only the higher id dials; check the order of \`replicas\``,
+      );
     default:
       return unreachable(side);
   }

@@ -60,7 +60,11 @@ export class PeerLink {
     this.queueBytesMax = options.queueBytesMax;
     this.handshake = new PeerHandshake(options.handshake);
     this.deadline = setTimeout(
-      () => this.refuse({ code: 'handshake-timeout', message: 'no introduction in time' }),
+      () =>
+        this.refuse({
+          code: 'handshake-timeout',
+          message: `the handshake did not finish within ${handshakeTimeoutMs} ms`,
+        }),
       handshakeTimeoutMs,
     );
     socket.on('message', (data: Buffer, isBinary: boolean) => this.onMessage(data, isBinary));
@@ -127,7 +131,8 @@ export class PeerLink {
 
   private onMessage(data: Buffer, isBinary: boolean): void {
     if (this.over || this.refusal !== null) return;
-    if (!isBinary) return this.refuse({ code: 'bad-frame', message: 'a text frame; replicas speak binary' });
+    if (!isBinary)
+      return this.refuse({ code: 'bad-frame', message: 'received a text frame; replicas send binary frames' });
     const frame = plainBytes(data);
     if (this.handshake === null) {
       this.confirm();
@@ -159,7 +164,7 @@ export class PeerLink {
 
   private tick(): void {
     if (this.silentTicks >= peerSilentTicksMax) {
-      this.lastError = `silent for ${this.silentTicks} ticks`;
+      this.lastError = `no reply to ${this.silentTicks} pings`;
       return this.socket.terminate();
     }
     this.silentTicks += 1;

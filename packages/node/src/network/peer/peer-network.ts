@@ -179,7 +179,7 @@ export class PeerNetwork implements Network {
     this.closed = true;
     for (const peer of this.peers) {
       clearTimeout(peer.redial);
-      peer.link?.refuse({ code: 'stopping', message: `replica ${this.options.replica} stops` });
+      peer.link?.refuse({ code: 'stopping', message: `replica ${this.options.replica} is stopping` });
     }
     for (const link of this.strangers) link.terminate();
     await new Promise<void>((resolve) => {
@@ -197,11 +197,12 @@ export class PeerNetwork implements Network {
   private onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const refuse = (status: number, why: string): void => {
       if (this.refusalThrottle.shouldLog(why))
-        this.options.journal.write('warn', 'turned away a connection on the peer port', { why });
+        this.options.journal.write('warn', 'refused a connection on the peer port', { why });
       this.options.metrics.countReason('peer_refusals_total', 'stranger');
       refuseUpgrade(socket, status, why);
     };
-    if (request.headers.origin !== undefined) return refuse(403, 'web pages have no business on the peer port');
+    if (request.headers.origin !== undefined)
+      return refuse(403, 'web pages cannot use the peer port; connect to the client port');
     if (isForwarded(request)) {
       const upgrade = { request, socket, head };
       if (!this.forwarding.accept(upgrade)) return refuse(403, 'only a connected replica may forward clients');
@@ -211,7 +212,7 @@ export class PeerNetwork implements Network {
     if (request.url !== path) return refuse(404, 'this port is for the other replicas of the cluster');
     const own = this.options.hello();
     // Every start goes through this: nothing to warn of.
-    if (own === null) return refuseUpgrade(socket, 503, 'this node is reading its directory');
+    if (own === null) return refuseUpgrade(socket, 503, 'this node is still opening its data directory');
     if (this.closed || this.strangers.size >= strangersMax) return refuse(503, 'too many connections at once');
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       const link = this.makeLink(webSocket, 'acceptor', null, own, socket);
@@ -292,7 +293,7 @@ export class PeerNetwork implements Network {
     const { endpoint } = hello;
     this.options.journal.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     // Only the other end can know that the old one is dead: the newest connection is the true one.
-    old?.refuse({ code: 'replaced', message: 'a newer connection of this pair took over' });
+    old?.refuse({ code: 'replaced', message: 'replaced by a newer connection between the same replicas' });
   }
 
   private onEnded(peer: Peer | null, link: PeerLink, why: PeerLinkEnd): void {
@@ -311,7 +312,7 @@ export class PeerNetwork implements Network {
   }
 
   private onFailed(peer: Peer, { refusal, byThem, reason }: PeerLinkEnd): void {
-    const who = byThem ? 'it refuses us: ' : '';
+    const who = byThem ? 'refused by the peer: ' : '';
     peer.problem = refusal === null ? reason : `${who}${refusal.code}: ${refusal.message}`;
     if (refusal === null && peer.link === null && peer.failures >= failuresBeforeWord) this.sayOnce(peer, reason);
     if (!this.closed && peer.replica < this.options.replica) this.redial(peer, reason === 'ECONNREFUSED');
@@ -342,7 +343,7 @@ export class PeerNetwork implements Network {
     const { code, message } = refusal;
     this.options.metrics.countReason('peer_refusals_total', code);
     const fields = { peer: peer?.replica ?? null, code, byThem };
-    const text = byThem ? `a replica refuses this one: ${message}` : `refused a replica: ${message}`;
+    const text = byThem ? `refused by a replica: ${message}` : `refused a replica: ${message}`;
     if (peer === null) {
       if (this.refusalThrottle.shouldLog(text)) this.options.journal.write('error', text, fields);
       return;
@@ -354,6 +355,6 @@ export class PeerNetwork implements Network {
   private sayOnce(peer: Peer, reason: string): void {
     if (!shouldLog(peer, reason)) return;
     const fields = { peer: peer.replica, address: addressText(peer), reason };
-    this.options.journal.write('warn', 'cannot reach a replica; trying on', fields);
+    this.options.journal.write('warn', 'cannot reach a replica; retrying', fields);
   }
 }

@@ -112,11 +112,11 @@ export class WipedPeerCheck {
     const before = this.known[replica] ?? null;
     if (before === null || incarnation > before.incarnation) return null;
     if (incarnation < before.incarnation) {
-      return 'leave it, or empty it and run `kimberlite recover`: another machine has had this identity since';
+      return 'another machine has replaced this replica; keep it stopped, or empty its data directory and run `kimberlite recover`';
     }
     if (view >= before.view) return null;
-    // It travels in a close frame, which has little room: what to do comes first.
-    return `empty it, run \`kimberlite recover\`: its directory is new or an old copy (view ${view}, it was in ${before.view})`;
+    // Must fit a 123-byte close reason.
+    return `data directory is new or stale (view ${view}, was ${before.view}); empty it and run \`kimberlite recover\``;
   }
 
   heard(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
@@ -156,7 +156,7 @@ export class WipedPeerCheck {
         await this.replace(JSON.stringify({ checksum: checksumOf(remembered), ...remembered }));
       } catch (error) {
         // It protects against a mistake of people's; the node does its work without it.
-        this.journal.write('warn', 'cannot keep what the other replicas said of themselves', { error: String(error) });
+        this.journal.write('warn', `cannot save the peer history to ${fileName}; retrying`, { error: String(error) });
         clearTimeout(this.again);
         this.again = setTimeout(() => this.keep(), againMs).unref();
       }
