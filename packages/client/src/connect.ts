@@ -5,23 +5,37 @@ import type { ClientTiming } from './session/limits.ts';
 import type { Notice } from './session/session-types.ts';
 import { awaitsDnsText, lookupWaitMaxMs, platform } from './transport/socket.ts';
 
+/** Options for {@link connect}. */
 export interface ConnectOptions {
-  /** `ws://host:port` of client ports; any of them is enough, the others are learnt. */
+  /**
+   * Client URLs, as `ws://host:port` or `wss://host:port`. One reachable node is enough; the client discovers the
+   * others.
+   */
   readonly endpoints: readonly string[];
-  /** Milliseconds until `connect` gives up; default 5000, plus up to 30,000 of waiting for DNS. */
+  /**
+   * Milliseconds allowed for the first connection. If omitted, up to 30,000 ms of waiting for DNS is allowed on top.
+   * @default 5000
+   */
   readonly connectTimeoutMs?: number;
-  /** Milliseconds of every call without its own; default 30,000. */
+  /**
+   * Milliseconds allowed for each call that does not set its own `timeoutMs`.
+   * @default 30000
+   */
   readonly timeoutMs?: number;
-  /** `auto`: ints are numbers when safe, else bigint. `bigint`: always bigint. */
+  /**
+   * How `int` columns are returned. `'auto'` uses a number for safe integers and a bigint otherwise; `'bigint'` always
+   * uses a bigint.
+   * @default 'auto'
+   */
   readonly ints?: 'auto' | 'bigint';
   /**
-   * Hears what the cluster tells this client unasked, such as that a tenant's quota is nearly used. Each is told once; one
-   * that is lost on the way is not told again. It must not throw.
+   * Receives notices from the cluster, such as a quota that is nearly used. Each is delivered at most once. The
+   * callback must not throw.
    */
   readonly onNotice?: (notice: Notice) => void;
-  /** Gives up on connecting. */
+  /** Aborts connecting. It has no effect once `connect` has resolved. */
   readonly signal?: AbortSignal;
-  /** Pauses and patience in detail; the defaults are meant to be kept. */
+  /** Overrides retry and failure-detection intervals. Most applications should keep the defaults. */
   readonly timing?: Partial<ClientTiming>;
 }
 
@@ -45,8 +59,13 @@ const pageAdvice = (origin: string | null): string =>
     : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}.`;
 
 /**
- * Connects to a cluster. Resolves when any replica has answered, whether or not there is a primary just now;
- * rejects with code `ConnectFailed` when none did in time.
+ * Connects to a cluster. Resolves as soon as any replica answers, even if there is currently no primary.
+ * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, or `Aborted` if the signal fires.
+ * @throws `TypeError` for an invalid endpoint, timeout or signal.
+ * @example
+ * const db = await connect({ endpoints: ['ws://127.0.0.1:7001'] });
+ * const ada = await db.tenant(1).table('patients').get({ id: 1 });
+ * await db.close();
  */
 export async function connect(options: ConnectOptions): Promise<Database> {
   // From plain JavaScript it may be left out, or be a list.

@@ -44,7 +44,7 @@ export {
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
 export type { TransactionBuilder, TransactionTable } from './api/transaction.ts';
 export type { Columns, Found, RowInput } from './api/typed-rows.ts';
-/** What the SDK's methods take and give. The kernel is no dependency of those who use them, so its names are here too. */
+/** Argument and result types, re-exported so that applications need not depend on the kernel. */
 export type {
   Aggregates,
   ChangeFilter,

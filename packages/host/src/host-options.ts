@@ -4,10 +4,11 @@ import type { ChangeFeed, Codec, HeapModel, MemberAddress } from '@kimberlite/wi
 import type { Ports } from './ports.ts';
 import type { DamageStatus } from './monitors/scrub-schedule.ts';
 
+/** Options for `Host`. */
 export interface HostOptions<State> {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
-  /** With how many the cluster was founded; what the directory knows of later changes goes before it. */
+  /** The size of the original group. Membership changes stored in the data directory take precedence. */
   readonly replicaCount: number;
   readonly hasher: Hasher;
   readonly crc32: Crc32;
@@ -15,32 +16,38 @@ export interface HostOptions<State> {
   readonly stateMachine: StateMachine<State> &
     Admission &
     ChangeFeed<State> & { readonly heapModel?: HeapModel<State> };
-  /** Seeds the replica's jitter. Must differ between replicas (pitfall 30). */
+  /** Seeds the replica's jitter. Must differ between replicas, so that their timeouts do not fire together. */
   readonly seed: number;
-  /** 128 bits drawn anew at every boot, as hex. */
+  /** 128 random bits as hex, new for every boot. */
   readonly nonce: string;
   readonly timing?: Partial<Timing>;
   /** For simulations, which need a session table that they can fill. Must be equal on all replicas. */
   readonly sessionLimits?: SessionLimits;
-  /** The disk is read through once in that time, to find damage. Left out: a day. */
+  /**
+   * Seconds for one scrub of the data directory.
+   * @default 86400
+   */
   readonly scrubSeconds?: number;
-  /** Bytes of answers that a client may have waiting; it is told to ask for more of them later. Left out: 16 MiB. */
+  /**
+   * Bytes of unread query results per client, beyond which its queries are refused as overloaded.
+   * @default 16 MiB
+   */
   readonly answerBytesMax?: number;
   readonly ports: Ports;
-  /** Where the members can be reached, as far as the shell has learnt. */
+  /** Returns the known addresses of the members. */
   readonly members: () => readonly MemberAddress[];
   /** Whether the connection to each other member is open. Without it, only timeouts reveal a lost member. */
   readonly connections?: () => ReadonlyMap<number, boolean>;
-  /** The parts of the status row that only the shell knows. */
+  /** Returns the process-level fields of the status row. */
   readonly describe: () => ShellStatus;
 }
 
-/** Says whether a request's body may enter the log; `checksum` is the body's, verified. */
+/** Validates a request body before it enters the log. `checksum` has already been verified against the body. */
 export interface Admission {
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
 }
 
-/** What the shell adds to a replica's status. */
+/** The process-level fields of a replica's status. */
 export interface ShellStatus {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
@@ -49,15 +56,17 @@ export interface ShellStatus {
   readonly version: string;
 }
 
-/** What the log says of its disk. */
+/** Disk usage and damage counts. */
 export interface DiskStatus extends DamageStatus {
   readonly diskUsedBytes: number;
-  /** little: the next file of the log cannot be made. none: writes wait for it. */
+  /** Free disk space. With `little`, the next log file cannot be created; with `none`, writes are waiting for space. */
   readonly diskRoom: 'enough' | 'little' | 'none';
 }
 
+/** The result of `Host.replaceMember`. */
 export type Replaced = Extract<Effect, { readonly type: 'member-replaced' }>['result'];
 
+/** The result of `Host.changeMembers`. */
 export type MembersChanged = Extract<Effect, { readonly type: 'members-changed' }>['result'];
 
 export type HostPhase = 'new' | 'opening' | 'running' | 'stopping' | 'stopped' | 'failed';

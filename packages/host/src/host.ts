@@ -35,9 +35,9 @@ const badFramesPerLine = 1000;
 const monitorIntervalUs = 250_000;
 
 /**
- * One replica put together: its state, its log, its clients. Inputs come from the shell (or the simulator) one at
- * a time; each is handled to completion before the next. Owns the event queue; the replica owns the protocol's
- * state, the log owns the disk, `ClientIntake` owns who is connected.
+ * Connects one replica to its log and clients. The node or simulator supplies inputs, and the host handles each to
+ * completion before the next. The host owns the event queue, the replica the protocol state, the log the disk, and
+ * `ClientIntake` the client connections.
  */
 export class Host<State> {
   phase: HostPhase = 'new';
@@ -63,7 +63,7 @@ export class Host<State> {
   private badPeerFrames = 0;
   /** The last op that was in the log before the boot. */
   private headAtBoot = 0;
-  /** Set when the others go on without this replica for good. */
+  /** True once this replica has been removed from the cluster. */
   removed = false;
 
   constructor(options: HostOptions<State>) {
@@ -139,7 +139,7 @@ export class Host<State> {
     });
   }
 
-  /** A frame from another replica; the shell has checked that the connection is `from`'s. */
+  /** Handles a frame from a peer. The caller must have verified that the connection belongs to `from`. */
   receivePeer(from: ReplicaId, frame: Uint8Array): void {
     if (this.replica === undefined) return;
     const message = this.options.codec.decodePeerMessage(frame);
@@ -179,8 +179,8 @@ export class Host<State> {
   }
 
   /**
-   * Asks the cluster to fence off the machine that was that replica (Table H): whoever asks vouches that it never runs
-   * again. Answered by the primary alone, once the fence and what has to follow it are committed.
+   * Fences off a replica's current incarnation, which the caller guarantees will never run again. Only the primary
+   * accepts this. It replies once the fence and the ops that must follow it are committed.
    */
   replaceMember(replica: number, done: (result: Replaced) => void): void {
     if (this.replica === undefined || this.phase !== 'running') {
@@ -189,7 +189,7 @@ export class Host<State> {
     this.post({ type: 'replace-member', replica, ticket: this.effects.awaitReplaced(done) });
   }
 
-  /** Asks for another group (see `MemberChange`). Answered by the primary alone, once the change is committed. */
+  /** Requests a membership change. Only the primary accepts this, and replies once the change is committed. */
   changeMembers(change: MemberChange, dryRun: boolean, done: (result: MembersChanged) => void): void {
     if (this.replica === undefined || this.phase !== 'running') {
       return done({ ok: false, reason: 'this node is starting or stopping; try again shortly', again: true });
@@ -197,7 +197,7 @@ export class Host<State> {
     this.post({ type: 'change-members', change, ticket: this.effects.awaitChanged(done), dryRun });
   }
 
-  /** Asks the other replicas to take over from this one, which goes on as a backup. */
+  /** Asks another replica to become the primary. This one continues as a backup. */
   transfer(): { readonly ok: true } | { readonly ok: false; readonly reason: string } {
     if (this.replica === undefined || this.phase !== 'running') {
       return { ok: false, reason: 'this node is starting or stopping; try again shortly' };
@@ -224,27 +224,27 @@ export class Host<State> {
     };
   }
 
-  /** A checkpoint of this replica that is being read; null: none is. */
+  /** Returns the progress of loading a checkpoint, or null if none is being loaded. */
   loading(): Loading | null {
     return loadingOf(this.replica);
   }
 
-  /** What this replica waits for that only people can give it, and what they can do; null: nothing. */
+  /** Describes a problem that needs an operator, with its fix. Returns null if there is none. */
   waitsForPeople(): string | null {
     return waitsForPeople(this.replica);
   }
 
-  /** The replica's state, to be looked at and never touched: the simulator's checkers judge by it. */
+  /** Exposes the replica's state, for example to the simulator's checkers. Callers must not modify it. */
   inspect(): Readonly<Replica<State>> | undefined {
     return this.replica;
   }
 
-  /** Who the cluster is, as this replica knows; before it has booted, as it was founded. */
+  /** Returns the latest group that this replica knows, or the original group before it has booted. */
   group(): Group {
     return this.replica?.group ?? foundingGroup(this.options.replicaCount);
   }
 
-  /** What `status` prints for this replica; complete also before it has booted. */
+  /** Returns this replica's row for `kimberlite status`, even before it has booted. */
   statusRow(): StatusRow {
     const status = this.replica === undefined ? undefined : replicaStatus(this.replica);
     const row = statusRow(status, this.diskStatus(), this.group(), this.options);

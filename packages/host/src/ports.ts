@@ -2,21 +2,27 @@ import type { ReplicaId } from '@kimberlite/base';
 import type { Disk, LogMark } from '@kimberlite/log';
 import type { ClockReading, Effect, ReplicaMark, TimerName } from '@kimberlite/vsr';
 
-/** A client's connection as the shell numbers it; never used again after it closed. */
+/** Identifies a client connection. Ids are never reused. */
 export type ConnectionId = number;
 
-/** To the other replicas. Fire and forget: a full or missing connection drops, the protocol sends again. */
+/** Sends frames to peers. A full or missing connection drops them, and the protocol retransmits. */
 export interface Network {
   readonly send: (to: ReplicaId, frame: Uint8Array) => void;
-  /** What a message told of its sender, whose disk has it. Left out where nobody keeps it. */
+  /** Reports the durable incarnation and view of a message's sender. Omit it if no peer history is kept. */
   readonly heard?: (from: ReplicaId, incarnation: number, view: number) => void;
-  /** What was agreed on with that replica: frames to it are of this version. Left out where all speak the same. */
+  /**
+   * Returns the protocol version negotiated with a peer.
+   * @default the codec's newest version
+   */
   readonly versionTo?: (to: ReplicaId) => number;
-  /** By replica: where it is reached, as the log says; empty: as configured. Left out where addresses mean nothing. */
+  /**
+   * Reports the peer addresses in the log, by replica. An empty address means the configured one. Omit it if the
+   * transport has no addresses.
+   */
   readonly meet?: (addresses: readonly string[]) => void;
 }
 
-/** To connected clients. */
+/** Sends frames to connected clients. */
 export interface Clients {
   readonly send: (connection: ConnectionId, frame: Uint8Array) => void;
   /** Bytes that were sent and wait for the client to read them; 0 for a closed connection. */
@@ -30,8 +36,8 @@ export interface Clock {
 }
 
 /**
- * The replica's timers, and the host's own: `space` looks whether a full disk has room again, `scrub` reads on, `watch`
- * looks at all watches.
+ * The replica's timers and the host's own: `space` rechecks a full disk, `scrub` continues the scrub, and `watch`
+ * checks all watches.
  */
 export type HostTimer = TimerName | 'space' | 'scrub' | 'watch';
 
@@ -39,17 +45,17 @@ export type HostTimer = TimerName | 'space' | 'scrub' | 'watch';
 export interface Timers {
   readonly set: (timer: HostTimer, delayMs: number) => void;
   readonly cancel: (timer: HostTimer) => void;
-  /** Runs `turn` after the current input has been handled: where work of one turn is gathered. */
+  /** Runs a callback after the current input, so that the work of one event-loop iteration can be batched. */
   readonly defer: (turn: () => void) => void;
 }
 
-/** Counters and durations by name, in units the name ends with. */
+/** Records counters and gauges. A name ends with its unit. */
 export interface Metrics {
   readonly count: (name: string, by: number) => void;
   readonly gauge: (name: string, value: number) => void;
 }
 
-/** What people should know: becomes a log line. */
+/** The logger for operator messages. It is unrelated to the write-ahead log. */
 export interface Journal {
   readonly write: (
     level: 'debug' | 'info' | 'warn' | 'error',
@@ -59,12 +65,12 @@ export interface Journal {
 }
 
 /**
- * Effects of one op. `isOld`: it was in this replica's log before the boot, so somebody may have been told of it then. More
- * ops are than those of `replay`, which the superblock knew to be committed: it is seldom written.
+ * The effects of one op. `isOld` means that the op was in the log before this boot, so its notifications may already
+ * have been sent. It covers more ops than `replay`, which relies on the superblock's rarely written commit number.
  */
 export type AppliedOp = Extract<Effect, { readonly type: 'apply-effects' }> & { readonly isOld: boolean };
 
-/** What the state machine asked for beyond the reply, for each committed op in order. */
+/** Executes the state machine's effects other than replies, for each committed op in order. */
 export interface AppliedEffects {
   readonly execute: (applied: AppliedOp) => void;
 }
@@ -79,6 +85,7 @@ export interface Heap {
   readonly collect: (done: (liveBytes: number) => void) => void;
 }
 
+/** All I/O of a host. The node and the simulator each implement it. */
 export interface Ports {
   readonly network: Network;
   readonly clients: Clients;
@@ -90,10 +97,13 @@ export interface Ports {
   readonly applied: AppliedEffects;
   /** Without it the host does not guard the heap. */
   readonly heap?: Heap;
-  /** Hears which of the branches worth a test are taken. Left out where nobody counts them. */
+  /** Records which notable branches ran, for test coverage. */
   readonly mark?: (name: ReplicaMark | LogMark) => void;
   /** This replica was removed from the cluster, and has stopped. */
   readonly removed?: () => void;
-  /** The replica cannot go on (broken invariant, failed sync, a bad disk): the process ends, or the simulator says so. */
+  /**
+   * Reports that the replica cannot continue: a broken invariant, failed sync or bad disk. A node exits; the simulator
+   * records the failure.
+   */
   readonly fatal: (error: Error) => void;
 }

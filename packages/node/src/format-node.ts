@@ -25,16 +25,16 @@ import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { StartError } from './start-error.ts';
 
 /**
- * Prepares a node's data directory, once in its life; creates it where it is missing. Rejects with `StartError` when the
- * directory holds anything already: a node that forgot what it acknowledged must not come back under the same identity.
+ * Creates and formats the data directory of a new node. Rejects with `StartError` if it already holds data: a node that
+ * has lost acknowledged writes must not rejoin under the same identity.
  */
 export function formatNode(config: NodeConfig): Promise<void> {
   return prepare(config, initialDurableState(config.checkpointInterval ?? checkpointIntervalOpsDefault));
 }
 
 /**
- * An empty directory under an identity that was used before. The others have fenced off the machine that had it: their
- * answer is `fenced`.
+ * Formats a data directory for a node that replaces a lost replica. `fenced` is the primary's confirmation that the
+ * previous incarnation is fenced off.
  */
 export function formatReplacement(
   config: NodeConfig,
@@ -42,7 +42,7 @@ export function formatReplacement(
     readonly view: number;
     readonly incarnation: number;
     readonly checkpointInterval: number;
-    /** As the primary encoded it, hex; null: the founding group. */
+    /** The hex-encoded membership, or null for the original group. */
     readonly membership: string | null;
   },
 ): Promise<void> {
@@ -50,7 +50,7 @@ export function formatReplacement(
   return prepare(config, replacedDurableState({ ...fenced, membership, replica: config.replica }));
 }
 
-/** An empty directory of a replica that was added to the group. The primary's answer is `added`. */
+/** Formats a data directory for a replica that was added to the group. `added` is the primary's reply. */
 export function formatJoining(
   config: NodeConfig,
   added: { readonly checkpointInterval: number; readonly membership: string },
@@ -67,8 +67,8 @@ function decodeMembership(hex: string): Membership {
 }
 
 /**
- * A directory whose node begins with that checkpoint instead of nothing. The superblock names the checkpoint before it is
- * there: what an interrupted restore leaves does not start as an empty cluster.
+ * Formats a data directory that starts from a checkpoint. The superblock names the checkpoint before it is written, so
+ * an interrupted restore cannot start as an empty cluster.
  */
 export async function formatRestored(config: NodeConfig, { header, content, version }: Foundation): Promise<void> {
   const ref = nameContent(header, content(), nodeHasher);

@@ -8,13 +8,14 @@ import { ListenError } from './network/listen.ts';
 import { StartError } from './start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
 
+/** Options for {@link runNode}. */
 export interface RunOptions {
   readonly config: NodeConfig;
   readonly warnings?: readonly ConfigProblem[];
   readonly pages?: Pages;
-  /** Where the line goes that says the node is up (stdout). */
+  /** Prints a status line, such as the readiness line, usually to stdout. */
   readonly say: (line: string) => void;
-  /** Where it goes why it is not (stderr). */
+  /** Prints a warning or fatal error, usually to stderr. */
   readonly complain: (line: string) => void;
 }
 
@@ -27,8 +28,9 @@ const killAtSignal = 3;
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * One node as a process of its own: runs until it is told to stop, its parent vanishes or the replica cannot go on.
- * Resolves to the exit code: 0 after a stop, 1 when it could not start or had to give up.
+ * Runs a node as this process's main task, until a stop signal, the parent's exit, removal from the cluster or a fatal
+ * error.
+ * @returns The exit code: 0 after a clean stop, 1 after a failure.
  */
 export async function runNode(options: RunOptions): Promise<number> {
   const { config, say, complain } = options;

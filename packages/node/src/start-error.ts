@@ -1,4 +1,4 @@
-/** A node cannot start or a directory cannot be prepared, for a reason the operator can do something about. */
+/** A node cannot start or a directory cannot be formatted, for a reason that the operator can fix. */
 export class StartError extends Error {
   override readonly name = 'StartError';
 }

@@ -35,34 +35,49 @@ import {
 } from './network/node-addresses.ts';
 import { expire } from './platform/expire.ts';
 
+/** Options for {@link startNode}. */
 export interface StartOptions {
   readonly config: NodeConfig;
-  /** What browsers see on the admin port, the dashboard at `/`. */
+  /**
+   * HTML pages that the admin port serves, by path. The dashboard is at `/`.
+   * @default a placeholder page
+   */
   readonly pages?: Pages;
-  /** Default: JSON lines on stderr. */
+  /**
+   * The logger.
+   * @default JSON lines on stderr
+   */
   readonly journal?: Journal;
 }
 
+/** A node whose ports are open. Await `opened` for its replica to start. */
 export interface RunningNode {
-  /** Where it listens; ports that were 0 are known here. */
+  /** The bound client address. As in `peer` and `admin`, port 0 is replaced by the actual port. */
   readonly client: Address;
   readonly peer: Address;
   readonly admin: Address;
-  /** URLs to tell people. */
+  /** The advertised client URL. */
   readonly endpoint: string;
+  /** The advertised admin URL. */
   readonly adminUrl: string;
   readonly journal: Journal;
-  /** Resolves when the log has been read and the replica takes part. Never rejects: see `failed`. */
+  /** Resolves when the log is open and the replica is running. Never rejects; see `failed`. */
   readonly opened: Promise<void>;
-  /** Resolves when the replica was removed from the cluster and is not needed any more. The process should end then. */
+  /** Resolves when the replica has been removed from the cluster. The process should then exit. */
   readonly left: Promise<void>;
-  /** Resolves, with the reason, if the replica cannot continue. The process should end then. */
+  /** Resolves with the error if the replica cannot continue. The process should then exit. */
   readonly failed: Promise<Error>;
-  /** Hands over, closes everything, releases the directory. Bounded by `stopGraceMs` and a little. */
+  /**
+   * Hands over the primary role (waiting up to `stopGraceMs`), closes the ports (up to 2 s) and releases the data
+   * directory.
+   */
   readonly stop: () => Promise<void>;
 }
 
-/** Rejects with `StartError` or `ListenError`, whose messages name the fix. Whatever was opened is closed again. */
+/**
+ * Starts a node in this process. On failure, closes what it opened and rejects with a `StartError` or `ListenError`
+ * that names the fix.
+ */
 export async function startNode(options: StartOptions): Promise<RunningNode> {
   const directory = await openDataDirectory(options.config.dataDir);
   const node = new Node(options, directory);
@@ -77,7 +92,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
 
 /** How much longer than the grace a stop may take to close sockets and files. */
 const closeMaxMs = 2000;
-/** All parts of one node and the wires between them. */
+/** Connects the parts of one node, and starts and stops them. */
 class Node {
   private readonly config: NodeConfig;
   private readonly directory: DataDirectory;

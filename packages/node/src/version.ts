@@ -6,5 +6,5 @@ function readVersion(): string {
   return typeof version === 'string' ? version : '0.0.0';
 }
 
-/** Of this release, for status rows and `--version`. */
+/** The release version, shown in status rows and by `--version`. */
 export const version: string = readVersion();

@@ -2,7 +2,7 @@ import type { WriteOptions } from './call-types.ts';
 import type { Database } from './database.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 
-/** What a large table gets in the background, while writes go on. */
+/** Identifies an index or projection. On a large table it is built in the background while writes continue. */
 export interface Derived {
   readonly tenantId: number;
   readonly kind: 'index' | 'projection';
@@ -13,14 +13,15 @@ const lookMs = 100;
 /** A look at it; one that fails is followed by another. */
 const answerMsMax = 10_000;
 
-/** Whether the command that made it has left rows for later. */
+/** Returns whether the `result` of a `CreateIndex` or `CreateProjection` command reports an unfinished build. */
 export const isBuilding = (result: unknown): boolean =>
   typeof result === 'object' && result !== null && 'state' in result && result.state === 'building';
 
 /**
- * Waits until it has all rows: as long as that takes, or until `untilMs` of the monotonic clock. Rejects where it failed, as a unique
- * index does that meets two rows of the same values: it is of no use then, and keeps nothing unique. Whatever it rejects
- * with, the index or projection was created.
+ * Waits until an index or projection is ready, or no longer exists. A rejection does not undo its creation.
+ * @param untilMs The deadline, as a `performance.now()` value. There is none by default.
+ * @throws `StateTransitionFailed` if the build failed, as when a unique index finds duplicates. A failed index serves
+ * no queries and enforces nothing.
  */
 export async function untilBuilt(
   database: Pick<Database, 'query'>,

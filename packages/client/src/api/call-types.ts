@@ -3,73 +3,138 @@ import type { CallOptions } from '../transport/driver.ts';
 import type { KimberliteError } from '../session/failure.ts';
 import type { resultsOf } from './transaction.ts';
 
+/** Options for any write. Unknown options are rejected. */
 export interface WriteOptions extends CallOptions {
-  /** Makes the command take effect once across clients and restarts, within the documented window. */
+  /**
+   * Makes the write safe to retry, even from another process: the same command with the same key returns the first
+   * outcome, even a rejection. A different command fails with `DuplicateIdempotencyId`.
+   *
+   * A key has at most 128 bytes. A tenant remembers its last 16,384 keys, for a day.
+   */
   readonly idempotencyKey?: string | undefined;
 }
 
-/** When the row is to expire: `ttlMs` after the write, or `expiresAt` (microseconds since 1970; null: never). */
+/**
+ * Options for `Table.insert`. Set `ttlMs` (milliseconds after the write) or `expiresAt` (microseconds since 1970; null
+ * for never) to make the row expire.
+ */
 export interface InsertOptions extends WriteOptions, Expiring {}
 
+/** Options for `Table.update` and `Table.upsert`. */
 export interface RowWriteOptions extends InsertOptions {
-  /** Applies only while the row's `$version` is this (of an upsert, 0: while there is no such row). */
+  /**
+   * Writes only if the row's `$version` equals this value; otherwise fails with `PreconditionFailed`. In an upsert, 0
+   * requires that the row does not exist. An explicit `undefined` is rejected, because it would skip the check.
+   */
   readonly ifVersion?: number;
 }
 
+/** Options for any read. */
 export interface ReadOptions extends CallOptions {
-  /** Default `linearizable`. `local` may be stale; `{ atLeast }` has seen that position. */
+  /**
+   * How current the result must be.
+   * - `'linearizable'`: the primary answers, and the result includes every acknowledged write.
+   * - `{ atLeast: position }`: any replica answers once it has applied that position.
+   * - `'local'`: any replica answers from its own state, which may be stale.
+   * @default 'linearizable'
+   */
   readonly consistency?: 'linearizable' | 'local' | { readonly atLeast: number };
 }
 
+/** Options for `Table.get`. */
 export interface GetOptions extends ReadOptions {
+  /**
+   * The columns to return. May include `$version` and `$expiresAt`.
+   * @default all columns of the table
+   */
   readonly select?: readonly string[];
 }
 
-/** What a command that was applied gives back. */
+/** The result of a committed write. */
 export interface WriteResult {
-  /** Running number of the command; the row's `$version` after it. */
+  /** The command's sequence number in the cluster, and the new `$version` of each row that it wrote. */
   readonly position: number;
-  /** Microseconds since 1970. */
+  /** The cluster's time for the command, in microseconds since 1970. */
   readonly timestamp: number;
+  /** The log entry that holds the command. Several commands can share one. */
   readonly op: number;
-  /** True when the idempotency key had been used before: this is the first outcome again. */
+  /** True if the idempotency key was already used: this is the original result, and nothing was written again. */
   readonly isReplay: boolean;
+  /** Data specific to the command, such as the build state of a new index. */
   readonly result?: unknown;
 }
 
+/** The result of a committed transaction. */
 export interface TransactionResult extends WriteResult {
-  /** What each command gave back, in their order; null for one that gives nothing. */
+  /** The result of each command, in order; null for a command without one. */
   readonly results: ReturnType<typeof resultsOf>;
 }
 
-/** One command of `exec([…])`. */
+/** The result of one command in a list passed to `Database.exec`. Check `ok` first. */
 export type ExecResult =
   | ({ readonly ok: true } & WriteResult)
   | { readonly ok: false; readonly error: KimberliteError };
 
+/** One page of query results. */
 export interface QueryResult<R = Row> {
+  /** The matching rows, or one row per group. */
   readonly rows: readonly R[];
-  /** Present when there may be more rows: pass it to the same query again. */
+  /** Present if there may be more rows. Repeat the query with it to get the next page. */
   readonly cursor?: string;
+  /** The position of the state that was read. Pass it to `watch({ from })` to receive every later change. */
   readonly position: number;
+  /** The cluster's time for that state, in microseconds since 1970. */
   readonly timestamp: number;
+  /** How the query ran. Present with `explain: true`. */
   readonly plan?: Plan;
-  /** Of a `local` read: microseconds since the replica last had all that a primary said was committed; null if it never did. */
+  /**
+   * For a `local` read, microseconds since the replica last had everything that a primary reported as committed; null
+   * if it never had.
+   */
   readonly staleForUs?: number | null;
 }
 
+/** A query on one table or projection. */
 export interface TableQuery {
+  /**
+   * Conditions that must all hold: `eq` (or a bare value), `ne`, `lt`, `lte`, `gt`, `gte`, `in` and `prefix`. Combine
+   * them with `and`, `or` and `not`.
+   * @example { ward: 2, name: { prefix: 'A' } }
+   */
   readonly where?: Where;
-  /** One row for each combination of these columns' values; with `aggregates` alone, one for all rows. */
+  /** Returns one row for each combination of these columns' values. */
   readonly groupBy?: readonly string[];
-  /** Such as `{ n: 'count', total: { sum: 'amount' } }`; also avg, min and max. */
+  /**
+   * Values to compute for each group, by result column: `count`, `sum`, `avg`, `min` or `max`. Without `groupBy`, all
+   * matching rows form one group.
+   * @example { n: 'count', total: { sum: 'amount' } }
+   */
   readonly aggregates?: Aggregates;
+  /**
+   * The columns to return. May include `$version` and `$expiresAt`.
+   * @default all columns of the table
+   */
   readonly select?: readonly string[];
+  /**
+   * The sort order. The primary key breaks ties.
+   * @example ['ward', { column: 'name', direction: 'desc' }]
+   */
   readonly orderBy?: readonly OrderBy[];
+  /**
+   * The maximum number of rows in this page, up to 10,000.
+   * @default 1000
+   */
   readonly limit?: number;
-  /** Of the answer before. Undefined: from the beginning. */
+  /** The `cursor` of the previous page. Omit it for the first page. */
   readonly cursor?: string | undefined;
+  /**
+   * Adds a `plan` to the result, with the index used and the rows examined.
+   * @default false
+   */
   readonly explain?: boolean;
-  /** The rows as they were behind that position, or at that time: ISO 8601, or `{ timestamp }` in microseconds since 1970. */
+  /**
+   * Reads the rows as of a past position (a number) or time (ISO 8601, or `{ timestamp }` in microseconds since 1970).
+   * Fails with `PositionUnavailable` outside the retained history.
+   */
   readonly at?: MomentInput;
 }

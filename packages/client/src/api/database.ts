@@ -30,7 +30,12 @@ function levelOf(consistency: unknown = 'linearizable'): Level {
   throw new KimberliteError(invalidOption(`consistency: ${rule}`));
 }
 
-/** A connected client. Safe to share; calls take effect in the order they are issued. */
+/**
+ * A client of a cluster, returned by `connect`. It reconnects and follows failovers automatically.
+ *
+ * Share one instance across your application. Calls take effect in the order issued, even if you do not await them. A
+ * failed call rejects with a {@link KimberliteError}.
+ */
 export class Database {
   private readonly driver: Driver;
   private readonly ints: 'auto' | 'bigint';
@@ -40,8 +45,16 @@ export class Database {
     this.ints = ints;
   }
 
-  /** Submits one command as the kernel has it, or a list in order: not atomic, and going on after a rejection. */
+  /**
+   * Executes one raw command, and rejects if it fails.
+   * @example
+   * await db.exec({ type: 'Insert', tenantId: 1, table: 'patients', row: { id: 1, name: 'Ada' } });
+   */
   exec(command: CommandInput, options?: WriteOptions): Promise<WriteResult>;
+  /**
+   * Executes raw commands in order and returns one result for each. A failure does not stop or undo the other commands;
+   * use {@link Tenant.transaction} for atomic changes.
+   */
   exec(commands: readonly CommandInput[], options?: CallOptions): Promise<readonly ExecResult[]>;
   async exec(
     commands: CommandInput | readonly CommandInput[],
@@ -61,6 +74,11 @@ export class Database {
     });
   }
 
+  /**
+   * Runs a raw query on a table, projection or system table, and returns one page of rows.
+   * @example
+   * const { rows } = await db.query({ tenantId: 0, table: '$tenants' });
+   */
   query(query: QueryInput, options: ReadOptions = {}): Promise<QueryResult> {
     return this.ask(query, options, false);
   }
@@ -84,7 +102,10 @@ export class Database {
     return found;
   }
 
-  /** Changes of a tenant's tables, or of one, as they commit; see `Table.watch` and `Tenant.watch`. */
+  /**
+   * Watches the committed changes that match a raw filter. `Table.watch` and {@link Tenant.watch} build the filter for
+   * you.
+   */
   watch(filter: ChangeFilter, { from, signal }: WatchOptions = {}): Watch {
     const ask = (query: Query, isBarrier = false): Promise<QueryResult> =>
       this.ask(query, { signal, timeoutMs: isBarrier ? barrierMs : beginMs }, isBarrier);
@@ -98,28 +119,44 @@ export class Database {
     return new Watch(start, show, isSignal(signal) ? signal : undefined);
   }
 
+  /**
+   * Creates a tenant: a namespace for tables, with its own quotas. An omitted quota is unlimited.
+   * @throws `TenantAlreadyExists` if the id is taken.
+   */
   createTenant(tenant: { readonly tenantId: number; readonly name: string } & Quotas, options?: WriteOptions) {
     return this.exec({ type: 'CreateTenant', ...tenant }, options);
   }
 
+  /**
+   * Deletes a tenant and all its data.
+   * @throws `TenantNotFound` if it does not exist.
+   */
   deleteTenant(tenantId: number, options?: WriteOptions): Promise<WriteResult> {
     return this.exec({ type: 'DeleteTenant', tenantId }, options);
   }
 
+  /** Returns a handle for a tenant, without checking that it exists. */
   tenant(tenantId: number): Tenant {
     return new Tenant(this, tenantId);
   }
 
-  /** Asks every replica that can be found; unreachable ones are in it too. */
+  /**
+   * Returns the status of every replica, including unreachable ones.
+   * @param options `timeoutMs` is the time allowed for each endpoint, 1000 ms by default.
+   */
   status(options: { readonly timeoutMs?: number } = {}): Promise<ClusterStatus> {
     return clusterStatus(this.driver.look().endpoints, options);
   }
 
-  /** Calls that are pending fail: `not-applied` if they were never sent, else `unknown`. */
+  /**
+   * Closes the connections and ends all watches. Pending calls fail with `Closed`; a write that was already sent may
+   * have the outcome `unknown`.
+   */
   close(): Promise<void> {
     return this.driver.close();
   }
 
+  /** Closes the client at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

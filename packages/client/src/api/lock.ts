@@ -7,8 +7,16 @@ import type { TransactionTable } from './transaction.ts';
 // A lock is a row that expires, with the name as its key: whoever inserts it has the lock, and keeps it by giving it more
 // time. The position of that insert is the fencing token.
 
+/**
+ * Options for {@link Tenant.lock}. `timeoutMs` bounds the whole wait, and is 30,000 ms by default regardless of the
+ * client's setting.
+ */
 export interface LockOptions extends CallOptions {
-  /** Milliseconds for which the lock outlives a holder that is gone; default 10,000. It is renewed three times as often. */
+  /**
+   * Milliseconds for which the lock lasts without a renewal, at least 1000. The SDK renews it after a third of this
+   * time.
+   * @default 10000
+   */
   readonly ttlMs?: number;
 }
 
@@ -54,13 +62,14 @@ function inBackground(work: () => void, afterMs: number): Timer {
 }
 
 /**
- * A lock that is held, for as long as `lost` says nothing. That signal comes too late for a holder whose process or machine
- * stood still: what is sure is the token. Give it to whatever the lock protects, and have that refuse any lower than the
- * highest it has seen.
+ * An acquired lock, returned by {@link Tenant.lock}. It renews itself until it is released or lost.
+ *
+ * A paused process can resume after losing the lock and before {@link lost} fires. To guarantee exclusion, pass
+ * {@link token} to the protected resource, which must refuse any token lower than the highest it has seen.
  */
 export class Lock {
   readonly name: string;
-  /** Greater than that of every earlier holder. */
+  /** The fencing token. It is greater than the token of every earlier holder. */
   readonly token: number;
   private readonly tenant: Tenant;
   private readonly holder: string;
@@ -72,7 +81,7 @@ export class Lock {
   /** Given back for certain, or lost. */
   private isOver = false;
 
-  /** `sinceMs`: when it was asked for, by `performance.now()`. */
+  /** Use {@link Tenant.lock} instead. `sinceMs` is the `performance.now()` value at which the lock was requested. */
   constructor(
     tenant: Tenant,
     of: { readonly name: string; readonly holder: string; readonly token: number; readonly ttlMs: number },
@@ -86,12 +95,18 @@ export class Lock {
     this.confirmed(sinceMs);
   }
 
-  /** Fires once the lock is not, or may no longer be, this holder's; the reason says why. Not after `release`. */
+  /**
+   * Aborts when the lock is lost or may have been; its `reason` gives the cause. It does not fire after
+   * {@link release}.
+   */
   get lost(): AbortSignal {
     return this.losing.signal;
   }
 
-  /** Gives the lock back. Rejects when that could not be said: then try again, or it expires by itself. */
+  /**
+   * Stops renewing the lock and releases it. Does nothing if it is already released or lost. If the call rejects, retry
+   * it or let the lock expire.
+   */
   async release(options?: CallOptions): Promise<void> {
     if (this.isOver) return;
     this.end();
@@ -103,6 +118,7 @@ export class Lock {
     this.isOver = true;
   }
 
+  /** Releases the lock at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }

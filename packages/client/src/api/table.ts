@@ -16,7 +16,8 @@ import type {
 import type { Database } from './database.ts';
 
 /**
- * One table. Rows and keys are plain objects of column name to value, or of the type that was given: `table<Patient>('patients')`.
+ * A handle for one table, returned by `Tenant.table`. Rows and keys are plain objects that map column names to values.
+ * A failed call rejects with a {@link KimberliteError}.
  */
 export class Table<R extends object = Row, New extends object = RowInput<R>> {
   readonly tenantId: number;
@@ -29,27 +30,52 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     this.name = name;
   }
 
+  /**
+   * Inserts a row. An omitted column takes its default, or null if it is nullable.
+   * @throws `DuplicateKey` if a row has that primary key.
+   * @example
+   * const { position } = await patients.insert({ id: 1, name: 'Ada' });
+   */
   insert(row: New, options?: InsertOptions): Promise<WriteResult> {
     return this.database.exec({ type: 'Insert', ...this.names(), row: asRow(row), ...expiry(options) }, options);
   }
 
-  /** Changes columns outside the primary key of a row that exists. */
+  /**
+   * Changes some columns of an existing row. The row keeps its expiry unless the options set one.
+   * @param key Every column of the primary key.
+   * @param set The new values. Primary key columns cannot change.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
+   * @example
+   * await patients.update({ id: 1 }, { ward: 2 }, { ifVersion: position });
+   */
   update(key: Columns<R>, set: Columns<R>, options?: RowWriteOptions): Promise<WriteResult> {
     const change = { key: asRow(key), set: asRow(set), ...version(options), ...expiry(options) };
     return this.database.exec({ type: 'Update', ...this.names(), ...change }, options);
   }
 
-  /** Inserts the row, or replaces all of it. */
+  /**
+   * Inserts a row, or replaces the entire row with that primary key, including its expiry.
+   * @throws `PreconditionFailed` if `ifVersion` does not match.
+   */
   upsert(row: New, options?: RowWriteOptions): Promise<WriteResult> {
     const change = { row: asRow(row), ...version(options), ...expiry(options) };
     return this.database.exec({ type: 'Upsert', ...this.names(), ...change }, options);
   }
 
+  /**
+   * Deletes the row with this primary key.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
+   */
   delete(key: Columns<R>, options?: WriteOptions & { readonly ifVersion?: number }): Promise<WriteResult> {
     return this.database.exec({ type: 'Delete', ...this.names(), key: asRow(key), ...version(options) }, options);
   }
 
-  /** The row with this primary key, or null. `select` may name `$version`. */
+  /**
+   * Returns the row with this primary key, or null if there is none.
+   * @throws `InvalidCommand` if the key is empty or matches several rows.
+   * @example
+   * const ada = await patients.get({ id: 1 }, { select: ['name', '$version'] });
+   */
   async get<const Options extends GetOptions = Default>(
     key: Columns<R>,
     options?: Options & Only<Options, GetOptions>,
@@ -69,6 +95,13 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     throw new KimberliteError(invalidOption(`key: ${rule}`));
   }
 
+  /**
+   * Returns one page of matching rows, up to 1,000 by default. If the result has a `cursor`, repeat the query with it
+   * for the next page.
+   * @throws `QueryTooExpensive` if the query reaches its work limit without a result; an index usually helps.
+   * @example
+   * const { rows, cursor } = await patients.query({ where: { ward: 2 }, orderBy: ['name'], limit: 50 });
+   */
   async query<const Query extends TableQuery = Default>(
     query?: Query & Only<Query, TableQuery>,
     options?: ReadOptions,
@@ -80,8 +113,13 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   }
 
   /**
-   * Changes of its rows as they commit: `for await (const change of table.watch({ from }))`. Without `from`, those of calls
-   * issued from now on. Goes on by itself after a reconnect or a failover; `Resync` says that it cannot without a gap.
+   * Watches the table's committed changes, resuming automatically after a reconnect or failover. Iteration throws
+   * `Resync` if changes would be skipped.
+   * @example
+   * const { rows, position } = await patients.query();
+   * for await (const { change, before, after } of patients.watch({ from: position })) {
+   *   console.log(change, before, after);
+   * }
    */
   watch({ where, ...options }: TableWatchOptions = {}): Watch<R> {
     const watch: Watch<object> = this.database.watch(

@@ -8,7 +8,7 @@ import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from '
 import type { Database } from './database.ts';
 import { Table } from './table.ts';
 
-/** One tenant's tables. */
+/** A handle for one tenant's tables, transactions and locks, returned by {@link Database.tenant}. */
 export class Tenant {
   readonly tenantId: number;
   private readonly database: Database;
@@ -18,6 +18,13 @@ export class Tenant {
     this.tenantId = tenantId;
   }
 
+  /**
+   * Creates a table. Column types are `int`, `float`, `text`, `bool`, `bytes`, `timestamp` and `json`. A trailing `?`
+   * makes a column nullable.
+   * @throws `TableAlreadyExists` if a table or projection has that name.
+   * @example
+   * await clinic.createTable('patients', { columns: { id: 'int', name: 'text', ward: 'int?' }, primaryKey: ['id'] });
+   */
   createTable(
     table: string,
     schema: { readonly columns: Readonly<Record<string, ColumnInput>>; readonly primaryKey: readonly string[] },
@@ -27,12 +34,18 @@ export class Tenant {
     return this.database.exec({ type: 'CreateTable', tenantId, table, ...schema }, options);
   }
 
-  /** Adds columns that take null or have a default, renames and drops some: all at once, and no row is rewritten. */
+  /**
+   * Adds, renames and drops columns atomically, without rewriting rows. A column that an index or projection uses
+   * cannot be renamed or dropped.
+   */
   alterTable(
     table: string,
     changes: {
+      /** New columns. Each must be nullable or have a default. */
       readonly add?: Readonly<Record<string, ColumnInput>>;
+      /** Maps current column names to new ones. */
       readonly rename?: Readonly<Record<string, string>>;
+      /** The columns to remove. */
       readonly drop?: readonly string[];
     },
     options?: WriteOptions,
@@ -40,11 +53,23 @@ export class Tenant {
     return this.database.exec({ type: 'AlterTable', tenantId: this.tenantId, table, ...changes }, options);
   }
 
+  /**
+   * Deletes a table and all its rows.
+   * @throws `TableNotFound` if it does not exist.
+   */
   dropTable(table: string, options?: WriteOptions): Promise<WriteResult> {
     return this.database.exec({ type: 'DropTable', tenantId: this.tenantId, table }, options);
   }
 
-  /** Resolves once it has all rows, and rejects where two of them break a unique one: see `untilBuilt`. */
+  /**
+   * Creates an index and waits until it is built. The build has no time limit unless you pass `timeoutMs`, and
+   * continues if you stop waiting.
+   * @throws `IndexAlreadyExists` if any table of the tenant has an index of that name.
+   * @throws `UniqueViolation`, or `StateTransitionFailed` from a background build, if existing rows violate `unique`.
+   * Drop a failed index before you create it again.
+   * @example
+   * await clinic.createIndex('patients', 'by_ward', { columns: ['ward'] });
+   */
   async createIndex(
     table: string,
     index: string,
@@ -60,16 +85,26 @@ export class Tenant {
     return done;
   }
 
+  /**
+   * Deletes an index.
+   * @throws `IndexNotFound` if it does not exist.
+   */
   dropIndex(index: string, options?: WriteOptions): Promise<WriteResult> {
     return this.database.exec({ type: 'DropIndex', tenantId: this.tenantId, index }, options);
   }
 
-  /** Changes of all its tables as they commit, from the position `from` on or from now on. */
+  /** Watches the committed changes of all the tenant's tables. See {@link Table.watch}. */
   watch(options?: WatchOptions): Watch {
     return this.database.watch({ tenantId: this.tenantId, table: null }, options);
   }
 
-  /** A view of one table, grouped and reckoned, that is kept up with every write. Query it like a table, as soon as this resolves. */
+  /**
+   * Creates a projection: a materialized aggregate of one table that every write keeps current. Waits for the build as
+   * {@link createIndex} does. Query it like a table.
+   * @example
+   * await clinic.createProjection('per_ward', { table: 'patients', groupBy: ['ward'], aggregates: { n: 'count' } });
+   * const { rows } = await clinic.table('per_ward').query();
+   */
   async createProjection(
     projection: string,
     of: {
@@ -89,18 +124,29 @@ export class Tenant {
     return done;
   }
 
+  /**
+   * Deletes a projection. Its source table is unchanged.
+   * @throws `ProjectionNotFound` if it does not exist.
+   */
   dropProjection(projection: string, options?: WriteOptions): Promise<WriteResult> {
     return this.database.exec({ type: 'DropProjection', tenantId: this.tenantId, projection }, options);
   }
 
-  /** The rows of `$tables`: what tables there are, with their columns. */
+  /** Lists the tenant's tables with their columns, as rows of the system table `$tables`. */
   async tables(options?: ReadOptions): Promise<readonly Row[]> {
     return (await this.database.query({ tenantId: this.tenantId, table: '$tables' }, options)).rows;
   }
 
   /**
-   * Changes rows of this tenant, all of them or none: `build` notes down what must hold and what is to be done, and one
-   * command is sent. Of a rejection `details.at` says which part it is about, such as `if[0]` or `commands[2]`.
+   * Changes rows of this tenant atomically. On rejection nothing changes, and the error's `details.at` names the
+   * failing part, such as `if[0]` or `commands[2]`.
+   * @param build Records up to 256 preconditions and 256 writes, which are sent as one command. It must be synchronous:
+   * read first, and guard what you read with `ifVersion`.
+   * @example
+   * await clinic.transaction((tx) => {
+   *   tx.require({ table: 'patients', key: { id: 2 } });
+   *   tx.table('patients').delete({ id: 1 }).insert({ id: 3, name: 'Ada' });
+   * });
    */
   async transaction(build: (tx: TransactionBuilder) => void, options?: WriteOptions): Promise<TransactionResult> {
     const done = await this.database.exec(buildTransaction(this.tenantId, build), options);
@@ -108,16 +154,23 @@ export class Tenant {
   }
 
   /**
-   * `table<Patient>('patients')` types its rows; that the table has these columns is the caller's word. A second type is for rows to
-   * insert, where that differs: columns with a default may be left out.
+   * Returns a handle for a table or projection, without checking that it exists.
+   * @typeParam R The row type. It is not checked against the table's schema.
+   * @typeParam New The type of inserted rows. Pass it to make columns with defaults optional.
+   * @example
+   * const patients = clinic.table<Patient>('patients');
    */
   table<R extends object = Row, New extends object = RowInput<R>>(table: string): Table<R, New> {
     return new Table(this.database, this.tenantId, table);
   }
 
   /**
-   * Waits until nobody has the lock of that name, and takes it: `timeoutMs` says how long. It renews itself until it is
-   * released or lost. Read what `Lock` says of its token before you rely on it.
+   * Acquires a named lock, waiting up to `timeoutMs` (30,000 ms by default). The lock renews itself until it is
+   * released or lost. Only its fencing token guarantees exclusion; see {@link Lock}.
+   * @throws `Timeout` if the lock is not acquired in time.
+   * @example
+   * await using lock = await clinic.lock('nightly-report');
+   * await storage.write(report, { fencingToken: lock.token });
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this, name, options);

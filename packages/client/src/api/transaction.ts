@@ -7,7 +7,9 @@ type IfVersion = { readonly ifVersion?: number };
 /** When the row is to expire, as of the commands by themselves. */
 type Written = IfVersion & Expiring;
 
-/** A table within a transaction. Everything here is noted down and sent with the whole. */
+/**
+ * Records a transaction's writes to one table. The methods can be chained; nothing is sent until the callback returns.
+ */
 export class TransactionTable<R extends object = Row> {
   private readonly table: string;
   private readonly add: (command: RowCommandInput) => void;
@@ -17,20 +19,22 @@ export class TransactionTable<R extends object = Row> {
     this.add = add;
   }
 
+  /** Inserts a row. The transaction fails if a row has that primary key. */
   insert(row: RowInput<R>, options: Expiring = {}): this {
     return this.note({ type: 'Insert', table: this.table, row: row as Row, ...options });
   }
 
-  /** Changes columns outside the primary key of a row that exists. */
+  /** Changes columns outside the primary key. The transaction fails if the row does not exist. */
   update(key: Columns<R>, set: Columns<R>, options: Written = {}): this {
     return this.note({ type: 'Update', table: this.table, key: key as Row, set: set as Row, ...options });
   }
 
-  /** Inserts the row, or replaces all of it. `ifVersion` 0: only while there is no such row. */
+  /** Inserts a row, or replaces the entire row. `ifVersion: 0` requires that the row does not exist. */
   upsert(row: RowInput<R>, options: Written = {}): this {
     return this.note({ type: 'Upsert', table: this.table, row: row as Row, ...options });
   }
 
+  /** Deletes a row. The transaction fails if the row does not exist. */
   delete(key: Columns<R>, options: IfVersion = {}): this {
     return this.note({ type: 'Delete', table: this.table, key: key as Row, ...options });
   }
@@ -41,19 +45,25 @@ export class TransactionTable<R extends object = Row> {
   }
 }
 
-/** What a transaction requires and does, collected by the function given to `tenant.transaction`. */
+/** Records a transaction's preconditions and writes. It is valid only inside the callback of `Tenant.transaction`. */
 export class TransactionBuilder {
   private readonly conditions: Precondition[] = [];
   private readonly commands: RowCommandInput[] = [];
   private isClosed = false;
 
-  /** The transaction takes effect only while this holds of a row: that it exists, or `exists: false`, `version`, `where`. */
+  /**
+   * Requires that a row exists, or that it satisfies `exists: false`, `version` or `where`. Otherwise the transaction
+   * fails with `PreconditionFailed`.
+   * @example
+   * tx.require({ table: 'patients', key: { id: 1 }, where: { ward: 2 } });
+   */
   require(condition: Precondition): this {
     this.assertOpen();
     this.conditions.push(condition);
     return this;
   }
 
+  /** Returns a handle that records writes to a table of this tenant. */
   table<R extends object = Row>(table: string): TransactionTable<R> {
     return new TransactionTable(table, (command) => {
       this.assertOpen();
@@ -61,7 +71,10 @@ export class TransactionBuilder {
     });
   }
 
-  /** The one command it all comes to. Nothing can be added afterwards: it would silently be left out. */
+  /**
+   * Returns the recorded command. The SDK calls this after the callback. Later additions throw, because they would not
+   * be sent.
+   */
   close(tenantId: number): CommandInput {
     this.isClosed = true;
     return { type: 'Transaction', tenantId, if: this.conditions, commands: this.commands };

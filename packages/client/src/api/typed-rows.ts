@@ -9,14 +9,14 @@ type Nullable<R> = { [K in keyof R]: null extends R[K] ? K : never }[keyof R];
 /** True for `Row`, whose columns are not known. */
 type IsOpen<R> = string extends keyof R ? true : false;
 
-/** A row to write: columns that take null may be left out. */
+/** A row to insert: `R` with its nullable columns optional. */
 export type RowInput<R> = R extends unknown
   ? IsOpen<R> extends true
     ? Row
     : Plain<Omit<R, Nullable<R>> & { [K in Nullable<R>]?: R[K] }>
   : never;
 
-/** Some of the columns: a key, or what is to be set. */
+/** A subset of the columns of `R`, used for keys and updates. */
 export type Columns<R> = R extends unknown ? (IsOpen<R> extends true ? Row : Partial<R>) : never;
 
 type Selected<R, Name> = {
@@ -40,7 +40,10 @@ type Choosing<Query> = {
   [K in keyof Query & ('select' | 'groupBy' | 'aggregates')]: Query[K] extends undefined ? never : K;
 }[keyof Query & ('select' | 'groupBy' | 'aggregates')];
 
-/** A row as a query with these options gives it back. Where they are not known before it runs, neither are its columns. */
+/**
+ * The row type that a query returns: `R`, narrowed by `select`. It is an untyped `Row` for aggregates, or if the
+ * columns are not known at compile time.
+ */
 export type Found<R, Query> =
   IsOpen<R> extends true
     ? Row

@@ -1,34 +1,35 @@
 import type { KernelErrorCode } from '@kimberlite/kernel';
 
-/** What can go wrong besides a rejection by the state machine. */
+/** Codes for failures other than a rejection of the command or query itself. */
 export type ClientErrorCode =
-  /** The call's time was over. */
+  /** The call exceeded `timeoutMs`. */
   | 'Timeout'
   /** The caller's AbortSignal fired. */
   | 'Aborted'
-  /** The client, or the primary, has too much to do. */
+  /** A queue in the client or the primary is full. */
   | 'Overloaded'
-  /** The primary's disk has no room: reads are answered, writes once there is some. */
+  /** The primary's disk is full. Reads continue, and writes resume when there is space. */
   | 'DiskFull'
-  /** The session fell out of the cluster's table while the call was in flight. */
+  /** The cluster evicted the session while the call was in flight. */
   | 'SessionEvicted'
   /** The client was closed. */
   | 'Closed'
-  /** One command or query is larger than a request may be. */
+  /** One command or query exceeds the request size limit. */
   | 'RequestTooLarge'
   /** No endpoint answered in time. */
   | 'ConnectFailed'
-  /** A watch cannot go on without a gap: what comes next is not kept any more, or the cluster was restored. */
+  /** A watch cannot continue without a gap: the next changes are no longer retained, or the cluster was restored. */
   | 'Resync'
-  /** The other side said something that makes no sense. */
+  /** The node's reply was invalid or unexpected. */
   | 'ProtocolError';
 
+/** Every value of {@link KimberliteError.code}. */
 export type ErrorCode = KernelErrorCode | ClientErrorCode;
 
-/** Whether a failed call may still have changed something. Of a query it is always `not-applied`. */
+/** Whether a failed call may have changed data. It is always `not-applied` for a query. */
 export type CallOutcome = 'not-applied' | 'unknown';
 
-/** A failure as plain data; the shell throws it as a `KimberliteError`. */
+/** The fields of a {@link KimberliteError} as plain data. */
 export interface CallFailure {
   readonly code: ErrorCode;
   readonly message: string;
@@ -37,7 +38,7 @@ export interface CallFailure {
   readonly outcome: CallOutcome;
   /** Position of the rejected command. */
   readonly position?: number;
-  /** What the state machine says beyond the message, such as `table` or `actualVersion`. */
+  /** Fields specific to the code, such as `table` or `actualVersion`. */
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
@@ -51,15 +52,28 @@ export const failure = (code: ClientErrorCode, outcome: CallOutcome, message: st
 });
 
 /**
- * What every failed call rejects with. `code` is stable; `outcome` says whether the command certainly was not
- * applied or may have been, and may still be.
+ * The error of a failed call. Branch on `code`; the wording of `message` can change between releases.
+ * @example
+ * try {
+ *   await patients.insert({ id: 1, name: 'Ada' });
+ * } catch (error) {
+ *   if (!(error instanceof KimberliteError && error.code === 'DuplicateKey')) throw error;
+ * }
  */
 export class KimberliteError extends Error {
   override readonly name = 'KimberliteError';
+  /** The kind of failure. Codes are stable across releases. */
   readonly code: ErrorCode;
+  /** True if the same call may succeed later, and repeating it cannot apply it twice. */
   readonly retryable: boolean;
+  /**
+   * `not-applied` if this call changed nothing. `unknown` if the write may have taken effect, or still may; use an
+   * `idempotencyKey` to make such writes safe to retry.
+   */
   readonly outcome: CallOutcome;
+  /** The position at which the cluster rejected the command; null for other failures. */
   readonly position: number | null;
+  /** Fields specific to the code, such as `table` or `actualVersion`. */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor(from: CallFailure) {
@@ -71,7 +85,7 @@ export class KimberliteError extends Error {
     this.details = from.details ?? {};
   }
 
-  /** The form `--json` prints. */
+  /** Returns the error as the CLI's `--json` prints it, with `details` merged into the top level. */
   toJSON(): Readonly<Record<string, unknown>> {
     const { code, message, outcome, retryable } = this;
     return { ...this.details, code, message, outcome, retryable };

@@ -38,35 +38,73 @@ export const endpointsMax = 64;
 assert(requestsGatheringMax <= requestsInFlightMax, 'gathering starts below the window');
 assert(commandsPerRequestMax <= pendingCallsMax, 'a whole batch may wait');
 
-/** Milliseconds, all of them. */
+/** Retry and failure-detection intervals, in milliseconds. */
 export interface ClientTiming {
-  /** A call without its own `timeoutMs`. */
+  /**
+   * The timeout of a call that does not set `timeoutMs`.
+   * @default 30000
+   */
   readonly callTimeoutMs: number;
-  /** From dialling to the open connection, and as long again to the welcome; then the endpoint counts as unreachable. */
+  /**
+   * Time allowed to open a connection, and again for its handshake, before the endpoint counts as unreachable.
+   * @default 1000
+   */
   readonly greetingTimeoutMs: number;
-  /** Something is in flight and the connection has said nothing for this long: another endpoint is asked. */
+  /**
+   * Time without a reply to a pending call before the client also tries another endpoint.
+   * @default 300
+   */
   readonly silenceMs: number;
-  /** A request or query that has arrived and is not answered is sent again on the same connection; doubles each time. */
+  /**
+   * Delay before a delivered but unanswered request is resent on the same connection. It doubles with each attempt.
+   * @default 400
+   */
   readonly resendMs: number;
+  /**
+   * The upper bound on the resend delay.
+   * @default 8000
+   */
   readonly resendMaxMs: number;
-  /** How long a connection to a replica that is not the primary is kept in the hope of news before the next is tried. */
+  /**
+   * Time to wait for a backup to report a new primary before trying the next endpoint.
+   * @default 200
+   */
   readonly dwellMs: number;
-  /** Pause before an endpoint that failed is dialled again; doubles each time, with jitter. */
+  /**
+   * Delay before reconnecting to a failed endpoint. It doubles with each attempt, with jitter.
+   * @default 20
+   */
   readonly redialMs: number;
+  /**
+   * The upper bound on the reconnect delay, before jitter.
+   * @default 1000
+   */
   readonly redialMaxMs: number;
-  /** Longest pause after a refusal that says the cluster is changing its view or starting. */
+  /**
+   * The longest retry delay while the cluster is starting or changing its view.
+   * @default 25
+   */
   readonly unsettledMs: number;
   /**
-   * A connection to the primary that has been quiet this long with something in flight may itself be dead. With a large
-   * request it may be quiet for as long as a slow line takes to carry that.
+   * Time without a reply to a pending call before the connection to the primary is presumed dead. Large requests get
+   * extra time for slow networks.
+   * @default 2000
    */
   readonly deadLinkMs: number;
-  /** Longest wait a refusal may impose. */
+  /**
+   * The longest retry delay after any refusal.
+   * @default 2000
+   */
   readonly pauseMaxMs: number;
-  /** The primary's disk has been full so long: nobody with room is going to take over, and calls are told at once. */
+  /**
+   * Time to wait for another replica to replace a primary whose disk is full. After that, writes fail at once with
+   * `DiskFull`.
+   * @default 3000
+   */
   readonly diskFullMs: number;
 }
 
+/** The default for each {@link ClientTiming} interval. */
 export const defaultTiming: ClientTiming = {
   callTimeoutMs: 30_000,
   greetingTimeoutMs: 1_000,

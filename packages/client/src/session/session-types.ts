@@ -4,33 +4,36 @@ import type { ClientCodec, MemberAddress, TypedAnswer } from '@kimberlite/wire/c
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';
 
-/** Number of a call, chosen by the shell; never used twice. */
+/** Identifies a call. The caller chooses it and must not reuse it. */
 export type CallId = number;
-/** Number of a connection, chosen by the session; never used twice. */
+/** Identifies a connection. The session chooses it and never reuses it. */
 export type ConnectionNumber = number;
 
+/** The consistency level of a read. */
 export type Level =
   | { readonly type: 'linearizable' }
   | { readonly type: 'at-least'; readonly position: number }
   | { readonly type: 'local' };
 
+/** Options for `createClientSession`. */
 export interface SessionOptions {
   /** `ws://host:port`, at least one. */
   readonly endpoints: readonly string[];
-  /** Random, 128 bits, never used by another client or an earlier run of this one (pitfall 7). */
+  /** A random 128-bit id. It must differ from that of every other client, including earlier runs of this one. */
   readonly client: ClientId;
   readonly codec: ClientCodec;
   readonly hasher: Hasher;
-  /** For jitter; advanced by the session. */
+  /** The source of jitter. The session advances it. */
   readonly random: RandomState;
   readonly timing?: Partial<ClientTiming>;
   /**
-   * The shell can dial `ws://host:port/?replica=N`, which reaches a replica through another node.
+   * Whether the transport can dial `ws://host:port/?replica=N`, which reaches a replica through another node.
    * @default false
    */
   readonly forwarding?: boolean;
 }
 
+/** An event for {@link ClientSession.step}. */
 export type SessionInput =
   /** One command, packed by `encodeCommand`. */
   | { readonly type: 'command'; readonly call: CallId; readonly packed: Uint8Array; readonly timeoutMs?: number }
@@ -41,50 +44,54 @@ export type SessionInput =
       readonly packed: Uint8Array;
       readonly level: Level;
       readonly timeoutMs?: number;
-      /** Commands behind it wait for its answer: one that has to be asked again sees none of them. */
+      /** Holds back later commands until this query is answered, so that it cannot see them even if it is resent. */
       readonly isBarrier?: boolean;
     }
-  /** The caller no longer wants to wait. A `flush` follows: nothing is sent in between, which may be given up next. */
+  /**
+   * Cancels a call. Follow it with `flush`; it sends nothing itself, so that several calls can be cancelled together.
+   */
   | { readonly type: 'abort'; readonly call: CallId }
-  /** The end of a turn in which calls were made or given up: what waits may go out. */
+  /** Sends queued calls. Issue it after each event-loop iteration that made or cancelled calls. */
   | { readonly type: 'flush' }
   | { readonly type: 'connected'; readonly connection: ConnectionNumber }
-  /** Also the answer to a dial that failed. Not after a `disconnect` the session asked for. */
+  /** A connection closed or failed to open. Omit it after a `disconnect` output. */
   | { readonly type: 'disconnected'; readonly connection: ConnectionNumber; readonly reason: string }
   | { readonly type: 'frame'; readonly connection: ConnectionNumber; readonly frame: Uint8Array }
-  /** Nothing but time has passed. */
+  /** Advances timeouts and retries. */
   | { readonly type: 'tick' }
   | { readonly type: 'close' };
 
+/** How a call ended: with a command's outcome, a query's answer or a failure. */
 export type CallResult =
   | { readonly type: 'outcome'; readonly outcome: Extract<Outcome, { ok: true }> }
   | { readonly type: 'answer'; readonly answer: TypedAnswer; readonly op: number; readonly staleForUs: number | null }
   | { readonly type: 'failure'; readonly failure: CallFailure };
 
-/** Something that the cluster tells a client unasked. */
+/** An unsolicited message from the cluster, passed to `onNotice`. */
 export interface Notice {
-  /** Such as `QuotaNearlyUsed`. */
+  /** The kind of notice, such as `QuotaNearlyUsed`. */
   readonly code: string;
-  /** For people. */
+  /** A human-readable description. */
   readonly message: string;
-  /** Of the command that it is about. */
+  /** The position of the command that caused the notice. */
   readonly position: number;
 }
 
+/** An action or result for the caller of {@link ClientSession.step} to handle. */
 export type SessionOutput =
   | { readonly type: 'connect'; readonly connection: ConnectionNumber; readonly endpoint: string }
   | { readonly type: 'disconnect'; readonly connection: ConnectionNumber }
   | { readonly type: 'send'; readonly connection: ConnectionNumber; readonly frame: Uint8Array }
   | { readonly type: 'settled'; readonly call: CallId; readonly result: CallResult }
-  /** The first welcome from anybody. */
+  /** The first handshake with any node has completed. */
   | { readonly type: 'welcomed' }
   | { readonly type: 'notice'; readonly notice: Notice };
 
-/** What a session knows, for status displays and errors. */
+/** A snapshot of a session, for status displays and errors. */
 export interface SessionView {
   readonly endpoints: readonly string[];
   readonly members: readonly MemberAddress[];
-  /** The cluster this client belongs to, once it has met it. */
+  /** The cluster id; null before the first handshake. */
   readonly cluster: ClusterId | null;
   /** Endpoint of the connection that requests go to, or null. */
   readonly connectedTo: string | null;
@@ -93,14 +100,16 @@ export interface SessionView {
   readonly registered: boolean;
   /** Calls that wait or are in flight. */
   readonly pending: number;
-  /** The last thing each endpoint that failed said, newest last. */
+  /** The latest error of each failing endpoint. */
   readonly troubles: readonly string[];
 }
 
+/** The client protocol as a pure state machine. The caller provides sockets and time. */
 export interface ClientSession {
-  /** Takes one input and says what to do; `nowMs` never goes back. */
+  /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
   readonly step: (input: SessionInput, nowMs: number) => readonly SessionOutput[];
-  /** Milliseconds after which a `tick` is due, or null when nothing waits for time. */
+  /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
   readonly tickInMs: () => number | null;
+  /** Returns a snapshot of the session. */
   readonly look: () => SessionView;
 }

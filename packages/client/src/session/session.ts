@@ -453,4 +453,5 @@ class Session implements ClientSession {
   }
 }
 
+/** Creates a session without sockets or timers, for simulators and custom transports. Applications use `connect`. */
 export const createClientSession = (options: SessionOptions): ClientSession => new Session(options);

@@ -23,16 +23,17 @@ import type { ConnectionNumber, SessionInput, SessionOutput } from './session-ty
 
 const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
 
-/** Number of a watch, chosen by the shell; never used twice. */
+/** Identifies a watch. The caller chooses it and must not reuse it. */
 export type WatchId = number;
 
+/** Options for {@link WatchSession}. */
 export interface WatchSessionOptions {
   readonly endpoints: readonly string[];
-  /** Another one than that of the calls: a client has one connection. */
+  /** Must differ from the id used for calls, because a node replies to each id on one connection. */
   readonly client: ClientId;
   readonly codec: ClientCodec;
   readonly random: RandomState;
-  /** The cluster whose positions these are. */
+  /** The cluster to which the watched positions refer, or null if it is not known yet. */
   readonly cluster: ClusterId | null;
   readonly timing?: Partial<ClientTiming>;
   /** As in `SessionOptions`. */
@@ -41,10 +42,11 @@ export interface WatchSessionOptions {
   readonly reached?: string | null;
 }
 
+/** An event for {@link WatchSession.step}. */
 export type WatchInput =
   /**
-   * `body`: what to see, packed by `encodeChangeFilter`; changes after that position. `members`: as the client's calls know
-   * them. While there is nothing to watch there is no connection, and nobody here hears of those that come.
+   * Starts a watch after position `after`, with a `body` from `encodeChangeFilter`. Pass the current `members`: an idle
+   * watch session has no connection, so it misses membership changes.
    */
   | {
       readonly type: 'watch';
@@ -53,14 +55,15 @@ export type WatchInput =
       readonly after: number;
       readonly members?: readonly MemberAddress[];
     }
-  /** A batch was taken: there is room for another. */
+  /** The consumer took a batch, which frees buffer capacity for another. */
   | { readonly type: 'taken'; readonly watch: WatchId }
   | { readonly type: 'unwatch'; readonly watch: WatchId }
   | Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' | 'tick' | 'close' }>;
 
+/** An action or result for the caller of {@link WatchSession.step} to handle. */
 export type WatchOutput =
   | Extract<SessionOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>
-  /** All changes up to `through` that were not told before. May be none: that is how far the replica has come. */
+  /** All new changes up to position `through`. An empty list reports progress. */
   | {
       readonly type: 'changes';
       readonly watch: WatchId;
@@ -103,8 +106,8 @@ const silencesMax = 2;
 const silencesKeptMs = 60_000;
 
 /**
- * The watches of one client, over a connection of their own to any replica: changes in, no clock, no socket. What a watch
- * has seen is a position, so it goes on at another replica where it was, without gap or repetition.
+ * One client's watches as a pure state machine, using a separate connection to any replica. Each watch tracks its
+ * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
 export class WatchSession {
   private readonly options: WatchSessionOptions;
@@ -143,6 +146,7 @@ export class WatchSession {
     if (typeof options.reached === 'string') this.policy.reached(options.reached);
   }
 
+  /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
     this.take(input, nowMs);
     if (input.type !== 'close') this.maintain(nowMs);
@@ -157,7 +161,7 @@ export class WatchSession {
     return outputs;
   }
 
-  /** Milliseconds after which a `tick` is due, or null when nothing waits for time. */
+  /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
   tickInMs(): number | null {
     return this.watches.size === 0 && this.link === null ? null : idleTickMs;
   }

@@ -3,7 +3,10 @@ import { clusterHealth, type StatusRow } from '@kimberlite/wire/client';
 import { platform } from '../transport/socket.ts';
 import { type Survey, survey } from './status-survey.ts';
 
-/** One replica, as `kimberlite status` prints it. Of one that did not answer, only what others know is there. */
+/**
+ * The status of one replica, as in `kimberlite status`. An unreachable replica has only the fields that its peers
+ * report.
+ */
 export type ReplicaStatus =
   | (Omit<StatusRow, 'members'> & {
       readonly reachable: true;
@@ -21,20 +24,25 @@ export type ReplicaStatus =
       readonly trouble: string;
     };
 
+/** The status of a cluster. `cluster`, `view` and `primary` are null if no node answered. */
 export interface ClusterStatus {
   readonly cluster: ClusterId | null;
+  /** The highest view that a replica reported. */
   readonly view: number | null;
+  /** The id of that view's primary. */
   readonly primary: number | null;
-  /** How many more replicas may be lost while writes go on. */
+  /** How many more replicas can fail without stopping writes. */
   readonly canLose: number;
+  /** Every voter and standby, ordered by id. */
   readonly replicas: readonly ReplicaStatus[];
   /** Endpoints that did not answer and belong to no known replica. */
   readonly unanswered: readonly { readonly endpoint: string; readonly trouble: string }[];
 }
 
 /**
- * The state of every replica that can be found, starting from these endpoints. Never rejects: what does not
- * answer is part of the answer. `timeoutMs` is per endpoint, default 1000, and excludes waiting for DNS.
+ * Discovers the replicas through these endpoints and returns their status. Never rejects: unreachable nodes are listed
+ * in the result.
+ * @param options `timeoutMs` is the time allowed for each endpoint, 1000 ms by default. It excludes waiting for DNS.
  */
 export async function clusterStatus(
   endpoints: readonly string[],

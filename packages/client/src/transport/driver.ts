@@ -19,11 +19,17 @@ import { Sockets } from './sockets.ts';
 import { Ticker } from './ticker.ts';
 import { WatchDriver } from '../watch/watch-driver.ts';
 
-/** Options of every call. */
+/** Options for every read and write. */
 export interface CallOptions {
-  /** Gives up on the call. A command that was sent by then has the outcome `unknown`. */
+  /**
+   * Stops waiting and fails the call with `Aborted`. A write that was already sent may still take effect; check the
+   * error's `outcome`.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds; default 30,000. */
+  /**
+   * Milliseconds allowed for the call, including retries. `Infinity` disables the timeout.
+   * @default the `timeoutMs` passed to `connect`, or 30000
+   */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -4,38 +4,48 @@ import { type CallFailure, failure, KimberliteError } from '../session/failure.t
 import type { WatchDriver, WatchListener } from './watch-driver.ts';
 import type { WatchId } from '../session/watch-session.ts';
 
+/** Options for any watch. */
 export interface WatchOptions {
-  /** Changes after this position; 0: all there are. Left out: those that commit from now on. */
+  /**
+   * Starts after this position; 0 starts at the oldest retained change.
+   * @default the current position, so the watch sees every write that this client issues after it
+   */
   readonly from?: number;
   /** Ends the watch with an `Aborted` error. */
   readonly signal?: AbortSignal;
 }
 
+/** Options for `Table.watch`. */
 export interface TableWatchOptions extends WatchOptions {
-  /** Only changes of rows that satisfied this before, or do so after. */
+  /** Yields only changes whose row matches before or after the change. */
   readonly where?: Where;
 }
 
-/** One row changed. */
+/** A committed change to one row, or the drop of a table. */
 export interface RowChange<R = Row> {
-  /** Of the command; several changes share one where a transaction made them. */
+  /** The position of the command. All changes of a transaction share it. */
   readonly position: number;
-  /** Microseconds since 1970. */
+  /** The cluster's time for the change, in microseconds since 1970. */
   readonly timestamp: number;
-  /** Of the client that made it. */
+  /** The session of the client that made the change, as listed in `$sessions`. */
   readonly session: number;
   readonly table: string;
-  /** `expire`: the row's time was over. `drop`: the table went, with all its rows. */
+  /**
+   * The kind of change. `expire` means that the row reached its expiry time; `drop` that the table and all its rows
+   * were deleted.
+   */
   readonly change: 'insert' | 'update' | 'delete' | 'expire' | 'drop';
+  /** The row before the change; null for `insert` and `drop`. */
   readonly before: R | null;
+  /** The row after the change; null for `delete`, `expire` and `drop`. */
   readonly after: R | null;
 }
 
-/** All changes up to a position that were not told before. */
+/** All changes since the previous batch, up to a position. A transaction is never split across batches. */
 export interface ChangeBatch<R = Row> {
-  /** Where to go on: `watch({ from: position })` gives exactly what comes next. */
+  /** The resume point: `watch({ from: position })` continues with the next change. */
   readonly position: number;
-  /** None: nothing to see up to there. */
+  /** The changes in commit order. Empty if the batch only reports progress. */
   readonly changes: readonly RowChange<R>[];
 }
 
@@ -49,8 +59,11 @@ export interface WatchStart {
 type End = { readonly failure: CallFailure | null };
 
 /**
- * Changes as they commit, in order, none left out and none twice, also across reconnects and failovers. Give them to
- * `for await`, one change at a time, or take whole `batches()`. It waits for its reader: who is slow costs nobody anything.
+ * Yields each committed change once and in order, including across reconnects and failovers. Iterate with `for await`,
+ * or use {@link batches} to get resume points.
+ *
+ * A slow consumer does not delay writers or other watches. If it falls behind the retained history, iteration throws a
+ * {@link KimberliteError} with `Resync`: read the table again and watch from that result's position.
  */
 export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
   private readonly show: (change: WatchedChange) => RowChange<R>;
@@ -78,16 +91,24 @@ export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
     );
   }
 
-  /** Whole positions at a time, with how far the cluster has come where there was nothing to see. */
+  /**
+   * Yields batches of changes, each with a position to resume from. Empty batches report progress.
+   * @example
+   * for await (const { position, changes } of patients.watch({ from: saved }).batches()) {
+   *   await handle(changes);
+   *   saved = position;
+   * }
+   */
   batches(): AsyncGenerator<ChangeBatch<R>, undefined> {
     return this.leavable(this.takeBatches());
   }
 
+  /** Yields one change at a time. */
   [Symbol.asyncIterator](): AsyncGenerator<RowChange<R>, undefined> {
     return this.leavable(this.takeChanges());
   }
 
-  /** Ends it; leaving a `for await` does the same. */
+  /** Ends the watch. Changes already received are still yielded. Leaving a `for await` loop also closes it. */
   close(): void {
     this.finish({ failure: null });
   }

@@ -1,19 +1,19 @@
 /**
- * Work that comes all at once, a few pieces in each turn of the event loop: timers and sockets go in between. A disk may
- * give many things back together that take milliseconds each, and after a failover a thousand clients come together.
+ * Spreads a burst of tasks over event-loop iterations, so that timers and sockets run in between. Bursts come from disk
+ * reads, and from clients reconnecting after a failover.
  */
 export class FewATurn {
   private readonly defer: (turn: () => void) => void;
   private readonly pieces: number;
   private waiting: (() => void)[] = [];
 
-  /** `defer`: runs a turn once the sockets have been read. */
+  /** `defer` schedules a callback after sockets have been read. `pieces` is the number of tasks per iteration. */
   constructor(defer: (turn: () => void) => void, pieces: number) {
     this.defer = defer;
     this.pieces = pieces;
   }
 
-  /** Runs `piece` in a later turn, behind what was added before. */
+  /** Queues a task for a later iteration. Tasks run in order. */
   add(piece: () => void): void {
     this.waiting.push(piece);
     if (this.waiting.length === 1) this.defer(() => this.turn());

@@ -15,8 +15,8 @@ export const heapShares = {
 } as const;
 
 /**
- * Bytes of heap for a byte of the state's budget. Small rows take half as much again as they count for; the rest is for
- * what a checkpoint keeps alive meanwhile, and for the collector.
+ * Heap bytes needed per byte of the state's budget. Small rows take 1.5 times their accounted size; the rest covers
+ * data retained during a checkpoint, and garbage collection.
  */
 export const heapPerBudgetByte = 3;
 

@@ -3,7 +3,7 @@ import type { Found, Log, ScrubStep } from '@kimberlite/log';
 import type { Event, Replica } from '@kimberlite/vsr';
 import type { Ports } from '../ports.ts';
 
-/** Everything is read once in that time, unless `bytesPerSecondMin` reads it sooner. */
+/** The default time for one scrub, in seconds. Small directories finish sooner. */
 export const scrubSecondsDefault = 86_400;
 /** A small directory is read more often: at this rate nobody notices. */
 const bytesPerSecondMin = 262_144;
@@ -26,9 +26,9 @@ export function unusedAbove<State>(replica: Replica<State> | undefined): number 
 }
 
 export interface DamageStatus {
-  /** Damaged pieces of the directory found since the start of the process, the opening of the log included. */
+  /** Damaged items found since the process started, including while opening the log. */
   readonly damageFound: number;
-  /** Of those, the ones that were written again: from what the log knew otherwise, or from the others. */
+  /** How many of those were repaired, from local redundancy or from peers. */
   readonly damageRepaired: number;
 }
 

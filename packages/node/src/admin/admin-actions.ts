@@ -15,17 +15,19 @@ interface Refusal {
   readonly reason: string;
 }
 
+/** The primary's reply to a request to replace a lost replica. */
 export type ReplaceAnswer =
   | {
       readonly ok: true;
       readonly incarnation: number;
       readonly view: number;
       readonly checkpointInterval: number;
-      /** Hex; null: the founding group. */
+      /** The hex-encoded membership, or null for the original group. */
       readonly membership: string | null;
     }
   | Refusal;
 
+/** The primary's reply to a membership change. */
 export type ChangeAnswer =
   | {
       readonly ok: true;
@@ -33,15 +35,16 @@ export type ChangeAnswer =
       readonly epoch: number;
       readonly voters: readonly number[];
       readonly standbys: readonly number[];
-      /** How many of the voters may be lost while writes go on, when all are up. */
+      /** How many voters can fail without stopping writes, assuming that all are up. */
       readonly canLose: number;
       readonly checkpointInterval: number;
-      /** Hex: what a new machine is formatted with. */
+      /** The hex-encoded membership, for formatting a new node. */
       readonly membership: string;
     }
-  /** `again`: nothing was done, and the same may be accepted in a while. Left out: it is not known whether it was done. */
+  /** If `again` is true, nothing changed and a retry may succeed. If it is absent, the outcome is unknown. */
   | (Refusal & { readonly again?: boolean });
 
+/** The reply to a request to hand over the primary role. */
 export type TransferAnswer = { readonly ok: true } | Refusal;
 
 /**

@@ -3,6 +3,7 @@
 
 export type ConfigKeyKind = 'text' | 'number' | 'list';
 
+/** Describes one configuration key. */
 export interface ConfigKey {
   readonly key: string;
   readonly kind: ConfigKeyKind;
@@ -10,6 +11,7 @@ export interface ConfigKey {
   readonly about: string;
 }
 
+/** Every configuration key. Flags and environment variables are derived from this list. */
 export const configKeys = [
   { key: 'clusterId', kind: 'text', about: 'cluster id: 32 hex digits, the same on all nodes' },
   { key: 'replica', kind: 'number', about: 'index of this node in `replicas`, from 0' },

@@ -10,53 +10,103 @@ import { type RawValues, readConfigFile, readEnvironment, readFlags, strangeVari
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
-/** One node's configuration, complete and checked. Nothing in it can change the outcome of a command. */
+/** A node's validated configuration, with defaults applied. No key affects the outcome of a command. */
 export interface NodeConfig {
   readonly clusterId: ClusterId;
+  /** This node's index in `replicas`. */
   readonly replica: ReplicaId;
-  /** Absolute. */
+  /** The absolute path of the data directory. */
   readonly dataDir: string;
   /** Peer addresses by replica. */
   readonly replicas: readonly Address[];
+  /**
+   * The listen address for clients.
+   * @default 127.0.0.1, port 7001 + `replica`
+   */
   readonly client: Address;
+  /**
+   * The listen address for other replicas.
+   * @default this node's entry in `replicas`
+   */
   readonly peer: Address;
+  /**
+   * The listen address for health checks, metrics and the dashboard.
+   * @default 127.0.0.1, port 7021 + `replica`
+   */
   readonly admin: Address;
-  /** Null: derived from where the port listens. */
+  /** The URL that clients should dial. Null derives it from `client`. */
   readonly advertisedClient: string | null;
+  /** The URL that browsers should use. Null derives it from `admin`. */
   readonly advertisedAdmin: string | null;
-  /** Origins as browsers send them. Null: the cluster's own dashboards. */
+  /** Web origins that may connect. Null allows the cluster's dashboards. */
   readonly allowedOrigins: readonly string[] | null;
+  /** Additional names accepted in the `Host` header. */
   readonly allowedHosts: readonly string[];
-  /** Null: peers are believed. */
+  /** The shared secret that authenticates peers. Null disables peer authentication. */
   readonly peerSecret: string | null;
+  /** @default 'info' */
   readonly logLevel: LogLevel;
+  /**
+   * Bytes queued for a peer before messages are dropped.
+   * @default 24 MiB
+   */
   readonly peerQueueBytes: number;
+  /**
+   * Bytes queued for a client before it is disconnected.
+   * @default 64 MiB
+   */
   readonly clientQueueBytes: number;
+  /**
+   * Bytes queued for all clients before the slowest is disconnected.
+   * @default 256 MiB
+   */
   readonly clientQueueBytesTotal: number;
+  /**
+   * The maximum number of client connections.
+   * @default 16384
+   */
   readonly clientsMax: number;
-  /** Whether the client port serves `transfer`, `member` and `recover`. `allowsClientPortActions` has the default. */
+  /**
+   * Whether the client port serves `transfer`, `member` and `recover`.
+   * @default 'allow', or 'deny' if `admin` is on loopback and `client` is not
+   */
   readonly clientPortActions?: 'allow' | 'deny' | undefined;
-  /** Ops between two checkpoints: fixed by `format`, and the same on all nodes. Null: the default, or as it was formatted. */
+  /**
+   * Ops between checkpoints; fixed by `format`, and the same on all nodes. Null uses the directory's value, or 16,384
+   * when formatting.
+   */
   readonly checkpointInterval: number | null;
-  /** Seconds in which the whole disk is read once. */
+  /**
+   * Seconds for one scrub of the data directory.
+   * @default 86400
+   */
   readonly scrubSeconds: number;
+  /**
+   * Milliseconds that a stopping primary has to hand over.
+   * @default 5000
+   */
   readonly stopGraceMs: number;
 }
 
+/** A valid configuration and its warnings. */
 export interface LoadedConfig {
   readonly config: NodeConfig;
   readonly warnings: readonly ConfigProblem[];
 }
 
+/** The inputs of {@link loadConfig}. */
 export interface ConfigSources {
   /** Path of a YAML or JSON file. */
   readonly file?: string | undefined;
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
-  /** By key, as the command line parser names them: `{ dataDir: 'd', replica: '1' }`. */
+  /** Command-line flags by configuration key, such as `{ dataDir: 'd', replica: '1' }`. */
   readonly flags?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Flag before variable before file before default. All problems at once, not the first one only. */
+/**
+ * Merges and validates a configuration, reporting all problems found. Flags override environment variables, which
+ * override the file.
+ */
 export function loadConfig(sources: ConfigSources): Result<LoadedConfig, readonly ConfigProblem[]> {
   const env = sources.env ?? {};
   let fromFile: RawValues = {};
@@ -72,7 +122,7 @@ export function loadConfig(sources: ConfigSources): Result<LoadedConfig, readonl
   return ok({ config: checked.value.config, warnings: [...checked.value.warnings, ...strange] });
 }
 
-/** Checks values from any source; exported for `config check` and for those who start a node from a program. */
+/** Validates raw values (strings and lists of strings) and applies the defaults. */
 export function checkConfig(values: RawValues): Result<LoadedConfig, readonly ConfigProblem[]> {
   const parsed = configSchema.safeParse(values);
   const problems: ConfigProblem[] = [];

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 
-/** Where something listens or is reached. An IPv6 address is kept without its brackets. */
+/** A host and TCP port. An IPv6 host has no brackets. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -13,7 +13,7 @@ const ipv6 = /^[0-9a-f:.]+$/i;
 const isHost = (host: string, bracketed: boolean): boolean =>
   bracketed ? ipv6.test(host) && URL.canParse(`ws://[${host}]`) : hostName.test(host) && URL.canParse(`ws://${host}`);
 
-/** `host:port` or `[ipv6]:port`. The error is half a sentence that follows "is". */
+/** Parses `host:port` or `[ipv6]:port`. The error text completes the sentence "The address is …". */
 export function parseAddress(text: string): Result<Address, string> {
   if (/^[a-z]+:\/\//i.test(text)) return err('a URL instead of "host:port"');
   const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(text);
@@ -30,6 +30,7 @@ export function parseAddress(text: string): Result<Address, string> {
   return ok({ host: host.toLowerCase(), port });
 }
 
+/** Formats an address as `host:port` or `[ipv6]:port`. */
 export const formatAddress = ({ host, port }: Address): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 

@@ -20,7 +20,10 @@ export const nodeHasher: Hasher =
     ? (bytes) => crypto.hash('sha256', bytes, 'hex').slice(0, digits) as Checksum
     : (bytes) => crypto.createHash('sha256').update(bytes).digest('hex').slice(0, digits) as Checksum;
 
-/** `zlib.crc32` came with Node 20.15 and 22.2. Over no bytes it forgets its seed. */
+/**
+ * CRC-32, using `zlib.crc32` where available (Node 20.15 and 22.2). Empty input bypasses zlib, which would drop the
+ * seed.
+ */
 export const nodeCrc32: Crc32 =
   typeof zlib.crc32 === 'function'
     ? (bytes, seed = 0) => (bytes.length === 0 ? seed : zlib.crc32(bytes, seed))
@@ -30,6 +33,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Below so many bytes a call of the platform's costs more than the decoding. */
 const decodedAtOnceMin = 48;
 
+/** Decodes a range of UTF-8 bytes. Returns undefined if they are invalid. */
 export const nodeDecodeText: DecodeText = (bytes, start, end) => {
   if (end - start < decodedAtOnceMin) return decodeUtf8(bytes, start, end);
   try {

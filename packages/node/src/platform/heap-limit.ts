@@ -26,7 +26,7 @@ export function oldSpaceLimitBytes(
 
 const limitMiB = (): number => Math.floor(oldSpaceLimitBytes() / mebibyte);
 
-/** What Node has to be started with for a node to have the heap its state may need: nothing where it has as much anyway. */
+/** Returns the Node flags that give a process enough heap for the default budget; none if it already has enough. */
 export const heapFlags = (heapMiB = limitMiB()): readonly string[] => (heapMiB < neededMiB ? [heapFlag] : []);
 
 export function heapProblems(heapMiB = limitMiB()): readonly ConfigProblem[] {

@@ -7,7 +7,7 @@ import type { HeldFiles } from './open-files.ts';
 import { StartError } from '../start-error.ts';
 import { type StorageListener, StorageWatch } from './storage-watch.ts';
 
-/** A data directory that no other process has. */
+/** A data directory that this process has locked. */
 export interface DataDirectory {
   readonly path: string;
   readonly disk: Disk;
@@ -15,13 +15,13 @@ export interface DataDirectory {
   readonly lockWarning: string | undefined;
   /** Reports what other processes have done to the files since the directory was opened, until it is closed. */
   readonly watch: (listener: StorageListener) => void;
-  /** Waits for what is under way, closes the files, gives the directory free. */
+  /** Waits for pending I/O, closes the files and releases the lock. */
   readonly close: () => Promise<void>;
 }
 
 const closeDisk = (disk: FileDisk): Promise<void> => new Promise((resolve) => disk.close(resolve));
 
-/** Rejects with `StartError` when the directory is missing, in use or not writable. */
+/** Locks and opens a data directory. Rejects with `StartError` if it is missing, in use or not writable. */
 export async function openDataDirectory(path: string): Promise<DataDirectory> {
   const locked = await lockDirectory(path);
   if (!locked.ok) throw new StartError(`the data directory ${locked.error.message}`);
@@ -39,13 +39,13 @@ export async function openDataDirectory(path: string): Promise<DataDirectory> {
   return { path, disk: watch.disk, lockWarning: lock.warning, watch: (listener) => watch.start(listener), close };
 }
 
-/** For looking at a directory, also beside the node that runs on it: takes no lock and changes nothing. */
+/** Opens a data directory for reading. Takes no lock, so a node may be running on it. */
 export const openDirectoryReadOnly = (path: string, { places }: HeldFiles): FileDisk =>
   createFileDisk({ directory: path, readOnly: true, places });
 
 /**
- * Creates a directory where it is missing, and those above it. Each is as durable as its name in the one above: else a
- * power cut takes it away with all that is synced in it.
+ * Creates a directory and any missing parents. Syncs each parent, because a power failure could otherwise lose the
+ * directory with its synced files.
  */
 export async function createDirectory(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true, mode: 0o700 });

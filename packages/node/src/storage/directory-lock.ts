@@ -186,7 +186,7 @@ function isListening(name: string): Promise<boolean> {
   });
 }
 
-/** Whether some process holds the directory now: `verify` and `inspect` say so, and are lenient about what is half written. */
+/** Returns whether a process has locked the directory. If so, readers should expect partly written files. */
 export async function isDirectoryLocked(
   directory: string,
   options: { readonly platform?: NodeJS.Platform } = {},

@@ -3,8 +3,9 @@ import * as path from 'node:path';
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { Completion, Disk, DiskError } from '@kimberlite/log';
 
+/** A `Disk` backed by the files of one directory. */
 export interface FileDisk extends Disk {
-  /** Waits for what is under way and closes every file. No call may follow. */
+  /** Waits for pending I/O and closes every file. The disk must not be used afterwards. */
   readonly close: (done: () => void) => void;
 }
 

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 const openFiles = '/proc/self/fd';
 
 /**
- * The files of a directory, held open. A node that runs there lets go of checkpoints and old log all the while; what is
- * held stays readable however long it is looked at. Elsewhere than on Linux they are read for as long as they are there.
+ * Keeps a directory's files open, so that they stay readable when a running node deletes old checkpoints and log
+ * segments. Outside Linux, a file is readable only until it is deleted.
  */
 export class HeldFiles {
-  /** Where each is to be read, by its name. */
+  /** Maps each file name to the path at which to read it. */
   readonly places: Map<string, string> = new Map();
   private readonly directory: string;
   private readonly descriptors: number[] = [];
@@ -19,13 +19,14 @@ export class HeldFiles {
     this.holdNew();
   }
 
-  /** Those that were made since, too. */
+  /** Opens the files created since the last call. */
   holdNew(): void {
     for (const entry of readdirSync(this.directory, { withFileTypes: true })) {
       if (entry.isFile() && !this.places.has(entry.name)) this.hold(entry.name);
     }
   }
 
+  /** Closes all files. */
   release(): void {
     for (const descriptor of this.descriptors.splice(0)) closeSync(descriptor);
   }
