@@ -116,7 +116,7 @@ test('a directory that was formatted anew under a used identity is refused, and 
     cluster.logTail(2).includes('kimberlite recover') ? true : undefined,
   );
   // Whoever it greeted first: it may not come to the other.
-  const refusal = /refused a replica: .*another machine has had this identity/;
+  const refusal = /refused a replica: .*another machine has replaced this replica/;
   await waitFor('one of them to say so', async () =>
     [0, 1].some((replica) => refusal.test(cluster.logTail(replica))) ? true : undefined,
   );
@@ -173,7 +173,7 @@ test('a backup of a running node begins another cluster, which has all of it and
     expect((await cli(['restore', backup, '--config', join(elsewhere, 'node-0.json')])).code).toBe(0);
     other.startAll();
     await waitFor('the restored one to be told apart', async () =>
-      other.logTail(0).includes('restore all nodes with one backup') ? true : undefined,
+      other.logTail(0).includes('restore all from one backup') ? true : undefined,
     );
     await Promise.all([0, 1, 2].map((replica) => other.signal(replica, 'SIGKILL')));
 

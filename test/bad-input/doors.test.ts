@@ -72,7 +72,7 @@ describe('web pages', () => {
     ['client', { origin: 'https://evil.example' }, /evil\.example.*allowedOrigins/],
     ['client', { origin: 'null' }, /allowedOrigins/],
     ['client', { host: 'evil.example:7001' }, /evil\.example.*allowedHosts/],
-    ['peer', { origin: 'http://127.0.0.1' }, /no business on the peer port/],
+    ['peer', { origin: 'http://127.0.0.1' }, /cannot use the peer port/],
   ] as const)('the %s port refuses an upgrade with %o', async (port, headers, text) => {
     const { status, body } = await get(ports()[port], '/peer', { ...upgrade, ...headers });
     expect(status).toBe(403);
@@ -188,7 +188,7 @@ describe('replicas', () => {
   }, 120_000);
 
   test('with a secret the others do not have', async () => {
-    await impostor({ peerSecret: 'one two three four five six' }, /peerSecret.*give all nodes the same/s);
+    await impostor({ peerSecret: 'one two three four five six' }, /peerSecret.*set the same peerSecret/s);
   }, 120_000);
 
   test('that takes another one for itself', async () => {

@@ -89,7 +89,7 @@ test('a client that never reads its replies is closed, and nobody else notices',
     return /client_refusals_total\{[^}]*reason="slow-reader"[^}]*\} [1-9]/.test(metrics) ? true : undefined;
   };
   await waitFor('the deaf client being closed as a slow reader', metric, { timeoutMs: 60_000, everyMs: 200 });
-  expect(cluster.logTail(primary, 1000)).toMatch(/closed a client that does not read its replies/);
+  expect(cluster.logTail(primary, 1000)).toMatch(/disconnected a client that is not reading its replies/);
   const { calls, problems } = await beside.stop();
   deaf.close();
   expect(problems).toEqual([]);

@@ -54,14 +54,14 @@ describe('configuration', () => {
     [
       'two replicas at one address',
       () => ({ replicas: [own(), own(), '127.0.0.1:9'] }),
-      /replicas\[1\].*which replica 0 has already.*\n?.*peer address of its own/s,
+      /replicas\[1\].*which replica 0 already uses.*\n?.*different peer address/s,
     ],
     ['a replica number that is not in the list', () => ({ replica: 3 }), /replica.*is 3.*0 to 2/s],
-    ['a peer address that is not its own entry', () => ({ replica: 1 }), /is this really node 1\?/],
+    ['a peer address that is not its own entry', () => ({ replica: 1 }), /if this is not node 1\./],
     [
       'one port for two purposes',
       () => ({ admin: `127.0.0.1:${ports[0]}` }),
-      /`client` uses already.*three different ports/s,
+      /`client` already uses.*three different ports/s,
     ],
     ['a mistyped key', () => ({ datadir: 'x' }), /Did you mean "dataDir"/],
     ['a cluster id that is none', () => ({ clusterId: 'my cluster' }), /clusterId.*32 hex digits/s],

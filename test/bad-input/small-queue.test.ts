@@ -25,5 +25,5 @@ test('a client may ask for much at once where little may wait for it', async () 
   // A megabyte each.
   const answers = await Promise.all(Array.from({ length: 15 }, () => blobs.query()));
   expect(answers.map(({ rows }) => rows.length)).toEqual(Array(15).fill(10));
-  expect(cluster.logTail(0, 1000)).not.toContain('does not read its replies');
+  expect(cluster.logTail(0, 1000)).not.toContain('is not reading its replies');
 });

@@ -46,8 +46,8 @@ test('its log is whole: it makes the state again of it, says so, and writes the 
   node.cluster.start(0);
   await until('it serves', async () => (await node.cluster.status(0))?.status === 'normal');
   expect(await missing(node)).toEqual([]);
-  expect(logOf(node, 0)).toMatch(/the state is made again of the log, from its first op on/);
-  await until('the checkpoint is whole', async () => /a damaged checkpoint is whole again/.test(logOf(node, 0)));
+  expect(logOf(node, 0)).toMatch(/rebuilding the state from the start of the log/);
+  await until('the checkpoint is whole', async () => /a damaged checkpoint was repaired/.test(logOf(node, 0)));
   await node.cluster.signal(0, 'SIGTERM');
   expect(await problemsOf(directoryOf(node))).toEqual([]);
 });

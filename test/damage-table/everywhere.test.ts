@@ -50,7 +50,7 @@ test('nodes that all start with a damaged checkpoint put it together from what e
   cluster.startAll();
   await cluster.converged(60_000);
   expect(await missing(nodes)).toEqual([]);
-  for (const replica of replicas) expect(logOf(nodes, replica)).toMatch(/a damaged checkpoint is whole again/);
+  for (const replica of replicas) expect(logOf(nodes, replica)).toMatch(/a damaged checkpoint was repaired/);
   for (const replica of replicas) await cluster.signal(replica, 'SIGTERM');
   for (const replica of replicas) expect(await problemsOf(directoryOf(replica))).toEqual([]);
 });

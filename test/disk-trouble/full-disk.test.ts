@@ -82,7 +82,7 @@ describe.skipIf(skipped !== null)(title, () => {
     empty(disks[primary] ?? '');
     await until('it has room', async () => (await diskRoom(trouble, primary)) === 'enough');
     await trouble.cluster.converged();
-    expect(logOf(trouble, primary)).toContain('the disk has room again');
+    expect(logOf(trouble, primary)).toContain('disk space is available again');
     expect(await missing(trouble)).toEqual([]);
   }, 180_000);
 
@@ -111,7 +111,7 @@ describe.skipIf(skipped !== null)(title, () => {
     await trouble.cluster.converged();
     expect([0, 1, 2].map((replica) => trouble.cluster.pid(replica))).toEqual(pids);
     expect(await missing(trouble)).toEqual([]);
-    for (const replica of [0, 1, 2]) expect(logOf(trouble, replica)).not.toContain('cannot go on');
+    for (const replica of [0, 1, 2]) expect(logOf(trouble, replica)).not.toContain('cannot continue');
   }, 180_000);
 
   test('a node that was full is restarted, full or not, and every log is intact', async () => {

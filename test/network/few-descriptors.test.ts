@@ -38,7 +38,7 @@ it.runIf(process.platform === 'linux')('a node refuses connections before it run
   expect(admitted.length).toBeGreaterThan(0);
   expect(admitted.length).toBeLessThan(crowd.length);
   await Promise.all(admitted.map((db, id) => db.tenant(1).table('t').insert({ id })));
-  expect(processes[backup]?.err).toMatch(/200 files open.*file descriptors for clients are taken/s);
+  expect(processes[backup]?.err).toMatch(/200 open files.*file descriptors for clients are taken/s);
   await Promise.all(admitted.map((db) => db.close()));
   await until('the tunnels are closed', async () =>
     /connections_forwarded 0/.test(await nodes.get(backup, '/metrics')),

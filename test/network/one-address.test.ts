@@ -135,7 +135,7 @@ async function expectRefusals({ base, front }: Nodes, replica: number): Promise<
   const headers = { 'x-kimberlite-forwarded-by': String((replica + 1) % 3) };
   await expect(open(base + 10 + replica, `/${query}`, { headers })).rejects.toThrow('403');
   const answer = await requestAction({ endpoint: endpointAt(front), cluster: 'other', replica, route: '/transfer' });
-  expect(answer).toMatchObject({ json: expect.stringContaining('a node of cluster') });
+  expect(answer).toMatchObject({ json: expect.stringContaining('a node of another cluster') });
 }
 
 it('works through the documented haproxy configuration, in both modes, round-robin and sticky', async (test) => {

@@ -164,7 +164,7 @@ describe.sequential('a rolling upgrade', () => {
     renameSync(dataDir(1), `${dataDir(1)}.kept`);
     expect((await run(bin, 'format', '--config', configOf(1))).code).toBe(0);
     cluster.start(1);
-    const refusal = new RegExp(`install a newer release on replica 1: version ${next} is in force`);
+    const refusal = new RegExp(`protocol ${next} is in force.*install a newer release on replica 1`);
     await says(1, refusal);
     await says(0, refusal);
     await cluster.signal(1, 'SIGKILL');
@@ -175,7 +175,7 @@ describe.sequential('a rolling upgrade', () => {
     expect((await run(skipping, 'format', '--config', configOf(1))).code).toBe(0);
     cluster.start(1, skipping);
     const refusal = new RegExp(
-      `or one in between: protocol versions (${skippingRange} there, versions ${newerRange}|${newerRange} there, versions ${skippingRange}) here`,
+      `versions (${skippingRange} vs versions ${newerRange}|${newerRange} vs versions ${skippingRange}).*or intermediate release`,
     );
     await says(1, refusal);
     await says(0, refusal);
@@ -183,7 +183,7 @@ describe.sequential('a rolling upgrade', () => {
     const asked = await query(skipping);
     expect(asked.code).not.toBe(0);
     expect(asked.text).toMatch(
-      new RegExp(`speaks protocol versions ${newerRange}, the client versions ${skippingRange}: use an older client`),
+      new RegExp(`supports protocol versions ${newerRange}, the client versions ${skippingRange}: use an older client`),
     );
 
     // On the directory that the cluster knows it does not start at all.

@@ -69,7 +69,7 @@ test('an application in a browser reads, writes and watches, and hears why a nod
 
   const { page: stranger } = await browser.visit(`${addressOf(strange)}/`, 'p');
   await stranger.addScriptTag({ content });
-  expect(await roundTrip(stranger)).toContain(`allowedOrigins; this page's is ${addressOf(strange)}`);
+  expect(await roundTrip(stranger)).toContain(`allowedOrigins; this page's origin is ${addressOf(strange)}`);
 });
 
 test('an application compiles with what the SDK alone says of its types', () => {

@@ -28,7 +28,7 @@ it('transfers at the same time lose nothing, and each takes effect once', async 
   expect(rows.map(({ balance }) => balance)).toEqual([90, 120, 90]);
   // All there is, by two that do not know of each other: neither takes what the other has left for too little.
   await Promise.all([1, 1].map((from) => transfer(bank, 'the-rest', from, 2, 90)));
-  await expect(transfer(bank, 'too-much', 1, 2, 1)).rejects.toThrow('not enough');
+  await expect(transfer(bank, 'too-much', 1, 2, 1)).rejects.toThrow('insufficient funds');
   await db.close();
   await server.stop();
 });

@@ -173,8 +173,8 @@ describe('messages name the key, what is wrong and the fix', () => {
     ['a port too high', { client: 'h:70000' }, /client is out of range: port 70000 exceeds 65535/],
     ['a bare port', { client: '7001' }, /client is a port without a host/],
     ['bare IPv6', { client: '::1:7001' }, /brackets/],
-    ['equal ports', { client: '10.0.0.2:7011' }, /peer is 10\.0\.0\.2:7011, which `client` uses already/],
-    ['equal ports by wildcard', { client: '0.0.0.0:9', admin: '10.0.0.2:9' }, /admin .*which `client` uses/],
+    ['equal ports', { client: '10.0.0.2:7011' }, /peer is 10\.0\.0\.2:7011, which `client` already uses/],
+    ['equal ports by wildcard', { client: '0.0.0.0:9', admin: '10.0.0.2:9' }, /admin .*which `client` already uses/],
     ["another's peer port", { client: '10.0.0.3:7011' }, /client .*another replica's peer address/],
     ['an unknown key', { replicaas: ['x'] }, /replicaas is not a configuration key[\s\S]*Did you mean "replicas"/],
     [
@@ -189,8 +189,8 @@ describe('messages name the key, what is wrong and the fix', () => {
     ['a log level', { logLevel: 'loud' }, /logLevel is unknown \("loud"\)[\s\S]*debug, info, warn, error/],
     ['a tiny queue', { clientQueueBytes: '5' }, /clientQueueBytes must be a whole number of bytes from 4194304/],
     ['a total under one', { clientQueueBytesTotal: '4194304' }, /clientQueueBytesTotal is 4194304, less than/],
-    ['an advertised path', { advertisedClient: 'http://x' }, /advertisedClient is no ws: or wss: URL/],
-    ['a home that only a shell knows', { dataDir: '~/data' }, /dataDir begins with a ~[\s\S]*Write \/.*\/data;/],
+    ['an advertised path', { advertisedClient: 'http://x' }, /advertisedClient is not a valid ws: or wss: URL/],
+    ['a home that only a shell knows', { dataDir: '~/data' }, /dataDir begins with a ~[\s\S]*Write \/.*\/data\. /],
     ['a map for a value', { dataDir: new Map() }, /dataDir is not a single value/],
   ])('%s', (_, changes, message) => expect(complaint(changes)).toMatch(message));
 

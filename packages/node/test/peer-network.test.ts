@@ -189,7 +189,9 @@ describe('two replicas that belong together', () => {
     await eventually('connected', () => connected(two, 0) && connected(zero, 2));
     wire.cut();
     await eventually('both ends notice', () => !connected(two, 0) && !connected(zero, 2), 15_000);
-    await eventually('and say so', () => /lost the connection to a replica.*silent/.test(two.journal.text()));
+    await eventually('and say so', () =>
+      /lost the connection to a replica.*no reply to 3 pings/.test(two.journal.text()),
+    );
     wire.mend();
     await eventually('connected again', () => connected(two, 0) && connected(zero, 2), 15_000);
   });

@@ -5,7 +5,7 @@ import { afterAll, expect, it, vi } from 'vitest';
 import { WipedPeerCheck } from '../src/network/peer/wiped-peer-check.ts';
 import { RecordingJournal } from './records.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'kimberlite-acquaintances-'));
+const directory = mkdtempSync(join(tmpdir(), 'kimberlite-wiped-peer-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const open = (): WipedPeerCheck => new WipedPeerCheck(directory, new RecordingJournal(), 3);
@@ -79,7 +79,7 @@ it('what found no room is written once there is some', async () => {
     const journal = new RecordingJournal();
     const full = new WipedPeerCheck(own, journal, 3);
     full.heard(2, { incarnation: 0, view: 7 });
-    await vi.waitFor(() => expect(journal.text('warn')).toContain('cannot keep'));
+    await vi.waitFor(() => expect(journal.text('warn')).toContain('cannot save the peer history'));
     rmSync(join(own, 'peers.json.new'), { recursive: true });
     vi.advanceTimersByTime(10_000);
     await full.close();
