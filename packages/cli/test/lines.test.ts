@@ -111,7 +111,7 @@ it('an import whose index failed behind it says so, and again when it is gone on
   for (const more of [[], ['--resume']]) {
     const ran = await on('import', 'slots.jsonl', ...more);
     expect(ran.code).toBe(1);
-    expect(ran.err).toMatch(/All lines were imported, but the index "by_slot" was given up/);
+    expect(ran.err).toMatch(/All lines were imported, but the index "by_slot" failed to build/);
   }
 });
 

@@ -1,21 +1,21 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Derived, isBuilding, untilBuilt } from './api/await-build.ts';
 export { connect, type ConnectOptions } from './connect.ts';
-export {
-  Database,
-  type ExecResult,
-  type GetOptions,
-  type InsertOptions,
-  type QueryResult,
-  type ReadOptions,
-  type RowWriteOptions,
-  Table,
-  type TableQuery,
-  Tenant,
-  type TransactionResult,
-  type WriteOptions,
-  type WriteResult,
-} from './api/database.ts';
+export type {
+  ExecResult,
+  GetOptions,
+  InsertOptions,
+  QueryResult,
+  ReadOptions,
+  RowWriteOptions,
+  TableQuery,
+  TransactionResult,
+  WriteOptions,
+  WriteResult,
+} from './api/call-types.ts';
+export { Database } from './api/database.ts';
+export { Table } from './api/table.ts';
+export { Tenant } from './api/tenant.ts';
 export {
   type ChangeBatch,
   type RowChange,
@@ -44,7 +44,7 @@ export {
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
 export type { TransactionBuilder, TransactionTable } from './api/transaction.ts';
 export type { Columns, Found, RowInput } from './api/typed-rows.ts';
-/** What the SDK's methods take and give. The kernel is no dependency of those who use them, so its names are here too. */
+/** Argument and result types, re-exported so that applications need not depend on the kernel. */
 export type {
   Aggregates,
   ChangeFilter,

@@ -16,16 +16,16 @@ import {
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
 import { ClientIntake } from './clients/client-intake.ts';
 import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
-import { DivergenceTeller } from './monitors/divergence-log.ts';
+import { DivergenceLog } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
-import { HealthWatch } from './monitors/quorum-health.ts';
+import { QuorumHealth } from './monitors/quorum-health.ts';
 import { HeapGuard } from './memory/heap-guard.ts';
 import { HeapMeter } from './memory/heap-meter.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
-import { type Loading, loadingOf, ProgressTeller, waitsForPeople } from './monitors/progress-log.ts';
-import { RoomWatch } from './monitors/disk-space.ts';
-import { scrubSecondsDefault, ScrubWatch, unusedAbove } from './monitors/scrub-schedule.ts';
+import { type Loading, loadingOf, ProgressLog, waitsForPeople } from './monitors/progress-log.ts';
+import { DiskSpaceMonitor } from './monitors/disk-space.ts';
+import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './monitors/scrub-schedule.ts';
 import { statusRow } from './monitors/status-row.ts';
 import { WarningLog } from './monitors/warning-log.ts';
 
@@ -35,9 +35,9 @@ const badFramesPerLine = 1000;
 const monitorIntervalUs = 250_000;
 
 /**
- * One replica put together: its state, its log, its clients. Inputs come from the shell (or the simulator) one at
- * a time; each is handled to completion before the next. Owns the event queue; the replica owns the protocol's
- * state, the log owns the disk, `ClientIntake` owns who is connected.
+ * Connects one replica to its log and clients. The node or simulator supplies inputs, and the host handles each to
+ * completion before the next. The host owns the event queue, the replica the protocol state, the log the disk, and
+ * `ClientIntake` the client connections.
  */
 export class Host<State> {
   phase: HostPhase = 'new';
@@ -45,16 +45,16 @@ export class Host<State> {
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
   private readonly effects: EffectRunner<State>;
-  private readonly room: RoomWatch;
-  private readonly scrub: ScrubWatch;
+  private readonly diskSpace: DiskSpaceMonitor;
+  private readonly scrub: ScrubSchedule;
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
   private readonly queue: Event[] = [];
   private draining = false;
-  private readonly divergence: DivergenceTeller;
+  private readonly divergence: DivergenceLog;
   private readonly clock: ClockMonitor;
-  private readonly progress: ProgressTeller;
-  private readonly healthWatch: HealthWatch<State>;
+  private readonly progress: ProgressLog;
+  private readonly quorumHealth: QuorumHealth<State>;
   private readonly heapMeter: HeapMeter<State> | undefined;
   private readonly heapGuard: HeapGuard<State> | undefined;
   private readonly warningLog: WarningLog;
@@ -63,23 +63,23 @@ export class Host<State> {
   private badPeerFrames = 0;
   /** The last op that was in the log before the boot. */
   private headAtBoot = 0;
-  /** Set when the others go on without this replica for good. */
+  /** True once this replica has been removed from the cluster. */
   removed = false;
 
   constructor(options: HostOptions<State>) {
     this.options = options;
     this.ports = options.ports;
-    this.divergence = new DivergenceTeller(options.ports);
-    this.healthWatch = new HealthWatch(options);
+    this.divergence = new DivergenceLog(options.ports);
+    this.quorumHealth = new QuorumHealth(options);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock } = options.ports;
     const model = options.stateMachine.heapModel;
     if (heap !== undefined && model !== undefined) {
-      this.heapMeter = new HeapMeter({ heap, model, clock, peerLimits: (r) => this.healthWatch.peerLimits(r) });
+      this.heapMeter = new HeapMeter({ heap, model, clock, peerLimits: (r) => this.quorumHealth.peerLimits(r) });
       this.heapGuard = new HeapGuard(this.heapMeter, model);
     }
     const log = (): Log | undefined => this.log;
-    this.room = new RoomWatch(options.ports, log);
+    this.diskSpace = new DiskSpaceMonitor(options.ports, log);
     const post = (event: Event): void => this.post(event);
     this.clients = new ClientIntake({
       host: options,
@@ -88,8 +88,8 @@ export class Host<State> {
       post,
     });
     this.clock = new ClockMonitor(options.ports);
-    this.progress = new ProgressTeller(options.ports, () => this.clients.tellView());
-    this.scrub = new ScrubWatch({
+    this.progress = new ProgressLog(options.ports, () => this.clients.tellView());
+    this.scrub = new ScrubSchedule({
       ports: options.ports,
       seconds: options.scrubSeconds ?? scrubSecondsDefault,
       log,
@@ -108,7 +108,7 @@ export class Host<State> {
         this.clients.applied({ ...applied, isOld: applied.replay || applied.op <= this.headAtBoot }),
       annotate: (message) =>
         (message.type === 'heartbeat-ok' || message.type === 'pong') && this.replica !== undefined
-          ? { vitals: this.healthWatch.vitals(this.replica), ...message }
+          ? { vitals: this.quorumHealth.vitals(this.replica), ...message }
           : message,
       onGroup: (group) => this.progress.announceGroup(group),
       onRemoved: () => this.onRemoved(),
@@ -125,7 +125,7 @@ export class Host<State> {
     const listener = mark === undefined ? {} : { mark };
     const onFatal = (error: Error): void => this.fail(error);
     const onFull = (full: boolean): void => {
-      this.room.changed(full);
+      this.diskSpace.changed(full);
       this.post({ type: 'disk-full', full });
     };
     openLog({ disk, hasher, crc32, cluster, replica, onFatal, onFull, ...listener }, (result) => {
@@ -139,13 +139,13 @@ export class Host<State> {
     });
   }
 
-  /** A frame from another replica; the shell has checked that the connection is `from`'s. */
+  /** Handles a frame from a peer. The caller must have verified that the connection belongs to `from`. */
   receivePeer(from: ReplicaId, frame: Uint8Array): void {
     if (this.replica === undefined) return;
     const message = this.options.codec.decodePeerMessage(frame);
     if (!message.ok || message.value.from !== from) {
       this.ports.metrics.count('peer_frames_bad_total', 1);
-      const why = message.ok ? `names replica ${message.value.from}` : message.error.message;
+      const why = message.ok ? `claims to be from replica ${message.value.from}` : message.error.message;
       // A link that keeps damaging frames must not fill the journal with them.
       if (this.badPeerFrames % badFramesPerLine === 0) {
         this.ports.journal.write('warn', 'dropped a frame from a peer', { from, why, before: this.badPeerFrames });
@@ -155,7 +155,7 @@ export class Host<State> {
     }
     const incarnation = this.options.codec.peerIncarnation(frame);
     if ('view' in message.value) this.ports.network.heard?.(from, incarnation, message.value.view);
-    if (!this.room.takes(message.value.type)) return;
+    if (!this.diskSpace.takes(message.value.type)) return;
     this.post({ type: 'message', message: message.value, incarnation });
   }
 
@@ -172,38 +172,39 @@ export class Host<State> {
   }
 
   timerFired(timer: HostTimer): void {
-    if (timer === 'space') this.room.look();
+    if (timer === 'space') this.diskSpace.look();
     else if (timer === 'scrub') this.scrub.due();
     else if (timer === 'watch') this.clients.watches.look();
     else this.post({ type: 'timer', timer });
   }
 
   /**
-   * Asks the cluster to fence off the machine that was that replica (Table H): whoever asks vouches that it never runs
-   * again. Answered by the primary alone, once the fence and what has to follow it are committed.
+   * Fences off a replica's current incarnation, which the caller guarantees will never run again. Only the primary
+   * accepts this. It replies once the fence and the ops that must follow it are committed.
    */
   replaceMember(replica: number, done: (result: Replaced) => void): void {
     if (this.replica === undefined || this.phase !== 'running') {
-      return done({ ok: false, reason: 'this node is not up yet, or is stopping' });
+      return done({ ok: false, reason: 'this node is starting or stopping; try again shortly' });
     }
     this.post({ type: 'replace-member', replica, ticket: this.effects.awaitReplaced(done) });
   }
 
-  /** Asks for another group (see `MemberChange`). Answered by the primary alone, once the change is committed. */
+  /** Requests a membership change. Only the primary accepts this, and replies once the change is committed. */
   changeMembers(change: MemberChange, dryRun: boolean, done: (result: MembersChanged) => void): void {
     if (this.replica === undefined || this.phase !== 'running') {
-      return done({ ok: false, reason: 'this node is not up yet, or is stopping', again: true });
+      return done({ ok: false, reason: 'this node is starting or stopping; try again shortly', again: true });
     }
     this.post({ type: 'change-members', change, ticket: this.effects.awaitChanged(done), dryRun });
   }
 
-  /** Asks the other replicas to take over from this one, which goes on as a backup. */
+  /** Asks another replica to become the primary. This one continues as a backup. */
   transfer(): { readonly ok: true } | { readonly ok: false; readonly reason: string } {
     if (this.replica === undefined || this.phase !== 'running') {
-      return { ok: false, reason: 'this node is not up yet, or is stopping' };
+      return { ok: false, reason: 'this node is starting or stopping; try again shortly' };
     }
     if (replicaStatus(this.replica).role !== 'primary') return { ok: false, reason: 'this node is not the primary' };
-    if (this.group().voters.length === 1) return { ok: false, reason: 'there is no other replica with a vote' };
+    if (this.group().voters.length === 1)
+      return { ok: false, reason: 'there is no other voter to take over; add or promote a replica first' };
     this.post({ type: 'transfer' });
     return { ok: true };
   }
@@ -223,27 +224,27 @@ export class Host<State> {
     };
   }
 
-  /** A checkpoint of this replica that is being read; null: none is. */
+  /** Returns the progress of loading a checkpoint, or null if none is being loaded. */
   loading(): Loading | null {
     return loadingOf(this.replica);
   }
 
-  /** What this replica waits for that only people can give it, and what they can do; null: nothing. */
+  /** Describes a problem that needs an operator, with its fix. Returns null if there is none. */
   waitsForPeople(): string | null {
     return waitsForPeople(this.replica);
   }
 
-  /** The replica's state, to be looked at and never touched: the simulator's checkers judge by it. */
+  /** Exposes the replica's state, for example to the simulator's checkers. Callers must not modify it. */
   inspect(): Readonly<Replica<State>> | undefined {
     return this.replica;
   }
 
-  /** Who the cluster is, as this replica knows; before it has booted, as it was founded. */
+  /** Returns the latest group that this replica knows, or the original group before it has booted. */
   group(): Group {
     return this.replica?.group ?? foundingGroup(this.options.replicaCount);
   }
 
-  /** What `status` prints for this replica; complete also before it has booted. */
+  /** Returns this replica's row for `kimberlite status`, even before it has booted. */
   statusRow(): StatusRow {
     const status = this.replica === undefined ? undefined : replicaStatus(this.replica);
     const row = statusRow(status, this.diskStatus(), this.group(), this.options);
@@ -254,7 +255,7 @@ export class Host<State> {
   /** Undefined until the replica has booted. */
   health(): ReplicaHealth | undefined {
     const isHeapFull = this.heapMeter?.isFull ?? false;
-    return this.replica && this.healthWatch.report(this.replica, this.ports.clock.read().monotonicUs, isHeapFull);
+    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, isHeapFull);
   }
 
   /** The conditions that an operator should act on now, at most one for each code. */
@@ -335,7 +336,7 @@ export class Host<State> {
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
       const effects = step(replica, this.guardHeap(replica, event), this.ports.clock.read());
-      if (event.type === 'message') this.healthWatch.observe(replica, event.message);
+      if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
       // Before what it says on sound ground again, and behind what it said when it did not know yet.
       if (this.divergence.isTold) this.divergence.look(replica);
       for (const effect of effects) this.effects.execute(effect);
@@ -361,14 +362,14 @@ export class Host<State> {
 
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
-    this.healthWatch.contacts(replica, replica.now);
+    this.quorumHealth.contacts(replica, replica.now);
     if (replica.serving) this.heapMeter?.read(replica);
     this.warningLog.update(this.warnings());
   }
 
   private onRemoved(): void {
     this.removed = true;
-    this.ports.journal.write('warn', 'this replica was removed from the cluster; it is not needed any more', {});
+    this.ports.journal.write('warn', 'this replica was removed from the cluster and is no longer needed', {});
     this.ports.removed?.();
   }
 

@@ -8,13 +8,14 @@ import { ListenError } from './network/listen.ts';
 import { StartError } from './start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
 
+/** Options for {@link runNode}. */
 export interface RunOptions {
   readonly config: NodeConfig;
   readonly warnings?: readonly ConfigProblem[];
   readonly pages?: Pages;
-  /** Where the line goes that says the node is up (stdout). */
+  /** Prints a status line, such as the readiness line, usually to stdout. */
   readonly say: (line: string) => void;
-  /** Where it goes why it is not (stderr). */
+  /** Prints a warning or fatal error, usually to stderr. */
   readonly complain: (line: string) => void;
 }
 
@@ -27,8 +28,9 @@ const killAtSignal = 3;
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * One node as a process of its own: runs until it is told to stop, its parent vanishes or the replica cannot go on.
- * Resolves to the exit code: 0 after a stop, 1 when it could not start or had to give up.
+ * Runs a node as this process's main task, until a stop signal, the parent's exit, removal from the cluster or a fatal
+ * error.
+ * @returns The exit code: 0 after a clean stop, 1 after a failure.
  */
 export async function runNode(options: RunOptions): Promise<number> {
   const { config, say, complain } = options;
@@ -49,7 +51,7 @@ export async function runNode(options: RunOptions): Promise<number> {
   }
   endOnUnexpected(node.journal);
   void node.opened.then(() => announce(node, config, say));
-  const removed = node.left.then(() => 'it was removed from the cluster: stopping');
+  const removed = node.left.then(() => 'removed from the cluster: stopping');
   const end = await Promise.race([asked, removed, node.failed]);
   if (typeof end === 'string') {
     node.journal.write('info', end, {});
@@ -65,7 +67,7 @@ export async function runNode(options: RunOptions): Promise<number> {
 }
 
 function takeLeave({ replica, dataDir }: NodeConfig, say: (line: string) => void): void {
-  say(`replica ${replica} was removed from the cluster, which goes on without it; ${dataDir} is not needed any more`);
+  say(`replica ${replica} was removed from the cluster; ${dataDir} is no longer needed`);
   // So that whoever starts nodes again leaves this one alone.
   process.send?.({ type: 'removed', replica }, () => {});
 }
@@ -93,7 +95,7 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
     if (presses >= killAtSignal) process.exit(1);
     ask(`${signal}: stopping`);
   };
-  const onParentGone = (): void => ask('the parent process has gone: stopping');
+  const onParentGone = (): void => ask('the parent process exited: stopping');
   for (const signal of stopSignals) process.on(signal, onSignal);
   // Only a process that was started with an IPC channel ever gets this.
   process.on('disconnect', onParentGone);
@@ -110,7 +112,7 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
 function endOnUnexpected(journal: Journal): void {
   const end = (error: unknown): void => {
     const message = error instanceof Error ? error.message : String(error);
-    journal.write('error', `unexpected: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
+    journal.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
     process.exit(1);
   };
   process.on('uncaughtException', end);

@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { Acquaintances } from '../src/network/peer/wiped-peer-check.ts';
+import { WipedPeerCheck } from '../src/network/peer/wiped-peer-check.ts';
 import { RecordingJournal } from './records.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'kimberlite-acquaintances-'));
+const directory = mkdtempSync(join(tmpdir(), 'kimberlite-wiped-peer-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const open = (): Acquaintances => new Acquaintances(directory, new RecordingJournal(), 3);
+const open = (): WipedPeerCheck => new WipedPeerCheck(directory, new RecordingJournal(), 3);
 
 it('a view that went back is told apart from a later machine, and is remembered across restarts', async () => {
   const first = open();
@@ -22,7 +22,7 @@ it('a view that went back is told apart from a later machine, and is remembered 
   await first.close();
 
   const again = open();
-  expect(again.problem(2, { incarnation: 0, view: 0 })).toMatch(/view 0, it was in 9/);
+  expect(again.problem(2, { incarnation: 0, view: 0 })).toMatch(/view 0, was 9/);
   // Table H gave it a view of its own, which need not be above every one that the lost machine was in.
   expect(again.problem(2, { incarnation: 1, view: 6 })).toBe(null);
   again.heard(2, { incarnation: 1, view: 6 });
@@ -33,23 +33,23 @@ it('a view that went back is told apart from a later machine, and is remembered 
 it('how many founded the cluster is as configured until somebody was met, and then for good', async () => {
   const own = join(directory, 'founded');
   mkdirSync(own);
-  const configured = (count: number): Acquaintances => new Acquaintances(own, new RecordingJournal(), count);
+  const configured = (count: number): WipedPeerCheck => new WipedPeerCheck(own, new RecordingJournal(), count);
   expect(configured(5).founded).toBe(5);
   const corrected = configured(3);
   corrected.heard(2, { incarnation: 0, view: 20 });
   await corrected.close();
   expect(configured(5).founded).toBe(3);
-  expect(configured(5).problem(2, { incarnation: 0, view: 19 })).toMatch(/it was in 20/);
+  expect(configured(5).problem(2, { incarnation: 0, view: 19 })).toMatch(/was 20/);
 });
 
 it('what the directory held at its first start is kept, also before anybody was met', async () => {
   const own = join(directory, 'began');
   mkdirSync(own);
-  const first = new Acquaintances(own, new RecordingJournal(), 3);
+  const first = new WipedPeerCheck(own, new RecordingJournal(), 3);
   expect(first.origin()).toEqual({});
   first.begin('op 9 (ab)');
   await first.close();
-  const again = new Acquaintances(own, new RecordingJournal(), 5);
+  const again = new WipedPeerCheck(own, new RecordingJournal(), 5);
   again.begin('nothing');
   expect([again.origin(), again.founded]).toEqual([{ began: 'op 9 (ab)' }, 5]);
 });
@@ -57,13 +57,13 @@ it('what the directory held at its first start is kept, also before anybody was 
 it('the first op of the cluster is kept, and learnt of the first replica that is met, never of a later one', async () => {
   const own = join(directory, 'first-op');
   mkdirSync(own);
-  const late = new Acquaintances(own, new RecordingJournal(), 3);
+  const late = new WipedPeerCheck(own, new RecordingJournal(), 3);
   late.heard(1, { incarnation: 0, view: 5, firstOp: 'ab' });
   late.heard(2, { incarnation: 0, view: 5, firstOp: 'cd' });
   await late.close();
-  expect(new Acquaintances(own, new RecordingJournal(), 3).origin()).toEqual({ firstOp: 'ab' });
+  expect(new WipedPeerCheck(own, new RecordingJournal(), 3).origin()).toEqual({ firstOp: 'ab' });
   rmSync(join(own, 'peers.json'));
-  const early = new Acquaintances(own, new RecordingJournal(), 3);
+  const early = new WipedPeerCheck(own, new RecordingJournal(), 3);
   early.heard(1, { incarnation: 0, view: 0 });
   early.heard(2, { incarnation: 0, view: 5, firstOp: 'cd' });
   expect(early.origin()).toEqual({});
@@ -77,18 +77,16 @@ it('what found no room is written once there is some', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   try {
     const journal = new RecordingJournal();
-    const full = new Acquaintances(own, journal, 3);
+    const full = new WipedPeerCheck(own, journal, 3);
     full.heard(2, { incarnation: 0, view: 7 });
-    await vi.waitFor(() => expect(journal.text('warn')).toContain('cannot keep'));
+    await vi.waitFor(() => expect(journal.text('warn')).toContain('cannot save the peer history'));
     rmSync(join(own, 'peers.json.new'), { recursive: true });
     vi.advanceTimersByTime(10_000);
     await full.close();
   } finally {
     vi.useRealTimers();
   }
-  expect(new Acquaintances(own, new RecordingJournal(), 3).problem(2, { incarnation: 0, view: 6 })).toMatch(
-    /it was in 7/,
-  );
+  expect(new WipedPeerCheck(own, new RecordingJournal(), 3).problem(2, { incarnation: 0, view: 6 })).toMatch(/was 7/);
 });
 
 it('a flipped bit anywhere makes it begin anew, and shuts nobody out', async () => {

@@ -36,7 +36,7 @@ export function divergence(world: World, fail: Fail): Checker {
       }
     },
     journaled: (replica, { message, fields }) => {
-      if (message.startsWith('the state of this replica is that of the others again')) quarantined.delete(replica);
+      if (message.startsWith('quarantine ended')) quarantined.delete(replica);
       if (!message.startsWith('this replica is quarantined')) return;
       const wasSaidBefore = quarantined.has(replica);
       quarantined.add(replica);

@@ -80,7 +80,7 @@ export function replies(
     superblockSynced: notePrimary,
     // It costs that client its connection and nothing else, so nobody would notice.
     journaled: (replica, { message, fields }) => {
-      if (message === 'a client cannot be told something') {
+      if (message === 'cannot encode a message for a client') {
         fail('replies', `replica ${replica}: ${message}: ${String(fields['error'])}`);
       }
     },

@@ -1,4 +1,4 @@
-import type { Tenant } from './database.ts';
+import type { Tenant } from './tenant.ts';
 import { type CallOptions, durationRule, invalidOption, isDuration } from '../transport/driver.ts';
 import { randomClientId } from '../random-client-id.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
@@ -7,8 +7,16 @@ import type { TransactionTable } from './transaction.ts';
 // A lock is a row that expires, with the name as its key: whoever inserts it has the lock, and keeps it by giving it more
 // time. The position of that insert is the fencing token.
 
+/**
+ * Options for {@link Tenant.lock}. `timeoutMs` bounds the whole wait, and is 30,000 ms by default regardless of the
+ * client's setting.
+ */
 export interface LockOptions extends CallOptions {
-  /** Milliseconds for which the lock outlives a holder that is gone; default 10,000. It is renewed three times as often. */
+  /**
+   * Milliseconds for which the lock lasts without a renewal, at least 1000. The SDK renews it after a third of this
+   * time.
+   * @default 10000
+   */
   readonly ttlMs?: number;
 }
 
@@ -54,13 +62,14 @@ function inBackground(work: () => void, afterMs: number): Timer {
 }
 
 /**
- * A lock that is held, for as long as `lost` says nothing. That signal comes too late for a holder whose process or machine
- * stood still: what is sure is the token. Give it to whatever the lock protects, and have that refuse any lower than the
- * highest it has seen.
+ * An acquired lock, returned by {@link Tenant.lock}. It renews itself until it is released or lost.
+ *
+ * A paused process can resume after losing the lock and before {@link lost} fires. To guarantee exclusion, pass
+ * {@link token} to the protected resource, which must refuse any token lower than the highest it has seen.
  */
 export class Lock {
   readonly name: string;
-  /** Greater than that of every earlier holder. */
+  /** The fencing token. It is greater than the token of every earlier holder. */
   readonly token: number;
   private readonly tenant: Tenant;
   private readonly holder: string;
@@ -72,7 +81,7 @@ export class Lock {
   /** Given back for certain, or lost. */
   private isOver = false;
 
-  /** `sinceMs`: when it was asked for, by `performance.now()`. */
+  /** Use {@link Tenant.lock} instead. `sinceMs` is the `performance.now()` value at which the lock was requested. */
   constructor(
     tenant: Tenant,
     of: { readonly name: string; readonly holder: string; readonly token: number; readonly ttlMs: number },
@@ -86,12 +95,18 @@ export class Lock {
     this.confirmed(sinceMs);
   }
 
-  /** Fires once the lock is not, or may no longer be, this holder's; the reason says why. Not after `release`. */
+  /**
+   * Aborts when the lock is lost or may have been; its `reason` gives the cause. It does not fire after
+   * {@link release}.
+   */
   get lost(): AbortSignal {
     return this.losing.signal;
   }
 
-  /** Gives the lock back. Rejects when that could not be said: then try again, or it expires by itself. */
+  /**
+   * Stops renewing the lock and releases it. Does nothing if it is already released or lost. If the call rejects, retry
+   * it or let the lock expire.
+   */
   async release(options?: CallOptions): Promise<void> {
     if (this.isOver) return;
     this.end();
@@ -103,6 +118,7 @@ export class Lock {
     this.isOver = true;
   }
 
+  /** Releases the lock at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
@@ -111,7 +127,7 @@ export class Lock {
   private confirmed(askedMs: number): void {
     const leftMs = askedMs + this.ttlMs - performance.now();
     clearTimeout(this.expiry);
-    if (leftMs <= 0) return this.giveUp('its time was over before the answer came');
+    if (leftMs <= 0) return this.giveUp('its TTL elapsed before the reply arrived');
     this.expiry = inBackground(() => this.giveUp('it could not be renewed in time'), leftMs);
     this.renewIn(Math.min(this.ttlMs / 3, leftMs));
   }
@@ -129,7 +145,7 @@ export class Lock {
       if (!this.ended.signal.aborted) this.confirmed(askedMs);
     } catch (error) {
       if (this.ended.signal.aborted) return;
-      if (isGone(error)) this.lose('it expired, or was taken away');
+      if (isGone(error)) this.lose('it expired or was deleted');
       else this.renewIn(ttlMs / 10);
     }
   }
@@ -154,7 +170,7 @@ export class Lock {
   private lose(why: string): void {
     this.isOver = true;
     this.end();
-    this.losing.abort(new Error(`the lock "${this.name}" is lost: ${why}`));
+    this.losing.abort(new Error(`the lock "${this.name}" was lost: ${why}`));
   }
 }
 
@@ -176,7 +192,7 @@ const codeOf = (error: unknown): string | null => (error instanceof KimberliteEr
 export async function acquireLock(tenant: Tenant, name: string, options: LockOptions): Promise<Lock> {
   const { ttlMs = ttlMsDefault, timeoutMs = timeoutMsDefault, signal } = options;
   if (!Number.isSafeInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > ttlMsMax) {
-    const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${ttlMsMax}`;
+    const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${ttlMsMax}, not ${String(ttlMs)}`;
     throw new KimberliteError(invalidOption(`ttlMs: ${rule}`));
   }
   if (!isDuration(timeoutMs)) throw new KimberliteError(invalidOption(`timeoutMs: ${durationRule}`));
@@ -208,7 +224,13 @@ export async function acquireLock(tenant: Tenant, name: string, options: LockOpt
     // Looking costs no write.
     while (performance.now() < untilMs && (await rows.get({ name }, inTime())) !== null) await pause(lookMs, signal);
   } while (performance.now() < untilMs);
-  throw new KimberliteError(failure('Timeout', 'not-applied', `the lock "${name}" is held by another`));
+  throw new KimberliteError(
+    failure(
+      'Timeout',
+      'not-applied',
+      `the lock "${name}" was not acquired within ${timeoutMs} ms; retry when its holder releases it, or raise timeoutMs`,
+    ),
+  );
 }
 
 async function createTable(tenant: Tenant, options: CallOptions): Promise<void> {

@@ -15,24 +15,25 @@ import {
   type ServerMessage,
   type WatchedChange,
 } from '@kimberlite/wire/client';
-import { EndpointBook } from './reconnect-policy.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { HeldUp } from './process-stall.ts';
+import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import type { ConnectionNumber, SessionInput, SessionOutput } from './session-types.ts';
 
-const tooMany = `A client has at most ${watchesPerConnectionMax} watches at once: share them, or connect once more.`;
+const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
 
-/** Number of a watch, chosen by the shell; never used twice. */
+/** Identifies a watch. The caller chooses it and must not reuse it. */
 export type WatchId = number;
 
+/** Options for {@link WatchSession}. */
 export interface WatchSessionOptions {
   readonly endpoints: readonly string[];
-  /** Another one than that of the calls: a client has one connection. */
+  /** Must differ from the id used for calls, because a node replies to each id on one connection. */
   readonly client: ClientId;
   readonly codec: ClientCodec;
   readonly random: RandomState;
-  /** The cluster whose positions these are. */
+  /** The cluster to which the watched positions refer, or null if it is not known yet. */
   readonly cluster: ClusterId | null;
   readonly timing?: Partial<ClientTiming>;
   /** As in `SessionOptions`. */
@@ -41,10 +42,11 @@ export interface WatchSessionOptions {
   readonly reached?: string | null;
 }
 
+/** An event for {@link WatchSession.step}. */
 export type WatchInput =
   /**
-   * `body`: what to see, packed by `encodeChangeFilter`; changes after that position. `members`: as the client's calls know
-   * them. While there is nothing to watch there is no connection, and nobody here hears of those that come.
+   * Starts a watch after position `after`, with a `body` from `encodeChangeFilter`. Pass the current `members`: an idle
+   * watch session has no connection, so it misses membership changes.
    */
   | {
       readonly type: 'watch';
@@ -53,14 +55,15 @@ export type WatchInput =
       readonly after: number;
       readonly members?: readonly MemberAddress[];
     }
-  /** A batch was taken: there is room for another. */
+  /** The consumer took a batch, which frees buffer capacity for another. */
   | { readonly type: 'taken'; readonly watch: WatchId }
   | { readonly type: 'unwatch'; readonly watch: WatchId }
   | Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' | 'tick' | 'close' }>;
 
+/** An action or result for the caller of {@link WatchSession.step} to handle. */
 export type WatchOutput =
   | Extract<SessionOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>
-  /** All changes up to `through` that were not told before. May be none: that is how far the replica has come. */
+  /** All new changes up to position `through`. An empty list reports progress. */
   | {
       readonly type: 'changes';
       readonly watch: WatchId;
@@ -103,18 +106,18 @@ const silencesMax = 2;
 const silencesKeptMs = 60_000;
 
 /**
- * The watches of one client, over a connection of their own to any replica: changes in, no clock, no socket. What a watch
- * has seen is a position, so it goes on at another replica where it was, without gap or repetition.
+ * One client's watches as a pure state machine, using a separate connection to any replica. Each watch tracks its
+ * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
 export class WatchSession {
   private readonly options: WatchSessionOptions;
   private readonly timing: ClientTiming;
-  private readonly book: EndpointBook;
+  private readonly policy: ReconnectPolicy;
   private readonly watches = new Map<WatchId, Watch>();
   private outputs: WatchOutput[] = [];
   private outbox: ClientMessage[] = [];
   private link: Link | null = null;
-  private readonly heldUp = new HeldUp(5 * idleTickMs);
+  private readonly stalls = new StallDetector(5 * idleTickMs);
   private nextNumber = 1;
   private cluster: ClusterId | null;
   /** Endpoints in a row that belonged to another cluster. */
@@ -134,15 +137,16 @@ export class WatchSession {
     // Watchers spread over the replicas: each begins at another one.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
-    this.book = new EndpointBook(
+    this.policy = new ReconnectPolicy(
       [...endpoints.slice(first), ...endpoints.slice(0, first)],
       this.timing,
       random,
       options.forwarding,
     );
-    if (typeof options.reached === 'string') this.book.reached(options.reached);
+    if (typeof options.reached === 'string') this.policy.reached(options.reached);
   }
 
+  /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
     this.take(input, nowMs);
     if (input.type !== 'close') this.maintain(nowMs);
@@ -157,7 +161,7 @@ export class WatchSession {
     return outputs;
   }
 
-  /** Milliseconds after which a `tick` is due, or null when nothing waits for time. */
+  /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
   tickInMs(): number | null {
     return this.watches.size === 0 && this.link === null ? null : idleTickMs;
   }
@@ -168,7 +172,7 @@ export class WatchSession {
         const { watch: number, body, after } = input;
         if (this.watches.size >= watchesPerConnectionMax)
           return this.fail(number, failure('Overloaded', 'not-applied', tooMany));
-        if (this.link === null) this.book.told(0, input.members ?? []);
+        if (this.link === null) this.policy.told(0, input.members ?? []);
         const watch = { body, through: after, unfinished: [], untaken: 0, credit: 0, strange: 0 };
         this.watches.set(number, watch);
         if (this.link?.isReady === true) this.ask(number, watch);
@@ -199,7 +203,7 @@ export class WatchSession {
   /** Looks after the one connection. */
   private maintain(nowMs: number): void {
     const { link, timing } = this;
-    const lostMs = this.heldUp.lostMs(nowMs);
+    const lostMs = this.stalls.lostMs(nowMs);
     if (this.watches.size === 0) return this.hangUp();
     if (link === null) return this.dial(nowMs);
     link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
@@ -208,7 +212,7 @@ export class WatchSession {
       const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.unwelcomed, { doublingsMax: unwelcomedMax });
       if (quietMs <= welcomeMs) return;
       this.unwelcomed += 1;
-      return this.drop(link, `no welcome within ${welcomeMs} ms`, nowMs);
+      return this.drop(link, `no handshake reply within ${welcomeMs} ms`, nowMs);
     }
     if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
     // On a slow line a large message is as quiet until all of it is there, and would begin anew on the next connection.
@@ -216,9 +220,9 @@ export class WatchSession {
     if (quietMs > 2 * patienceMs) {
       this.silences += 1;
       this.silentMs = nowMs;
-      return this.drop(link, 'the connection has gone silent', nowMs);
+      return this.drop(link, 'the node stopped responding', nowMs);
     }
-    if (this.book.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs) {
+    if (this.policy.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs) {
       this.askedMs = nowMs;
       this.outbox.push({ type: 'status' });
     }
@@ -228,7 +232,7 @@ export class WatchSession {
   }
 
   private dial(nowMs: number): void {
-    const endpoint = this.book.next(null, nowMs);
+    const endpoint = this.policy.next(null, nowMs);
     if (endpoint === null) return;
     const number = this.nextNumber++;
     const version = this.options.codec.versions.newest;
@@ -255,7 +259,7 @@ export class WatchSession {
   }
 
   private lose(link: Link, reason: string, nowMs: number): void {
-    this.book.failed(link.endpoint, reason, nowMs);
+    this.policy.failed(link.endpoint, reason, nowMs);
     this.link = null;
     this.outbox = [];
     // The next replica tells of that position from its beginning.
@@ -297,14 +301,14 @@ export class WatchSession {
     switch (message.type) {
       case 'welcome':
         if (!speaks(this.options.codec.versions, message.protocolVersion)) {
-          return this.drop(link, `the node wants to speak ${message.protocolVersion}`, nowMs);
+          return this.drop(link, `the node chose unsupported protocol version ${message.protocolVersion}`, nowMs);
         }
         this.cluster ??= message.cluster;
         this.strangers = 0;
         this.unwelcomed = 0;
         link.isReady = true;
         link.version = message.protocolVersion;
-        this.book.greeted(link.endpoint, message, nowMs);
+        this.policy.greeted(link.endpoint, message, nowMs);
         for (const [number, watch] of this.watches) this.ask(number, watch);
         return;
       case 'changes':
@@ -316,10 +320,10 @@ export class WatchSession {
         if (message.code === 'wrong-cluster') this.onStranger(message.message);
         return;
       case 'view':
-        if (this.book.isBehind(message.view)) this.outbox.push({ type: 'status' });
+        if (this.policy.isBehind(message.view)) this.outbox.push({ type: 'status' });
         return;
       case 'status':
-        return this.book.told(message.row.epoch, message.row.members);
+        return this.policy.told(message.row.epoch, message.row.members);
       case 'reply':
       case 'notice':
         return;
@@ -350,7 +354,7 @@ export class WatchSession {
     // The tenant was there when the watch began, with the columns that it names. A replica that lags behind has not come
     // to them yet; one of the others has.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
-    if (ended.reason === 'elsewhere' || (isEarly && ++watch.strange < this.book.routeCount(nowMs))) {
+    if (ended.reason === 'elsewhere' || (isEarly && ++watch.strange < this.policy.routeCount(nowMs))) {
       return this.drop(link, ended.message, nowMs);
     }
     if (ended.reason === 'gone') return this.fail(ended.watch, resync(ended.message, ended.oldest));
@@ -360,9 +364,9 @@ export class WatchSession {
   /** Another cluster answers where this one did: it was restored, and its positions are others. */
   private onStranger(message: string): void {
     this.strangers += 1;
-    if (this.strangers < this.book.list().length) return;
+    if (this.strangers < this.policy.list().length) return;
     for (const number of [...this.watches.keys()])
-      this.fail(number, resync(`${message}. If it was restored, connect anew`, null));
+      this.fail(number, resync(`${message}. If the cluster was restored, connect a new client`, null));
   }
 
   private fail(watch: WatchId, why: CallFailure): void {
@@ -385,7 +389,7 @@ export const resync = (why: string, oldest: number | null): CallFailure => ({
   ...failure(
     'Resync',
     'not-applied',
-    `The watch cannot go on without a gap: ${why}. Read the table again, and watch from the position of that answer.`,
+    `The watch cannot continue without a gap: ${why}. Read the table again, and watch from the position of that result.`,
   ),
   details: { oldest },
 });

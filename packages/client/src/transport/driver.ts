@@ -1,7 +1,7 @@
 import { assert, seedRandom } from '@kimberlite/base';
 import { createClientCodec } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
-import { HeldUp } from '../session/process-stall.ts';
+import { StallDetector } from '../session/process-stall.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { createClientSession } from '../session/session.ts';
 import type {
@@ -19,11 +19,17 @@ import { Sockets } from './sockets.ts';
 import { Ticker } from './ticker.ts';
 import { WatchDriver } from '../watch/watch-driver.ts';
 
-/** Options of every call. */
+/** Options for every read and write. */
 export interface CallOptions {
-  /** Gives up on the call. A command that was sent by then has the outcome `unknown`. */
+  /**
+   * Stops waiting and fails the call with `Aborted`. A write that was already sent may still take effect; check the
+   * error's `outcome`.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds; default 30,000. */
+  /**
+   * Milliseconds allowed for the call, including retries. `Infinity` disables the timeout.
+   * @default the `timeoutMs` passed to `connect`, or 30000
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -34,12 +40,12 @@ interface Waiter {
 }
 
 export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
-export const durationRule = 'must be a number of milliseconds from 0, or Infinity';
+export const durationRule = 'must be a non-negative number of milliseconds, or Infinity';
 
 /** From plain JavaScript an AbortController is given as easily: it would bring the process down once it is listened to. */
 export const isSignal = (value: unknown): value is AbortSignal | undefined =>
   value === undefined || (typeof value === 'object' && value !== null && 'addEventListener' in value);
-export const signalRule = 'must be an AbortSignal; of an AbortController give its signal';
+export const signalRule = 'must be an AbortSignal; for an AbortController, pass controller.signal';
 
 /** Between two looks whether it is time to give up on connecting. */
 const lookMs = 100;
@@ -125,7 +131,7 @@ export class Driver {
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
     const { hasher, crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
-    assert(seed !== undefined, 'one number was asked for');
+    assert(seed !== undefined, 'getRandomValues returns a seed');
     this.session = createClientSession({
       endpoints,
       client: randomClientId(),
@@ -157,9 +163,9 @@ export class Driver {
    */
   open(timeoutMs: number, lookupMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     let lookupLeftMs = lookupMs;
-    const heldUp = new HeldUp(2 * lookMs);
+    const stalls = new StallDetector(2 * lookMs);
     let nowMs = performance.now();
-    heldUp.lostMs(nowMs);
+    stalls.lostMs(nowMs);
     let untilMs = nowMs + timeoutMs;
     return new Promise((resolve) => {
       const end = (welcomed: boolean): void => {
@@ -171,7 +177,7 @@ export class Driver {
       const aborted = (): void => end(false);
       const look = (): void => {
         nowMs = performance.now();
-        untilMs += heldUp.lostMs(nowMs);
+        untilMs += stalls.lostMs(nowMs);
         if (lookupLeftMs > 0 && this.look().endpoints.some(this.platform.awaitsDns)) {
           lookupLeftMs -= lookMs;
           untilMs += lookMs;

@@ -3,7 +3,7 @@ import { describeDivergence } from '@kimberlite/wire';
 import type { Ports } from '../ports.ts';
 
 /** Tells people when a replica has diverged, how far it has come with its state, and when it is well again. */
-export class DivergenceTeller {
+export class DivergenceLog {
   private readonly ports: Pick<Ports, 'journal' | 'metrics'>;
   /** What was said last; null: the replica is believed. */
   private told: string | null = null;
@@ -25,7 +25,7 @@ export class DivergenceTeller {
     const { journal, metrics } = this.ports;
     if (divergence === null) {
       this.told = null;
-      return journal.write('info', 'the state of this replica is that of the others again', { applied });
+      return journal.write('info', 'quarantine ended: the state matches the other replicas again', { applied });
     }
     const now = `${divergence.cause} ${divergence.progress}`;
     if (now === this.told) return;

@@ -3,7 +3,7 @@ import type { Found, Log, ScrubStep } from '@kimberlite/log';
 import type { Event, Replica } from '@kimberlite/vsr';
 import type { Ports } from '../ports.ts';
 
-/** Everything is read once in that time, unless `bytesPerSecondMin` reads it sooner. */
+/** The default time for one scrub, in seconds. Small directories finish sooner. */
 export const scrubSecondsDefault = 86_400;
 /** A small directory is read more often: at this rate nobody notices. */
 const bytesPerSecondMin = 262_144;
@@ -26,13 +26,13 @@ export function unusedAbove<State>(replica: Replica<State> | undefined): number 
 }
 
 export interface DamageStatus {
-  /** Damaged pieces of the directory found since the start of the process, the opening of the log included. */
+  /** Damaged items found since the process started, including while opening the log. */
   readonly damageFound: number;
-  /** Of those, the ones that were written again: from what the log knew otherwise, or from the others. */
+  /** How many of those were repaired, from local redundancy or from peers. */
   readonly damageRepaired: number;
 }
 
-export interface ScrubWatchOptions {
+export interface ScrubScheduleOptions {
   readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
   readonly seconds: number;
   readonly log: () => Log | undefined;
@@ -46,8 +46,8 @@ export interface ScrubWatchOptions {
  * The background scrub, paced so that it costs nobody anything; and the ledger of damage: what was found, by whomever,
  * and what became of it.
  */
-export class ScrubWatch {
-  private readonly options: ScrubWatchOptions;
+export class ScrubSchedule {
+  private readonly options: ScrubScheduleOptions;
   private found = 0;
   private repaired = 0;
   /** Prepares found damaged and not appended again yet, by op. */
@@ -59,7 +59,7 @@ export class ScrubWatch {
   /** Ends of passes until the usual pace returns. */
   private hurriedPasses = 0;
 
-  constructor(options: ScrubWatchOptions) {
+  constructor(options: ScrubScheduleOptions) {
     this.options = options;
   }
 
@@ -70,7 +70,7 @@ export class ScrubWatch {
   /** The log is open: what was damaged in it, and what was mended in opening it. */
   opened(mended: number, { slots }: RecoveredLog): void {
     if (mended > 0) {
-      this.note('warn', 'damage found and mended while the log was opened', { pieces: mended });
+      this.note('warn', 'damage found and repaired while opening the log', { pieces: mended });
       this.count(mended, mended);
     }
     for (const { op, id, state } of slots) {
@@ -112,7 +112,7 @@ export class ScrubWatch {
     if (passEnded) {
       this.hurriedPasses = Math.max(0, this.hurriedPasses - 1);
       this.options.ports.metrics.count('scrub_passes_total', 1);
-      this.note('debug', 'everything on the disk was read once', { bytes: this.passBytes });
+      this.note('debug', 'scrub pass finished', { bytes: this.passBytes });
       this.passBytes = 0;
     }
     this.options.ports.metrics.count('scrub_read_bytes_total', readBytes);
@@ -124,7 +124,7 @@ export class ScrubWatch {
     switch (damage.kind) {
       case 'superblock':
         this.count(damage.copies, damage.copies);
-        return this.note('warn', 'damaged copies of the superblock were written again', { copies: damage.copies });
+        return this.note('warn', 'repaired damaged copies of the superblock', { copies: damage.copies });
       case 'file-header':
       case 'checkpoint-header':
       case 'header-record':
@@ -132,12 +132,12 @@ export class ScrubWatch {
       case 'padding':
       case 'stray-bytes':
         this.count(1, 1);
-        return this.note('warn', 'damage found and mended', { ...damage });
+        return this.note('warn', 'damage found and repaired', { ...damage });
       case 'prepare': {
         const { op, id, file, offset } = damage;
         this.prepares.set(op, id);
         this.count(1, 0);
-        this.note('warn', 'a damaged prepare was found: it is fetched from the others', { op, file, offset });
+        this.note('warn', 'found a damaged prepare; requesting it from peers', { op, file, offset });
         return post({ type: 'damage-found', op: toOp(op), id });
       }
       case 'checkpoint':
@@ -156,7 +156,7 @@ export class ScrubWatch {
     if (this.prepares.get(op) !== id) return;
     this.prepares.delete(op);
     this.count(0, 1);
-    this.note('info', 'a damaged prepare is here again', { op });
+    this.note('info', 'repaired a damaged prepare', { op });
   }
 
   /** Checkpoints that the replica cannot read just now. One that is not among them any more was mended, or replaced. */
@@ -168,7 +168,7 @@ export class ScrubWatch {
     const repaired = [...before].filter((checksum) => !damaged.has(checksum)).length;
     this.count(found, repaired);
     if (found > 0) this.note('warn', 'a checkpoint is damaged', {});
-    if (repaired > 0) this.note('info', 'a damaged checkpoint is whole again, or was replaced by a newer one', {});
+    if (repaired > 0) this.note('info', 'a damaged checkpoint was repaired or replaced by a newer one', {});
   }
 
   private count(found: number, repaired: number): void {

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 
-/** Where something listens or is reached. An IPv6 address is kept without its brackets. */
+/** A host and TCP port. An IPv6 host has no brackets. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -13,23 +13,24 @@ const ipv6 = /^[0-9a-f:.]+$/i;
 const isHost = (host: string, bracketed: boolean): boolean =>
   bracketed ? ipv6.test(host) && URL.canParse(`ws://[${host}]`) : hostName.test(host) && URL.canParse(`ws://${host}`);
 
-/** `host:port` or `[ipv6]:port`. The error is half a sentence that follows "is". */
+/** Parses `host:port` or `[ipv6]:port`. The error text completes the sentence "The address is …". */
 export function parseAddress(text: string): Result<Address, string> {
-  if (/^[a-z]+:\/\//i.test(text)) return err('a URL where only "host:port" is wanted');
+  if (/^[a-z]+:\/\//i.test(text)) return err('a URL instead of "host:port"');
   const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(text);
   if (match === null) {
     if (/^\d+$/.test(text)) return err('a port without a host');
-    if (!text.includes(':')) return err('without a port');
+    if (!text.includes(':')) return err('missing a port');
     return err('not of the form "host:port" (an IPv6 address goes in brackets)');
   }
   const host = match[1] ?? match[2] ?? '';
   const port = Number(match[3]);
-  if (port > 65_535) return err(`with port ${port}, beyond 65535`);
+  if (port > 65_535) return err(`out of range: port ${port} exceeds 65535`);
   if (!isHost(host, match[1] !== undefined))
-    return err(host === '' ? 'without a host' : `with "${host}", which is no host name or address`);
+    return err(host === '' ? 'missing a host' : `invalid: "${host}" is not a host name or IP address`);
   return ok({ host: host.toLowerCase(), port });
 }
 
+/** Formats an address as `host:port` or `[ipv6]:port`. */
 export const formatAddress = ({ host, port }: Address): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 

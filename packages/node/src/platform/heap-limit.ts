@@ -26,11 +26,11 @@ export function oldSpaceLimitBytes(
 
 const limitMiB = (): number => Math.floor(oldSpaceLimitBytes() / mebibyte);
 
-/** What Node has to be started with for a node to have the heap its state may need: nothing where it has as much anyway. */
+/** Returns the Node flags that give a process enough heap for the default budget; none if it already has enough. */
 export const heapFlags = (heapMiB = limitMiB()): readonly string[] => (heapMiB < neededMiB ? [heapFlag] : []);
 
 export function heapProblems(heapMiB = limitMiB()): readonly ConfigProblem[] {
   if (heapMiB >= neededMiB) return [];
-  const message = `of this process ends at ${heapMiB} MiB; a state within its default budget may need ${neededMiB}`;
+  const message = `is limited to ${heapMiB} MiB, but data within the default budget may need ${neededMiB} MiB`;
   return [{ severity: 'warning', key: 'heap', message, fix: `Set NODE_OPTIONS=${heapFlag}.` }];
 }

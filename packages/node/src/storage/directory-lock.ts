@@ -41,7 +41,7 @@ function failure(directory: string, cause: NodeJS.ErrnoException): LockResult {
   if (cause.code === 'ENOENT') {
     return err({
       kind: 'missing-directory',
-      message: `${directory} does not exist. A new node is prepared once with "kimberlite format". If this one had data: is its volume mounted? What is lost comes back with "kimberlite recover", never with format.`,
+      message: `${directory} does not exist. For a new node, run "kimberlite format". If this node had data, check that its volume is mounted. If the data is lost, run "kimberlite recover", never format.`,
     });
   }
   if (cause.code === 'EACCES' || cause.code === 'EPERM' || cause.code === 'EROFS') {
@@ -186,7 +186,7 @@ function isListening(name: string): Promise<boolean> {
   });
 }
 
-/** Whether some process holds the directory now: `verify` and `inspect` say so, and are lenient about what is half written. */
+/** Returns whether a process has locked the directory. If so, readers should expect partly written files. */
 export async function isDirectoryLocked(
   directory: string,
   options: { readonly platform?: NodeJS.Platform } = {},

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { nodeHasher } from '../../platform/checksums.ts';
 
 /** What a replica said of itself: which of the machines with that identity it is, and the highest view it was in. */
-export interface Acquaintance {
+export interface PeerRecord {
   readonly incarnation: number;
   readonly view: number;
   readonly firstOp?: string | undefined;
@@ -28,7 +28,7 @@ const stored = z.strictObject({
 });
 
 interface Remembered {
-  readonly replicas: readonly (Acquaintance | null)[];
+  readonly replicas: readonly (PeerRecord | null)[];
   /** Left out in files from before it was kept. */
   readonly founded?: number | undefined;
   readonly began?: string | undefined;
@@ -45,10 +45,10 @@ const checksumOf = ({ replicas, founded, began, firstOp }: Remembered): string =
  * before has lost its memory, and must not take part under the same identity (Table H). Kept in a file beside the data, for
  * the time when all nodes were stopped; without it, or with a damaged one, the memory begins anew.
  */
-export class Acquaintances {
+export class WipedPeerCheck {
   private readonly directory: string;
   private readonly journal: Journal;
-  private readonly known: (Acquaintance | null)[];
+  private readonly known: (PeerRecord | null)[];
   /**
    * With how many replicas the cluster was founded: what the configuration says, until another replica was met that says the
    * same. From then on the configuration has no say in it.
@@ -108,18 +108,18 @@ export class Acquaintances {
   }
 
   /** Why a replica that says this of itself is not to be heard; null: it may be. */
-  problem(replica: number, { incarnation, view }: Acquaintance): string | null {
+  problem(replica: number, { incarnation, view }: PeerRecord): string | null {
     const before = this.known[replica] ?? null;
     if (before === null || incarnation > before.incarnation) return null;
     if (incarnation < before.incarnation) {
-      return 'leave it, or empty it and run `kimberlite recover`: another machine has had this identity since';
+      return 'another machine has replaced this replica; keep it stopped, or empty its data directory and run `kimberlite recover`';
     }
     if (view >= before.view) return null;
-    // It travels in a close frame, which has little room: what to do comes first.
-    return `empty it, run \`kimberlite recover\`: its directory is new or an old copy (view ${view}, it was in ${before.view})`;
+    // Must fit a 123-byte close reason.
+    return `data directory is new or stale (view ${view}, was ${before.view}); empty it and run \`kimberlite recover\``;
   }
 
-  heard(replica: number, { incarnation, view, firstOp }: Acquaintance): void {
+  heard(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
     // Whoever has met nobody yet belongs to those it meets: it may come too late to see that op itself.
     if (!this.isFounded && firstOp !== undefined) this.noteFirstOp(() => firstOp);
     this.found();
@@ -156,7 +156,7 @@ export class Acquaintances {
         await this.replace(JSON.stringify({ checksum: checksumOf(remembered), ...remembered }));
       } catch (error) {
         // It protects against a mistake of people's; the node does its work without it.
-        this.journal.write('warn', 'cannot keep what the other replicas said of themselves', { error: String(error) });
+        this.journal.write('warn', `cannot save the peer history to ${fileName}; retrying`, { error: String(error) });
         clearTimeout(this.again);
         this.again = setTimeout(() => this.keep(), againMs).unref();
       }
