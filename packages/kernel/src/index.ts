@@ -45,6 +45,7 @@ export {
   storeOutcome,
   withoutKey,
 } from './rejections/stored-rejection.ts';
+export { withVersion1Wording } from './rejections/version-1-wording.ts';
 export { commandTypes, validate } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
 export type * from './values/value.ts';

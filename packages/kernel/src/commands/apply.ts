@@ -27,6 +27,7 @@ import { storedRejectionsVersion, storeOutcome } from '../rejections/stored-reje
 import { isInternal } from './internal-commands.ts';
 import { fireTimers, tellTimer } from './timers.ts';
 import { applyTransaction } from './transaction.ts';
+import { withVersion1Wording } from '../rejections/version-1-wording.ts';
 
 /** A committed command with what consensus gave it. */
 export interface CommittedCommand {
@@ -170,7 +171,8 @@ function runOnce(draft: Draft, command: Command, id: string, version = 1): Outco
     draft.rejected++;
     return { ok: false, error: full, position: draft.position };
   }
-  const outcome = runFirst(draft, command);
+  const result = runFirst(draft, command);
+  const outcome = version >= storedRejectionsVersion ? result : withVersion1Wording(result);
   // A retryable rejection may turn out differently next time. A tenant that does not exist remembers nothing:
   // otherwise made-up tenant ids would fill the state.
   const final = outcome.ok || !outcome.error.retryable;

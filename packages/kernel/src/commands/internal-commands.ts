@@ -13,5 +13,5 @@ export const isInternal = (command: LoggedCommand): command is InternalCommand =
 export function readInternal(value: unknown): Result<InternalCommand, KernelError> {
   const type = isRecord(value) ? value['type'] : undefined;
   if (type === 'TimerFired' || type === 'ContinueWork') return ok({ type });
-  return invalid('type', 'is no command of the cluster itself');
+  return invalid('type', ['notInternal']);
 }

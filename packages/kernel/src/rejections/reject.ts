@@ -4,14 +4,15 @@ import type { KernelError } from '../error.ts';
 import { clip, showKey } from './shown-values.ts';
 import { defineRejection } from './stored-rejection.ts';
 import type { ColumnType, Row } from '../values/value.ts';
+import { type Problem, problemText, problemTexts } from './validation-problems.ts';
 
-// Every rejection and its message. Protocol version 1 hashes the messages; later versions store only the kind and the
-// arguments (see stored-rejection.ts). Anything that `apply` can return must therefore be defined with a kind.
+// Every rejection and its message. Replicated state holds the kind and arguments (stored-rejection.ts) or, in protocol
+// version 1, a frozen text (version-1-wording.ts). Anything that `apply` can return must therefore be defined with a kind.
 
 export { clip } from './shown-values.ts';
 export { within } from './stored-rejection.ts';
 
-interface TableName {
+export interface TableName {
   readonly tenantId: number;
   readonly name: string;
 }
@@ -27,28 +28,28 @@ function defineInTable<Args extends readonly unknown[]>(
 
 export const tenantNotFound = defineRejection('tenantNotFound', (tenantId: number) => ({
   code: 'TenantNotFound',
-  message: `there is no tenant ${tenantId}; create it with CreateTenant or check the tenantId`,
+  message: `tenant ${tenantId} does not exist; check the tenantId against $tenants`,
   retryable: false,
   tenantId,
 }));
 
 export const tenantAlreadyExists = defineRejection('tenantAlreadyExists', (tenantId: number, name: string) => ({
   code: 'TenantAlreadyExists',
-  message: `tenant ${tenantId} exists already, named "${name}"; use another tenantId`,
+  message: `tenant ${tenantId} already exists with the name "${name}"; use another tenantId`,
   retryable: false,
   tenantId,
 }));
 
 export const invalidTenantId = defineRejection('invalidTenantId', (tenantId: number | null) => ({
   code: 'InvalidTenantId',
-  message: `tenantId must be a whole number from 1 to 2^53-1${tenantId === null ? '' : `, not ${tenantId}`}`,
+  message: `tenantId ${tenantId === null ? 'is missing or not a finite number' : `${tenantId} is invalid`}; use an integer from 1 to 2^53-1`,
   retryable: false,
   tenantId,
 }));
 
 export const tableNotFound = defineRejection('tableNotFound', (tenantId: number, table: string) => ({
   code: 'TableNotFound',
-  message: `tenant ${tenantId} has no table "${clip(table)}"; create it with CreateTable or look at $tables`,
+  message: `tenant ${tenantId} has no table "${clip(table)}"; check the name against $tables`,
   retryable: false,
   tenantId,
   table,
@@ -56,7 +57,7 @@ export const tableNotFound = defineRejection('tableNotFound', (tenantId: number,
 
 export const tableAlreadyExists = defineRejection('tableAlreadyExists', (tenantId: number, table: string) => ({
   code: 'TableAlreadyExists',
-  message: `tenant ${tenantId} has a table or projection "${table}" already; drop it first or use another name`,
+  message: `tenant ${tenantId} already has a table or projection "${table}"; use another name or drop it first`,
   retryable: false,
   tenantId,
   table,
@@ -64,7 +65,7 @@ export const tableAlreadyExists = defineRejection('tableAlreadyExists', (tenantI
 
 export const indexNotFound = defineRejection('indexNotFound', (tenantId: number, index: string) => ({
   code: 'IndexNotFound',
-  message: `tenant ${tenantId} has no index "${index}"; look at $indexes`,
+  message: `tenant ${tenantId} has no index "${index}"; check the name against $indexes`,
   retryable: false,
   tenantId,
   index,
@@ -72,29 +73,33 @@ export const indexNotFound = defineRejection('indexNotFound', (tenantId: number,
 
 export const projectionNotFound = defineRejection('projectionNotFound', (tenantId: number, projection: string) => ({
   code: 'ProjectionNotFound',
-  message: `tenant ${tenantId} has no projection "${projection}"; look at $projections`,
+  message: `tenant ${tenantId} has no projection "${projection}"; check the name against $projections`,
   retryable: false,
   tenantId,
   projection,
 }));
 
 export const isProjection = defineRejection('isProjection', (projection: string, table: string) =>
-  stateTransitionFailed(`"${projection}" is a projection: write to its table "${table}", or drop it by DropProjection`),
+  stateTransitionFailed(
+    `"${projection}" is a projection, not a table; use its source table "${table}", or DropProjection to drop it`,
+  ),
 );
 
 /** `problem`: why it failed; null: it is not finished. */
 export const projectionNotReady = defineRejection('projectionNotReady', (projection: string, problem: string | null) =>
   problem === null
     ? {
-        ...stateTransitionFailed(`projection "${projection}" has not all rows yet; $projections says when`),
+        ...stateTransitionFailed(
+          `projection "${projection}" is still building; retry when $projections shows it as ready`,
+        ),
         retryable: true,
       }
-    : stateTransitionFailed(`projection "${projection}" failed, drop it: ${problem}`),
+    : stateTransitionFailed(`projection "${projection}" failed to build and must be dropped: ${problem}`),
 );
 
 export const indexAlreadyExists = defineRejection('indexAlreadyExists', (tenantId: number, index: string) => ({
   code: 'IndexAlreadyExists',
-  message: `tenant ${tenantId} has an index "${index}" already (index names are per tenant); use another name`,
+  message: `tenant ${tenantId} already has an index "${index}" (index names are per tenant); use another name`,
   retryable: false,
   tenantId,
   index,
@@ -102,7 +107,7 @@ export const indexAlreadyExists = defineRejection('indexAlreadyExists', (tenantI
 
 const unknownColumn = defineInTable('columnNotFound', (at: TableName, column: string, known: string) => ({
   code: 'ColumnNotFound',
-  message: `table "${at.name}" has no column "${clip(column)}"; it has ${known}`,
+  message: `unknown column "${clip(column)}" for table "${at.name}"; available columns: ${known}`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -114,7 +119,7 @@ export const columnNotFound = (at: TableName, column: string, known: readonly st
 
 export const columnAlreadyExists = defineInTable('columnAlreadyExists', (at: TableName, column: string) => ({
   code: 'ColumnAlreadyExists',
-  message: `table "${at.name}" would have two columns "${column}"; use another name, or rename or drop the first`,
+  message: `table "${at.name}" would have two columns named "${column}"; use another name, or rename or drop the other column`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -122,7 +127,7 @@ export const columnAlreadyExists = defineInTable('columnAlreadyExists', (at: Tab
 }));
 
 export const sessionsElsewhere = defineRejection('sessionsElsewhere', () =>
-  stateTransitionFailed('$sessions shows the sessions of a running node: ask by a query, not by a command in the log'),
+  stateTransitionFailed('$sessions cannot be read by a Query command; use an ordinary query'),
 );
 
 /** The index or projection that something belongs to. */
@@ -137,13 +142,20 @@ export const columnInUse = defineInTable(
   'columnInUse',
   (at: TableName, column: string, user: DerivedName | 'primaryKey') =>
     stateTransitionFailed(
-      `column "${column}" of table "${at.name}" is in ${user === 'primaryKey' ? 'the primary key' : showDerived(user)}, and stays as it is until that is dropped`,
+      user === 'primaryKey'
+        ? `column "${column}" of table "${at.name}" is in the primary key and cannot be dropped; copy the rows to a table with another key`
+        : `column "${column}" of table "${at.name}" is used by ${showDerived(user)}; drop the ${user.kind} first`,
     ),
 );
 
-const typeMismatch = (at: TableName, column: string, expected: string, got: string): KernelError => ({
+const typeMismatch = (
+  at: TableName,
+  column: string,
+  { expected, got }: { readonly expected: string; readonly got: string },
+  problem: string,
+): KernelError => ({
   code: 'TypeMismatch',
-  message: `column "${column}" of table "${at.name}" takes ${expected}, not ${clip(got)}`,
+  message: `column "${column}" of table "${at.name}" ${problem}`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -153,14 +165,18 @@ const typeMismatch = (at: TableName, column: string, expected: string, got: stri
 });
 
 /** `use`: `index`, or the part of a query that compares values, such as `orderBy`. */
-export const jsonHasNoOrder = defineInTable('jsonHasNoOrder', (at: TableName, column: string, use: string) => ({
-  ...typeMismatch(at, column, 'values that have an order', 'json'),
-  message: `column "${column}" of table "${at.name}" is json, which has no order and cannot be used for ${use === 'index' ? 'an index' : use}; use another column`,
-}));
+export const jsonHasNoOrder = defineInTable('jsonHasNoOrder', (at: TableName, column: string, use: string) =>
+  typeMismatch(
+    at,
+    column,
+    { expected: 'values that have an order', got: 'json' },
+    `is json, which has no order and cannot be used for ${use === 'index' ? 'an index' : use}; use another column`,
+  ),
+);
 
 export const notNullViolation = defineInTable('notNullViolation', (at: TableName, column: string) => ({
   code: 'NotNullViolation',
-  message: `column "${column}" of table "${at.name}" is not nullable and has no default; give it a value`,
+  message: `column "${column}" of table "${at.name}" is not nullable, but its value is null or missing; provide a value`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -169,7 +185,7 @@ export const notNullViolation = defineInTable('notNullViolation', (at: TableName
 
 export const duplicateKey = defineInTable('duplicateKey', (at: TableName, key: Row, version: number) => ({
   code: 'DuplicateKey',
-  message: `table "${at.name}" has a row ${showKey(key)} already; use Update or Upsert to change it`,
+  message: `table "${at.name}" already has a row with ${showKey(key)}; use Update or Upsert to change it`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -179,7 +195,7 @@ export const duplicateKey = defineInTable('duplicateKey', (at: TableName, key: R
 
 export const uniqueViolation = defineInTable('uniqueViolation', (at: TableName, index: string, key: Row) => ({
   code: 'UniqueViolation',
-  message: `unique index "${index}" of table "${at.name}" has ${showKey(key)} already; change the value, or the other row first`,
+  message: `unique index "${index}" of table "${at.name}" would have two rows with ${showKey(key)}; change the value in one of them`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -189,7 +205,7 @@ export const uniqueViolation = defineInTable('uniqueViolation', (at: TableName, 
 
 export const rowNotFound = defineInTable('rowNotFound', (at: TableName, key: Row) => ({
   code: 'RowNotFound',
-  message: `table "${at.name}" has no row ${showKey(key)}; use Insert or Upsert to make it`,
+  message: `table "${at.name}" has no row with ${showKey(key)}; check the key, or whether the row was deleted or has expired`,
   retryable: false,
   tenantId: at.tenantId,
   table: at.name,
@@ -202,7 +218,7 @@ export const rowTooLarge = defineInTable(
   'rowTooLarge',
   (at: TableName, what: keyof typeof sizedParts | DerivedName, bytes: number, bytesMax: number) => ({
     code: 'RowTooLarge',
-    message: `the ${typeof what === 'string' ? sizedParts[what] : `key in ${showDerived(what)}`} for table "${at.name}" takes ${bytes} bytes and may take ${bytesMax}; split it or keep large values elsewhere`,
+    message: `the ${typeof what === 'string' ? sizedParts[what] : `key in ${showDerived(what)}`} for table "${at.name}" is ${bytes} bytes, over the limit of ${bytesMax}; use ${what === 'schema' ? 'smaller defaults' : what === 'row' ? 'smaller values or several rows' : 'shorter values in its columns'}`,
     retryable: false,
     tenantId: at.tenantId,
     table: at.name,
@@ -218,15 +234,9 @@ export const preconditionFailed = defineInTable(
     const [row, table] = [`row ${showKey(key)}`, `table "${at.name}"`];
     const found =
       actual === 0
-        ? `there is no ${row} in ${table}${expected === null ? '' : `, so it is not at version ${expected}`}`
-        : `${row} of ${table} is at version ${actual}, ${expected === 0 ? 'and should not exist' : `not ${expected}`}`;
-    return versionConflict(
-      at,
-      key,
-      expected,
-      actual,
-      `${found}; read ${actual === 0 ? '' : 'it '}again and decide anew`,
-    );
+        ? `${row} of ${table} does not exist (expected ${expected === null ? 'it to exist' : `version ${expected}`})`
+        : `${row} of ${table} is at version ${actual} (expected ${expected === 0 ? 'no row' : `version ${expected}`})`;
+    return versionConflict(at, key, expected, actual, `${found}; read the current state before retrying`);
   },
 );
 
@@ -237,7 +247,7 @@ const unmetWhere = defineInTable('columnsDiffer', (at: TableName, key: Row, colu
     key,
     null,
     actual,
-    `row ${showKey(key)} of table "${at.name}" is not as where (${columns}) says; read it again and decide anew`,
+    `row ${showKey(key)} of table "${at.name}" does not match the precondition's where (${columns}); read the current state before retrying`,
   ),
 );
 
@@ -269,7 +279,7 @@ export interface QuotaUse {
 }
 
 export const quotaExceeded = defineRejection('quotaExceeded', (use: QuotaUse) => {
-  assert(use.neededBytes > 0, 'only what grows can exceed a quota');
+  assert(use.neededBytes > 0, 'only growth can exceed a quota');
   const owner = use.scope === 'cluster' ? 'the cluster' : 'the tenant';
   const remedy =
     use.scope === 'cluster'
@@ -277,7 +287,7 @@ export const quotaExceeded = defineRejection('quotaExceeded', (use: QuotaUse) =>
       : 'delete rows or raise quotaBytes with SetQuota';
   return {
     code: 'QuotaExceeded',
-    message: `${owner} uses ${use.usedBytes} of ${use.limitBytes} bytes and this needs ${use.neededBytes} more; ${remedy}, then try again`,
+    message: `${owner} uses ${use.usedBytes} of ${use.limitBytes} bytes and the command needs ${use.neededBytes} more; ${remedy}, then retry`,
     retryable: true,
     ...use,
   };
@@ -287,9 +297,9 @@ export const quotaExceeded = defineRejection('quotaExceeded', (use: QuotaUse) =>
 export const tooMany = defineRejection('tooMany', (scope: 'rows' | 'tables', used: number, limit: number) => ({
   code: 'QuotaExceeded',
   message:
-    `the tenant has ${used} ${scope} and may have ${limit}; ` +
-    (scope === 'rows' ? 'delete some or raise quotaRows' : 'drop one or raise quotaTables') +
-    ' with SetQuota, then try again',
+    `the tenant has ${used} ${scope} and its quota is ${limit}; ` +
+    (scope === 'rows' ? 'delete some or raise quotaRows' : 'drop some or raise quotaTables') +
+    ' with SetQuota, then retry',
   retryable: true,
   scope,
   used,
@@ -298,7 +308,7 @@ export const tooMany = defineRejection('tooMany', (scope: 'rows' | 'tables', use
 
 export const rateExceeded = defineRejection('rateExceeded', (commandsPerSecond: number, retryAfterMs: number) => ({
   code: 'QuotaExceeded',
-  message: `the tenant has used its ${commandsPerSecond} commands of this second; try again in ${retryAfterMs} ms, or raise quotaCommandsPerSecond with SetQuota`,
+  message: `the tenant reached its quota of ${commandsPerSecond} commands per second; retry in ${retryAfterMs} ms, or raise quotaCommandsPerSecond with SetQuota`,
   retryable: true,
   scope: 'rate',
   commandsPerSecond,
@@ -316,11 +326,11 @@ export const queryTooExpensive = defineInTable(
   (at: TableName, { bound, limit }: QueryBound, suggestedIndex: readonly string[]) => ({
     code: 'QueryTooExpensive',
     message:
-      `the query on table "${at.name}" would look at more than ${limit} ` +
+      `the query on table "${at.name}" would examine more than ${limit} ` +
       `${bound === 'rowsExaminedMax' ? 'rows' : 'characters of text'} (${bound}); ` +
       (suggestedIndex.length > 0
-        ? `create an index on (${suggestedIndex.join(', ')}), or wait until $indexes shows it as ready`
-        : 'narrow it with a condition on the primary key or an indexed column; CreateProjection keeps counts and sums of many rows'),
+        ? `narrow it by primary key, or create an index on (${suggestedIndex.join(', ')}) and wait until it is ready (projections, system tables and queries with "at" cannot use indexes)`
+        : 'narrow it with a condition on the primary key or an indexed column, or use CreateProjection for aggregates over many rows'),
     retryable: false,
     tenantId: at.tenantId,
     table: at.name,
@@ -333,7 +343,7 @@ export const queryTooExpensive = defineInTable(
 /** Of a query of the past, which no condition makes cheaper: it undoes the changes of the whole tenant since then. */
 export const tooFarBack = defineInTable('tooFarBack', (at: TableName, { bound, limit }: QueryBound) => ({
   ...queryTooExpensive(at, { bound, limit }, []),
-  message: `the tenant of table "${at.name}" has made more than ${limit} changes since then (${bound}); ask for a later moment`,
+  message: `reading table "${at.name}" at that point would undo more than ${limit} of the tenant's changes (${bound}); use a later "at"`,
 }));
 
 /** `oldest` null: the position is still to come. */
@@ -343,8 +353,8 @@ export const positionUnavailable = defineRejection(
     code: 'PositionUnavailable',
     message:
       oldest === null
-        ? `the newest position here is ${newest}; ask for that or an earlier one, or again later`
-        : `the change log of this tenant goes back to position ${oldest}; ask for that or a later one, or keep more with SetRetention`,
+        ? `the requested position or time is in the future for this replica, which is at position ${newest}; use an earlier one or retry later`
+        : `the tenant's history starts at position ${oldest}; use that position or a later one (SetRetention controls how much is kept from now on)`,
     retryable: oldest === null,
     oldest,
     newest,
@@ -363,89 +373,117 @@ export const duplicateIdempotencyId = defineRejection(
 );
 
 export const tooManyColumns = defineRejection('tooManyColumns', (table: string, max: number) =>
-  stateTransitionFailed(`table "${table}" would have more than ${max} columns; drop some`),
+  stateTransitionFailed(`table "${table}" would exceed the limit of ${max} columns; add fewer or drop some`),
 );
 
 export const tooManyDroppedColumns = defineRejection('tooManyDroppedColumns', (table: string, max: number) =>
   stateTransitionFailed(
-    `table "${table}" has had ${max} columns, dropped ones included; copy its rows into a new table`,
+    `table "${table}" would exceed the limit of ${max} columns including dropped ones; copy its rows to a new table`,
   ),
 );
 
 export const tooManyIndexes = defineRejection('tooManyIndexes', (table: string, max: number) =>
-  stateTransitionFailed(`table "${table}" has ${max} indexes, the most it can; drop one first`),
+  stateTransitionFailed(`table "${table}" has reached the limit of ${max} indexes; drop one first`),
 );
 
 export const tooManyProjections = defineRejection('tooManyProjections', (table: string, max: number) =>
-  stateTransitionFailed(`table "${table}" has ${max} projections, the most it can; drop one first`),
+  stateTransitionFailed(`table "${table}" has reached the limit of ${max} projections; drop one first`),
 );
 
 export const tooManyTenants = defineRejection('tooManyTenants', (max: number) =>
-  stateTransitionFailed(`the cluster has ${max} tenants, the most it can; delete one first`),
+  stateTransitionFailed(`the cluster has reached the limit of ${max} tenants; delete one first`),
 );
 
 export const tooManyTables = defineRejection('tooManyTables', (tenantId: number, max: number) =>
-  stateTransitionFailed(`tenant ${tenantId} has ${max} tables, the most it can; drop one first`),
+  stateTransitionFailed(`tenant ${tenantId} has reached the limit of ${max} tables; drop one first`),
 );
 
 export const keyColumnMissing = defineRejection('keyColumnMissing', (column: string) =>
-  invalidCommand(`key.${column}`, 'is missing; give every column of the primary key'),
+  invalidCommand(`key.${column}`, 'is missing; specify every primary key column'),
 );
 
 export const notKeyColumn = defineRejection('notKeyColumn', (column: string) =>
-  invalidCommand(`key.${column}`, 'is not in the primary key; leave it out and use ifVersion to guard'),
+  invalidCommand(
+    `key.${column}`,
+    'is not in the primary key; remove it from key (to check its value, use where in a transaction precondition)',
+  ),
 );
 
 export const keyColumnSet = defineRejection('keyColumnSet', (column: string) =>
-  invalidCommand(`set.${column}`, 'is in the primary key, which never changes; use Delete and Insert'),
+  invalidCommand(
+    `set.${column}`,
+    'is in the primary key and cannot be updated; remove it from set, or delete the row and insert a new one',
+  ),
 );
 
 export const cursorOfOtherQuery = defineRejection('cursorOfOtherQuery', () =>
-  invalidCommand('cursor', 'belongs to another query; repeat that query, or start without a cursor'),
+  invalidCommand(
+    'cursor',
+    'is malformed or belongs to another query; repeat the original query, or start without a cursor',
+  ),
 );
 
 export const cursorOfOtherQueryOrCluster = defineRejection('cursorOfOtherQueryOrCluster', () =>
-  invalidCommand('cursor', 'belongs to another query, or was issued before a restore; start without a cursor'),
+  invalidCommand(
+    'cursor',
+    'is malformed, belongs to another query, or was issued before a restore; start without a cursor',
+  ),
 );
 
 export const positionLost = defineRejection('positionLost', (position: number, oldest: number, newest: number) => ({
   code: 'PositionUnavailable',
-  message: `position ${position} is not known to be in the backup that this cluster was restored from; ask for position ${oldest} or a later one`,
+  message: `position ${position} is not known to be in the backup that this cluster was restored from; use position ${oldest} or a later one`,
   retryable: false,
   oldest,
   newest,
 }));
 
 export const projectionHasNoPast = defineRejection('projectionHasNoPast', () =>
-  invalidCommand('at', 'a projection shows the present alone; ask its table'),
+  invalidCommand('at', 'projections have no history; query the source table with groupBy and aggregates'),
 );
 
 export const wrongValueType = defineInTable(
   'wrongValueType',
-  (at: TableName, column: string, type: ColumnType, got: string) => typeMismatch(at, column, typeTakes[type], got),
+  (at: TableName, column: string, type: ColumnType, got: string) =>
+    typeMismatch(at, column, { expected: typeTakes[type], got }, `requires ${typeTakes[type]}; got ${got}`),
 );
 
 export const notSummable = defineInTable('notSummable', (at: TableName, column: string, aggregate: string) =>
-  typeMismatch(at, column, `no ${aggregate}: only int and float are added up`, aggregate),
+  typeMismatch(
+    at,
+    column,
+    { expected: 'an int or float column', got: aggregate },
+    `is not numeric; use ${aggregate} on an int or float column`,
+  ),
 );
 
 export const wrongPrefixType = defineInTable('wrongPrefixType', (at: TableName, column: string, got: string) =>
-  typeMismatch(at, column, 'prefix with text or bytes only', `prefix with ${got}`),
+  typeMismatch(
+    at,
+    column,
+    { expected: 'prefix with text or bytes only', got: `prefix with ${got}` },
+    `cannot be matched by this prefix (${got}); use a string on a text column, or bytes (base64 in JSON) on a bytes column`,
+  ),
 );
 
 export const wrongJsonOperator = defineInTable('wrongJsonOperator', (at: TableName, column: string, operator: string) =>
-  typeMismatch(at, column, 'eq, ne and in only, because json has no order', operator),
+  typeMismatch(
+    at,
+    column,
+    { expected: 'eq, ne and in only, because json has no order', got: operator },
+    `is json, which has no order and does not support ${operator}; use eq, ne or in`,
+  ),
 );
 
 export const opQueryLimitReached = defineRejection('opQueryLimitReached', () => {
-  const reason = 'the queries that came into the log with it have used up what they may look at together';
-  const message = `The query was not answered: ${reason}. Send it again, or as a query that takes no place in the log.`;
+  const reason = 'earlier Query commands in the same op reached the shared work limit';
+  const message = `${reason}; retry, or use an ordinary query`;
   return { code: 'StateTransitionFailed', message, retryable: true, reason };
 });
 
 export const replyTooLarge = defineRejection('replyTooLarge', (bytesMax: number) => {
-  const reason = `the outcomes of this request do not fit into a reply of ${bytesMax} bytes`;
-  const message = `The query was not answered: ${reason}. Send it alone, or with a lower limit.`;
+  const reason = `the results of this request exceed the reply limit of ${bytesMax} bytes`;
+  const message = `${reason}; send the query alone or lower its limit`;
   return { code: 'StateTransitionFailed', message, retryable: false, reason };
 });
 
@@ -454,7 +492,12 @@ export const invalidInLog = defineRejection('invalidInLog', (path: string) =>
   invalidCommand(path, 'is not valid; send it again to see the reason'),
 );
 
-/** For validation, which runs before consensus. `problem` says what is wrong and what would be right. */
+/** A validation failure. Only protocol version 1 stores it; later versions store `invalidInLog`. */
+export const invalidField = defineRejection('invalidField', (path: string, problem: Problem) =>
+  invalidCommand(path, problemText(problemTexts, problem)),
+);
+
+/** Has no kind, so use it directly only for input that never reaches the log. */
 export const invalidCommand = (path: string, problem: string): KernelError => ({
   code: 'InvalidCommand',
   message: `${path === '' ? 'command' : clip(path)}: ${problem}`,

@@ -18,3 +18,7 @@ export const showKey = (key: Row): string =>
       .map(([name, value]) => `${name}=${value instanceof Uint8Array ? `${value.length} bytes` : String(value)}`)
       .join(', '),
   ) || '(key omitted)';
+
+/** The clipped text of a string, number, bigint or boolean. Null for any other value. */
+export const scalarText = (value: unknown): string | null =>
+  ['string', 'number', 'bigint', 'boolean'].includes(typeof value) ? clip(String(value)) : null;

@@ -34,7 +34,7 @@ const storedAs = (stored: StoredRejection, error: KernelError): KernelError =>
   Object.defineProperty({ ...error }, origin, { value: stored });
 
 /** Undefined for an error that was read from version 1 state. */
-const storedForm = (error: KernelError): StoredRejection | undefined =>
+export const storedForm = (error: KernelError): StoredRejection | undefined =>
   (error as { readonly [origin]?: StoredRejection })[origin];
 
 /** Registers a kind of rejection and returns its constructor. */

@@ -3,7 +3,7 @@ import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
 import { aggregatesMax, keyColumnsMax } from '../limits.ts';
 import type { Aggregate, Aggregates } from '../query/query-types.ts';
-import { checkName, checkNames, describe, invalid } from './validate-value.ts';
+import { checkName, checkNames, invalid } from './validate-value.ts';
 
 const kinds = ['sum', 'avg', 'min', 'max'] as const;
 
@@ -12,7 +12,7 @@ function checkAggregate(value: unknown, path: string): Result<Aggregate, KernelE
   const [kind, ...others] = isRecord(value) ? Object.keys(value) : [];
   const known = kinds.find((each) => each === kind);
   if (!isRecord(value) || known === undefined || others.length > 0) {
-    return invalid(path, `must be "count" or one of ${kinds.join(', ')} of a column, such as { "sum": "price" }`);
+    return invalid(path, ['aggregate', kinds.join(', ')]);
   }
   const column = checkName(value[known], `${path}.${known}`);
   return column.ok ? ok({ [known]: column.value } as unknown as Aggregate) : column;
@@ -22,13 +22,13 @@ function checkAggregate(value: unknown, path: string): Result<Aggregate, KernelE
 export function checkAggregates(value: unknown, groupBy: readonly string[]): Result<Aggregates, KernelError> {
   const names = isRecord(value) ? Object.keys(value).sort() : [];
   if (!isRecord(value) || names.length === 0 || names.length > aggregatesMax) {
-    return invalid('aggregates', `must be a record of 1 to ${aggregatesMax} aggregates, not ${describe(value)}`);
+    return invalid('aggregates', ['aggregates', aggregatesMax, value]);
   }
   const aggregates: Record<string, Aggregate> = {};
   for (const given of names) {
     const name = checkName(given, 'aggregates');
     if (!name.ok) return name;
-    if (groupBy.includes(name.value)) return invalid(`aggregates.${name.value}`, 'is a column of groupBy as well');
+    if (groupBy.includes(name.value)) return invalid(`aggregates.${name.value}`, ['aggregateName']);
     const aggregate = checkAggregate(value[given], `aggregates.${name.value}`);
     if (!aggregate.ok) return aggregate;
     aggregates[name.value] = aggregate.value;

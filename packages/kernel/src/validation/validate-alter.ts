@@ -4,7 +4,7 @@ import type { AlterTable } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
 import { checkColumns } from './validate-schema.ts';
-import { checkName, checkNames, describe, invalid, type Unknowns } from './validate-value.ts';
+import { checkName, checkNames, invalid, type Unknowns } from './validate-value.ts';
 import type { Column } from '../values/value.ts';
 
 type Alterations = Pick<AlterTable, 'add' | 'rename' | 'drop'>;
@@ -15,14 +15,14 @@ function checkAdd(value: unknown): Result<readonly Column[], KernelError> {
   if (!columns.ok) return columns;
   const bare = columns.value.find((column) => !column.nullable && column.default === undefined);
   if (bare === undefined) return columns;
-  return invalid(`add.${bare.name}`, 'needs a default or must take null ("?"): the rows that are there have no value');
+  return invalid(`add.${bare.name}`, ['addedColumn']);
 }
 
 function checkRename(value: unknown): Result<Readonly<Record<string, string>>, KernelError> {
-  if (!isRecord(value)) return invalid('rename', `must be a record of old names to new ones, not ${describe(value)}`);
+  if (!isRecord(value)) return invalid('rename', ['rename', value]);
   const names: Record<string, string> = {};
   const entries = Object.entries(value);
-  if (entries.length === 0 || entries.length > columnsMax) return invalid('rename', `must be 1 to ${columnsMax} names`);
+  if (entries.length === 0 || entries.length > columnsMax) return invalid('rename', ['renameCount', columnsMax]);
   for (const [from, to] of entries) {
     const old = checkName(from, 'rename');
     if (!old.ok) return old;
@@ -50,8 +50,8 @@ export function checkAlterations(value: Unknowns): Result<Alterations, KernelErr
     const drop = checkNames(value['drop'], 'drop', columnsMax);
     if (!drop.ok) return drop;
     const renamed = drop.value.find((name) => Object.hasOwn(found.rename ?? {}, name));
-    if (renamed !== undefined) return invalid('drop', `"${renamed}" is to be renamed as well; do one of the two`);
+    if (renamed !== undefined) return invalid('drop', ['renamedAndDropped', renamed]);
     found.drop = drop.value;
   }
-  return Object.keys(found).length > 0 ? ok(found) : invalid('', 'alters nothing; give add, rename or drop');
+  return Object.keys(found).length > 0 ? ok(found) : invalid('', ['emptyAlter']);
 }

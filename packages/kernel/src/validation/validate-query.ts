@@ -3,19 +3,10 @@ import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax, conditionsMax, keyColumnsMax, queryLimitMax } from '../limits.ts';
 import type { Moment, OrderBy, Query, Where } from '../query/query-types.ts';
-import { invalidCommand } from '../rejections/reject.ts';
+import { invalidField } from '../rejections/reject.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
-import {
-  checkMembers,
-  checkName,
-  checkTenantId,
-  checkWhole,
-  describe,
-  invalid,
-  isName,
-  valueProblem,
-} from './validate-value.ts';
+import { checkMembers, checkName, checkTenantId, checkWhole, invalid, isName, valueProblem } from './validate-value.ts';
 
 export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', '$sessions'] as const;
 export type SystemTable = (typeof systemTables)[number];
@@ -40,26 +31,26 @@ export function isCondition(value: unknown): value is Readonly<Partial<Record<Op
 function checkCondition(value: unknown, path: string, depth: number, allowance: Allowance): KernelError | undefined {
   if (!isCondition(value)) {
     if (isRecord(value)) {
-      return invalidCommand(path, `must be a value or a record of ${operators.join(', ')}`);
+      return invalidField(path, ['condition', operators.join(', ')]);
     }
     const problem = valueProblem(value, depth);
-    return problem === undefined ? undefined : invalidCommand(path, problem);
+    return problem === undefined ? undefined : invalidField(path, problem);
   }
   for (const operator of Object.keys(value).filter(isOperator)) {
     const operand = value[operator];
     if (operator !== 'in') {
       const problem = valueProblem(operand, depth);
-      if (problem !== undefined) return invalidCommand(`${path}.${operator}`, problem);
+      if (problem !== undefined) return invalidField(`${path}.${operator}`, problem);
       continue;
     }
     if (!Array.isArray(operand) || operand.length > conditionsMax) {
-      return invalidCommand(`${path}.in`, `must be a list of at most ${conditionsMax} values`);
+      return invalidField(`${path}.in`, ['inList', conditionsMax]);
     }
     // The first of them was counted with the condition.
     allowance.left -= Math.max(operand.length - 1, 0);
     for (let i = 0; i < operand.length; i++) {
       const problem = valueProblem(operand[i], depth);
-      if (problem !== undefined) return invalidCommand(`${path}.in[${i}]`, problem);
+      if (problem !== undefined) return invalidField(`${path}.in[${i}]`, problem);
     }
   }
   return undefined;
@@ -67,15 +58,14 @@ function checkCondition(value: unknown, path: string, depth: number, allowance: 
 
 /** `depth` counts lists and records, as everything does that walks what is nested. */
 export function whereProblem(value: unknown, path: string, allowance: Allowance, depth = 0): KernelError | undefined {
-  if (!isRecord(value)) return invalidCommand(path, `must be a record of conditions, not ${describe(value)}`);
-  if (depth >= nestingMax)
-    return invalidCommand(path, `has more than ${nestingMax} lists and records in each other; flatten it`);
+  if (!isRecord(value)) return invalidField(path, ['where', value]);
+  if (depth >= nestingMax) return invalidField(path, ['whereDepth', nestingMax]);
   for (const name of Object.keys(value)) {
     const member = value[name];
     const here = `${path}.${name}`;
-    if (--allowance.left < 0) return invalidCommand(path, `has more than ${conditionsMax} conditions; split the query`);
+    if (--allowance.left < 0) return invalidField(path, ['conditionCount', conditionsMax]);
     if (name === 'and' || name === 'or') {
-      if (!Array.isArray(member) || member.length === 0) return invalidCommand(here, 'must be a list of conditions');
+      if (!Array.isArray(member) || member.length === 0) return invalidField(here, ['conditionList']);
       for (let i = 0; i < member.length; i++) {
         const problem = whereProblem(member[i], `${here}[${i}]`, allowance, depth + 2);
         if (problem !== undefined) return problem;
@@ -87,12 +77,10 @@ export function whereProblem(value: unknown, path: string, allowance: Allowance,
         ? whereProblem(member, here, allowance, depth + 1)
         : isName(name)
           ? checkCondition(member, here, depth, allowance)
-          : invalidCommand(path, `${describe(name)} is no column; $version and the like can only be selected`);
+          : invalidField(path, ['whereColumn', name]);
     if (problem !== undefined) return problem;
   }
-  return allowance.left < 0
-    ? invalidCommand(path, `has more than ${conditionsMax} values; split the query`)
-    : undefined;
+  return allowance.left < 0 ? invalidField(path, ['valueCount', conditionsMax]) : undefined;
 }
 
 /** Conditions on the columns of one table. */
@@ -103,14 +91,14 @@ export function checkWhere(value: unknown): Result<Where, KernelError> {
 
 function checkSelect(value: unknown): Result<readonly string[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > columnsMax + 2) {
-    return invalid('select', 'must be a list of column names; leave it out to get all columns');
+    return invalid('select', ['select', columnsMax + 2]);
   }
   const select: string[] = [];
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
     const name = item === '$version' || item === '$expiresAt' ? ok(item) : checkName(item, `select[${i}]`);
     if (!name.ok) return name;
-    if (select.includes(name.value)) return invalid(`select[${i}]`, `"${name.value}" is there twice; name it once`);
+    if (select.includes(name.value)) return invalid(`select[${i}]`, ['duplicateName', name.value]);
     select.push(name.value);
   }
   return ok(select);
@@ -118,7 +106,7 @@ function checkSelect(value: unknown): Result<readonly string[], KernelError> {
 
 function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > keyColumnsMax) {
-    return invalid('orderBy', `must be a list of 1 to ${keyColumnsMax} columns; leave it out for primary key order`);
+    return invalid('orderBy', ['orderBy', keyColumnsMax]);
   }
   const order: OrderBy[] = [];
   for (let i = 0; i < value.length; i++) {
@@ -136,7 +124,7 @@ function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
     if (!name.ok) return name;
     const direction = item['direction'];
     if (direction !== undefined && direction !== 'asc' && direction !== 'desc') {
-      return invalid(`${path}.direction`, 'must be "asc" or "desc"');
+      return invalid(`${path}.direction`, ['direction', direction]);
     }
     order.push(direction === 'desc' ? { column: name.value, direction } : name.value);
   }
@@ -146,19 +134,16 @@ function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
 /** Characters of a cursor: it carries the `orderBy` values of a row, which may be as large as the row. */
 const cursorLengthMax = 786_432;
 
-const momentRule =
-  'must be a position, a time such as "2026-01-31T12:00Z", { position } or { timestamp } in microseconds';
-
 function checkMoment(value: unknown): Result<Moment, KernelError> {
   if (isNatural(value)) return ok({ position: value });
   if (typeof value === 'string') {
     const timestamp = parseIsoTimestamp(value);
-    return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', momentRule);
+    return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', ['moment', value]);
   }
-  if (!isRecord(value) || Object.keys(value).length !== 1) return invalid('at', momentRule);
+  if (!isRecord(value) || Object.keys(value).length !== 1) return invalid('at', ['moment', value]);
   const { position, timestamp } = value;
   if (isNatural(position)) return ok({ position });
-  return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', momentRule);
+  return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', ['moment', value]);
 }
 
 export const queryMembers: readonly string[] = [
@@ -176,13 +161,12 @@ export const queryMembers: readonly string[] = [
 ];
 
 function checkQuery(value: unknown): Result<Query, KernelError> {
-  if (!isRecord(value)) return invalid('', `a query must be a record with tenantId and table, not ${describe(value)}`);
+  if (!isRecord(value)) return invalid('', ['query', value]);
   const members = checkMembers(value, '', queryMembers);
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
   const anyTenant = (table === '$tenants' || table === '$sessions') && (givenTenant === 0 || givenTenant === undefined);
-  if (table === '$sessions' && !anyTenant)
-    return invalid('tenantId', 'must be left out: a session belongs to no tenant');
+  if (table === '$sessions' && !anyTenant) return invalid('tenantId', ['sessionsTenant']);
   const tenantId = anyTenant ? ok(0) : checkTenantId(givenTenant);
   if (!tenantId.ok) return tenantId;
   const name = isSystemTable(table) ? ok(table) : checkName(table, 'table');
@@ -201,13 +185,12 @@ function checkQuery(value: unknown): Result<Query, KernelError> {
   const limit = value['limit'] === undefined ? ok(undefined) : checkWhole(value['limit'], 'limit', 1, queryLimitMax);
   if (!limit.ok) return limit;
   if (cursor !== undefined && (typeof cursor !== 'string' || cursor.length > cursorLengthMax)) {
-    return invalid('cursor', 'must be the cursor of an earlier answer to the same query');
+    return invalid('cursor', ['cursor']);
   }
-  if (explain !== undefined && typeof explain !== 'boolean') return invalid('explain', 'must be true or false');
+  if (explain !== undefined && typeof explain !== 'boolean') return invalid('explain', ['flag', explain]);
   const at = value['at'] === undefined ? ok(undefined) : checkMoment(value['at']);
   if (!at.ok) return at;
-  if (at.value !== undefined && isSystemTable(table))
-    return invalid('at', 'is for the rows of tables, not for the catalogue');
+  if (at.value !== undefined && isSystemTable(table)) return invalid('at', ['systemHistory']);
   const query: { -readonly [K in keyof Query]: Query[K] } = { tenantId: tenantId.value, table: name.value };
   if (conditions.value !== undefined) query.where = conditions.value;
   if (groupBy.value.length > 0) query.groupBy = groupBy.value;
@@ -227,6 +210,6 @@ export function validateQuery(value: unknown): Result<Query, KernelError> {
     return checkQuery(value);
   } catch {
     // Only a getter or a proxy throws here, and neither is data.
-    return invalid('', 'cannot be read; give plain data');
+    return invalid('', ['unreadable']);
   }
 }

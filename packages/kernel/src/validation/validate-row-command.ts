@@ -3,7 +3,7 @@ import type { Delete, Insert, RowCommand, Update, Upsert } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { ttlMsMax } from '../limits.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
-import { checkName, checkRow, checkTenantId, checkWhole, describe, invalid, type Unknowns } from './validate-value.ts';
+import { checkName, checkRow, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
 /** What a command has from elsewhere: of the tenant, one in a transaction says nothing. */
 type Given = { readonly idempotencyId?: string; readonly tenantId?: number };
@@ -51,7 +51,7 @@ function checkIfVersion(value: Unknowns, low: number): Result<number | undefined
 /** Adds to a new command when its row expires, if it says so. */
 function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelError> {
   const { expiresAt, ttlMs } = value;
-  if (expiresAt !== undefined && ttlMs !== undefined) return invalid('ttlMs', 'and expiresAt say the same; give one');
+  if (expiresAt !== undefined && ttlMs !== undefined) return invalid('ttlMs', ['twoExpiries']);
   if (ttlMs !== undefined) {
     const given = checkWhole(ttlMs, 'ttlMs', 1, ttlMsMax);
     if (!given.ok) return given;
@@ -60,7 +60,7 @@ function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelErr
   else if (expiresAt !== undefined) {
     const read = typeof expiresAt === 'string' ? parseIsoTimestamp(expiresAt) : expiresAt;
     if (typeof read !== 'number' || !Number.isSafeInteger(read) || read < 0) {
-      return invalid('expiresAt', `must be microseconds since 1970, ISO 8601 text or null, not ${describe(expiresAt)}`);
+      return invalid('expiresAt', ['expiresAt', expiresAt]);
     }
     command.expiresAt = read + 0;
   }

@@ -1,15 +1,13 @@
 import { ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import { showCell, toCell, typeTakes } from '../values/cell.ts';
+import { showCell, toCell } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
-import { checkMembers, checkName, checkValue, describe, invalid } from './validate-value.ts';
+import { checkMembers, checkName, checkValue, invalid } from './validate-value.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
 const types = ['int', 'float', 'text', 'bool', 'bytes', 'timestamp', 'json'] as const;
 export const isType = (value: unknown): value is ColumnType => types.some((type) => type === value);
-
-const typeRule = `must be one of ${types.join(', ')}, with "?" behind it when null is allowed`;
 
 interface TypeAndNull {
   readonly type: ColumnType;
@@ -19,7 +17,7 @@ interface TypeAndNull {
 function checkType(value: unknown, path: string): Result<TypeAndNull, KernelError> {
   if (isType(value)) return ok({ type: value, nullable: false });
   const bare = typeof value === 'string' && value.endsWith('?') ? value.slice(0, -1) : undefined;
-  return isType(bare) ? ok({ type: bare, nullable: true }) : invalid(path, `${typeRule}; got ${describe(value)}`);
+  return isType(bare) ? ok({ type: bare, nullable: true }) : invalid(path, ['columnType', types.join(', '), value]);
 }
 
 function checkColumn(
@@ -37,7 +35,7 @@ function checkColumn(
   const type = checkType(value['type'], `${path}.type`);
   if (!type.ok) return type;
   const given = value['nullable'];
-  if (given !== undefined && typeof given !== 'boolean') return invalid(`${path}.nullable`, 'must be true or false');
+  if (given !== undefined && typeof given !== 'boolean') return invalid(`${path}.nullable`, ['flag', given]);
   const nullable = type.value.nullable || given === true;
   const fallback = value['default'];
   if (fallback === undefined) return ok({ name, type: type.value.type, nullable });
@@ -48,10 +46,10 @@ function checkDefault(column: Column, given: unknown, path: string): Result<Colu
   const value = checkValue(given, path);
   if (!value.ok) return value;
   if (value.value === null) {
-    return column.nullable ? ok({ ...column, default: null }) : invalid(path, 'null needs a nullable column');
+    return column.nullable ? ok({ ...column, default: null }) : invalid(path, ['nullDefault']);
   }
   const cell = toCell(column.type, value.value);
-  if (cell === undefined) return invalid(path, `must be ${typeTakes[column.type]}, not ${describe(given)}`);
+  if (cell === undefined) return invalid(path, ['defaultValue', column.type, given]);
   return ok({ ...column, default: showCell(column.type, cell) });
 }
 
@@ -63,19 +61,19 @@ export function checkColumns(value: unknown, at = 'columns'): Result<readonly Co
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && i <= columnsMax; i++) {
       const item: unknown = value[i];
-      if (!isRecord(item)) return invalid(`${at}[${i}]`, `must be a record with name and type, not ${describe(item)}`);
+      if (!isRecord(item)) return invalid(`${at}[${i}]`, ['column', item]);
       given.push([item['name'], item, `${at}[${i}]`]);
     }
   } else if (isRecord(value)) {
     for (const name of Object.keys(value)) given.push([name, value[name], `${at}.${name}`]);
-  } else return invalid(at, `must be a record such as { "id": "int", "name": "text?" }, not ${describe(value)}`);
-  if (given.length === 0 || given.length > columnsMax) return invalid(at, `must be 1 to ${columnsMax} columns`);
+  } else return invalid(at, ['columns', value]);
+  if (given.length === 0 || given.length > columnsMax) return invalid(at, ['columnCount', columnsMax]);
   const columns: Column[] = [];
   const seen = new Set<string>();
   for (const [givenName, item, path] of given) {
     const name = checkName(givenName, path);
     if (!name.ok) return name;
-    if (seen.has(name.value)) return invalid(path, `"${name.value}" is there twice; name it once`);
+    if (seen.has(name.value)) return invalid(path, ['duplicateName', name.value]);
     seen.add(name.value);
     const column = checkColumn(name.value, item, path, known);
     if (!column.ok) return column;
@@ -86,13 +84,12 @@ export function checkColumns(value: unknown, at = 'columns'): Result<readonly Co
 
 /** The primary key's columns exist, are not nullable and have an order. */
 export function checkPrimaryKey(columns: readonly Column[], key: readonly string[]): Result<void, KernelError> {
-  for (let i = 0; i < key.length; i++) {
-    const name = key[i];
+  for (const [i, name] of key.entries()) {
     const path = `primaryKey[${i}]`;
     const column = columns.find((candidate) => candidate.name === name);
-    if (column === undefined) return invalid(path, `there is no column "${name}"; add it to columns`);
-    if (column.nullable) return invalid(path, `column "${name}" is nullable; a primary key column must not be`);
-    if (column.type === 'json') return invalid(path, `column "${name}" is json, which has no order; use text or bytes`);
+    if (column === undefined) return invalid(path, ['undefinedKey', name]);
+    if (column.nullable) return invalid(path, ['nullableKey', name]);
+    if (column.type === 'json') return invalid(path, ['jsonKey', name]);
   }
   return ok(undefined);
 }

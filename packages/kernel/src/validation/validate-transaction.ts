@@ -13,7 +13,6 @@ import {
   checkRow,
   checkTenantId,
   checkWhole,
-  describe,
   invalid,
   type Unknowns,
 } from './validate-value.ts';
@@ -24,14 +23,14 @@ const isRowCommandType = (value: unknown): value is RowCommand['type'] =>
   rowCommandTypes.some((type) => type === value);
 
 function checkCommand(value: unknown, tenantId: number): Result<RowCommand, KernelError> {
-  if (!isRecord(value)) return invalid('', `must be a command, not ${describe(value)}`);
+  if (!isRecord(value)) return invalid('', ['part', value]);
   const { type, tenantId: own = tenantId } = value;
   if (!isRowCommandType(type)) {
-    return invalid('type', `must be one of ${rowCommandTypes.join(', ')} in a transaction; got ${describe(type)}`);
+    return invalid('type', ['partType', rowCommandTypes.join(', '), type]);
   }
-  if (own !== tenantId) return invalid('tenantId', `must be ${tenantId} as the transaction's; leave it out`);
+  if (own !== tenantId) return invalid('tenantId', ['partTenant', tenantId]);
   if (value['idempotencyId'] !== undefined) {
-    return invalid('idempotencyId', 'belongs to the transaction as a whole; give it there');
+    return invalid('idempotencyId', ['partIdempotencyId']);
   }
   const known = checkMembers(value, '', rowCommandMembers[type]);
   return known.ok ? checkRowCommand(type, value, { tenantId }) : known;
@@ -39,7 +38,7 @@ function checkCommand(value: unknown, tenantId: number): Result<RowCommand, Kern
 
 /** `allowance`: conditions that all preconditions together may still have. */
 function checkPrecondition(value: unknown, allowance: Allowance): Result<Precondition, KernelError> {
-  if (!isRecord(value)) return invalid('', `must be a record with table and key, not ${describe(value)}`);
+  if (!isRecord(value)) return invalid('', ['precondition', value]);
   const known = checkMembers(value, '', ['table', 'key', 'exists', 'version', 'where']);
   if (!known.ok) return known;
   const table = checkName(value['table'], 'table');
@@ -48,10 +47,10 @@ function checkPrecondition(value: unknown, allowance: Allowance): Result<Precond
   if (!key.ok) return key;
   const { exists, version, where } = value;
   const condition: { -readonly [K in keyof Precondition]: Precondition[K] } = { table: table.value, key: key.value };
-  if (exists !== undefined && typeof exists !== 'boolean') return invalid('exists', 'must be true or false');
+  if (exists !== undefined && typeof exists !== 'boolean') return invalid('exists', ['flag', exists]);
   if (exists === false) {
     if (version === undefined && where === undefined) return ok({ ...condition, exists });
-    return invalid('exists', 'is false, and a row that does not exist has neither version nor columns; give only one');
+    return invalid('exists', ['absentRow']);
   }
   if (version !== undefined) {
     const checked = checkWhole(version, 'version', 1, Number.MAX_SAFE_INTEGER);
@@ -71,7 +70,7 @@ function checkParts<T>(
   check: (part: unknown) => Result<T, KernelError>,
 ): Result<readonly T[], KernelError> {
   if (!Array.isArray(value) || value.length < least || value.length > transactionPartsMax) {
-    return invalid(path, `must be a list of ${least} to ${transactionPartsMax}, not ${describe(value)}`);
+    return invalid(path, ['parts', least, transactionPartsMax, value]);
   }
   const parts: T[] = [];
   for (let i = 0; i < value.length; i++) {

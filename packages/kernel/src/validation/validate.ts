@@ -17,7 +17,6 @@ import {
   checkTenantId,
   checkTitle,
   checkWhole,
-  describe,
   invalid,
   type Unknowns,
 } from './validate-value.ts';
@@ -88,7 +87,7 @@ function checkCreateIndex(value: Unknowns, base: Base): Checked {
   const columns = checkNames(value['columns'], 'columns', keyColumnsMax);
   if (!columns.ok) return columns;
   const unique = value['unique'] ?? false;
-  if (typeof unique !== 'boolean') return invalid('unique', `must be true or false, not ${describe(unique)}`);
+  if (typeof unique !== 'boolean') return invalid('unique', ['unique', unique]);
   return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, unique, ...base });
 }
 
@@ -118,7 +117,7 @@ function checkSetQuota(value: Unknowns, base: Base): Checked {
     if (!limit.ok) return limit;
     quotas[quota] = limit.value;
   }
-  if (Object.keys(quotas).length === 0) return invalid('', `name what is to be set: ${quotaNames.join(', ')}`);
+  if (Object.keys(quotas).length === 0) return invalid('', ['emptyQuota', quotaNames.join(', ')]);
   return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
 }
 
@@ -139,7 +138,7 @@ function checkSetRetention(value: Unknowns, base: Base): Checked {
 function checkQueryCommand(value: Unknowns): Checked {
   const { type: _type, query: nested, ...flat } = value;
   if (nested !== undefined && Object.keys(flat).length > 0) {
-    return invalid('query', 'give the query either as query or as members of the command, not both');
+    return invalid('query', ['twoQueries']);
   }
   const query = validateQuery(nested ?? flat);
   return query.ok ? ok({ type: 'Query', query: query.value }) : query;
@@ -205,11 +204,11 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base): Checked {
 }
 
 function check(value: unknown): Checked {
-  if (!isRecord(value)) return invalid('', `must be a record with a type, not ${describe(value)}`);
+  if (!isRecord(value)) return invalid('', ['command', value]);
   const type = value['type'];
-  if (!isCommandType(type)) return invalid('type', `must be one of ${commandTypes.join(', ')}; got ${describe(type)}`);
+  if (!isCommandType(type)) return invalid('type', ['commandType', commandTypes.join(', '), type]);
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
-    return invalid('idempotencyId', 'a Query changes nothing and takes none; leave it out');
+    return invalid('idempotencyId', ['queryIdempotencyId']);
   }
   const known = checkMembers(value, '', members[type]);
   if (!known.ok) return known;
@@ -227,6 +226,6 @@ export function validate(value: unknown): Result<Command, KernelError> {
     return check(value);
   } catch {
     // Only a getter or a proxy throws here, and neither is data.
-    return invalid('', 'cannot be read; give plain data');
+    return invalid('', ['unreadable']);
   }
 }

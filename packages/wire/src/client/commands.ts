@@ -59,6 +59,7 @@ export function decodeCommands(body: Uint8Array): Result<readonly unknown[], Wir
   return decoded.ok ? ok(decoded.value.commands) : decoded;
 }
 
+/** Protocol version 1 hashes these messages, and those of `unpackViews`, if such a body reaches the log. */
 function decodeBody(body: Uint8Array): Result<Body<unknown>, WireError> {
   if (body.length > requestBodyBytesMax) {
     return wireError('too-large', `a request body of ${body.length} bytes; at most ${requestBodyBytesMax} are allowed`);

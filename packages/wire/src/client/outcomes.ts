@@ -5,6 +5,7 @@ import {
   type Outcome,
   replyTooLarge,
   type StoredOutcome,
+  withVersion1Wording,
 } from '@kimberlite/kernel';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -42,9 +43,20 @@ export function cutOutcome(outcome: Outcome): Outcome {
  * already that they do not, and some of them were let go.
  */
 export function encodeOutcomes(outcomes: readonly Outcome[], isTooMuch = false): Uint8Array {
+  return encodeOrCut(outcomes, isTooMuch, cutOutcome);
+}
+
+/** Like `encodeOutcomes`, with the frozen messages that protocol version 1 stores. */
+export function encodeVersion1Outcomes(outcomes: readonly Outcome[], isTooMuch: boolean): Uint8Array {
+  return encodeOrCut(outcomes.map(withVersion1Wording), isTooMuch, (outcome) =>
+    withVersion1Wording(cutOutcome(outcome)),
+  );
+}
+
+function encodeOrCut(outcomes: readonly Outcome[], isTooMuch: boolean, cut: typeof cutOutcome): Uint8Array {
   const whole = isTooMuch ? null : pack(outcomes.map(packedOutcome));
   if (whole !== null && whole.length <= replyBytesMax) return copied(whole);
-  const reduced = pack(outcomes.map((outcome) => packedOutcome(cutOutcome(outcome))));
+  const reduced = pack(outcomes.map((outcome) => packedOutcome(cut(outcome))));
   assert(reduced.length <= replyBytesMax, 'the outcomes of a request fit into a reply once results are left out');
   return copied(reduced);
 }

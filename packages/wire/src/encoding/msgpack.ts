@@ -138,7 +138,7 @@ interface Scanned {
   readonly heapBytes: number;
 }
 
-/** What is wrong, unless this is exactly one value of plain msgpack. */
+/** What is wrong, unless this is exactly one value of plain msgpack. Protocol version 1 can hash these texts. */
 function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
   let marked = false;
   let values = 1;

@@ -58,7 +58,7 @@ import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readC
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
-import { cutOutcome, encodeOutcomes } from '../client/outcomes.ts';
+import { cutOutcome, encodeVersion1Outcomes } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { encodeReply, restoreReply } from './stored-reply.ts';
 
@@ -194,7 +194,7 @@ function apply(
   }
   const { checkpoint, compact, dueChanged } = run;
   const stable = hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run)) : undefined;
-  const reply = stable?.reply ?? encodeOutcomes(run.outcomes, isTooMuch(run));
+  const reply = stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
   return {
     state: run.state,
     reply,
