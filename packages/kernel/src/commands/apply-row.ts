@@ -1,6 +1,6 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { recordChange } from '../changes/change-log.ts';
-import { kindOf, showCell, toCell } from '../values/cell.ts';
+import { showCell, toCell } from '../values/cell.ts';
 import { columnNames, renewedCells } from '../values/columns.ts';
 import type { Delete, Insert, RowCommand, Update, Upsert } from '../command.ts';
 import { includes } from '../derived/background-build.ts';
@@ -36,7 +36,7 @@ function setCell(table: TableState, cells: (Cell | undefined)[], place: number, 
     return undefined;
   }
   const cell = toCell(column.type, value);
-  if (cell === undefined) return reject.wrongValueType(table, column.name, column.type, kindOf(value));
+  if (cell === undefined) return reject.wrongValueType(table, column, value);
   cells[place] = cell;
   return undefined;
 }

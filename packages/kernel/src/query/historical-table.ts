@@ -51,7 +51,7 @@ export function pastTable(
     if (resume !== null)
       return err(reject.positionLost(at.position, Math.max(resume, log?.floor ?? 0), state.position));
   }
-  const notFound = err(reject.tableNotFound(table.tenantId, table.name));
+  const notFound = err(reject.tableCreatedLater(table.tenantId, table.name, table.created));
   if ('position' in at && at.position < table.created) return notFound;
   const edit = newEdit();
   let rows = table.rows.apart(edit);

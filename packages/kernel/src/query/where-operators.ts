@@ -65,7 +65,7 @@ function operandOf(column: Column, value: Value): string | undefined {
 }
 
 function mismatch(table: Readable, column: Column, value: Value): Compiled {
-  return failed(reject.wrongValueType(table, column.name, column.type, kindOf(value)));
+  return failed(reject.wrongValueType(table, column, value));
 }
 
 function compilePrefix(table: Readable, place: number, column: Column, value: Value): Compiled {

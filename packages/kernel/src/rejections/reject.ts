@@ -1,10 +1,11 @@
 import { assert } from '@kimberlite/base';
-import { typeTakes } from '../values/cell.ts';
+import { kindOf, typeTakes } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
-import { clip, showKey } from './shown-values.ts';
+import { clip, scalarText, showKey } from './shown-values.ts';
 import { defineRejection } from './stored-rejection.ts';
-import type { ColumnType, Row } from '../values/value.ts';
+import type { Column, ColumnType, Row, Value } from '../values/value.ts';
 import { type Problem, problemText, problemTexts } from './validation-problems.ts';
+import { explainMismatch } from './explain-value.ts';
 
 // Every rejection and its message. Replicated state holds the kind and arguments (stored-rejection.ts) or, in protocol
 // version 1, a frozen text (version-1-wording.ts). Anything that `apply` can return must therefore be defined with a kind.
@@ -54,6 +55,14 @@ export const tableNotFound = defineRejection('tableNotFound', (tenantId: number,
   tenantId,
   table,
 }));
+
+export const tableCreatedLater = defineRejection(
+  'tableCreatedLater',
+  (tenantId: number, table: string, created: number) => ({
+    ...tableNotFound(tenantId, table),
+    message: `table "${table}" was created at position ${created}, after the requested point; use that position or a later one`,
+  }),
+);
 
 export const tableAlreadyExists = defineRejection('tableAlreadyExists', (tenantId: number, table: string) => ({
   code: 'TableAlreadyExists',
@@ -442,11 +451,19 @@ export const projectionHasNoPast = defineRejection('projectionHasNoPast', () =>
   invalidCommand('at', 'projections have no history; query the source table with groupBy and aggregates'),
 );
 
-export const wrongValueType = defineInTable(
+const unconvertible = defineInTable(
   'wrongValueType',
-  (at: TableName, column: string, type: ColumnType, got: string) =>
-    typeMismatch(at, column, { expected: typeTakes[type], got }, `requires ${typeTakes[type]}; got ${got}`),
+  (at: TableName, column: string, type: ColumnType, got: string, text: string | null) =>
+    typeMismatch(
+      at,
+      column,
+      { expected: typeTakes[type], got },
+      `has type ${type}: ${explainMismatch(type, got, text)}`,
+    ),
 );
+
+export const wrongValueType = (at: TableName, { name, type }: Column, value: Value): KernelError =>
+  unconvertible(at, name, type, kindOf(value), scalarText(value));
 
 export const notSummable = defineInTable('notSummable', (at: TableName, column: string, aggregate: string) =>
   typeMismatch(

@@ -18,6 +18,9 @@ interface Texts {
 const sizedParts = { row: 'row', schema: 'schema', primaryKey: 'primary key' } as const;
 const showDerived = ({ kind, name }: DerivedName): string => `${kind} "${name}"`;
 
+const tableNotFound = (tenantId: number, table: string): string =>
+  `tenant ${tenantId} has no table "${clip(table)}"; create it with CreateTable or look at $tables`;
+
 const mismatch = (at: TableName, column: string, expected: string, got: string): Texts => ({
   message: `column "${column}" of table "${at.name}" takes ${expected}, not ${clip(got)}`,
   expected,
@@ -36,8 +39,8 @@ const wording: Readonly<Record<string, (...args: never) => string | Texts>> = {
     `tenant ${tenantId} exists already, named "${name}"; use another tenantId`,
   invalidTenantId: (tenantId: number | null) =>
     `tenantId must be a whole number from 1 to 2^53-1${tenantId === null ? '' : `, not ${tenantId}`}`,
-  tableNotFound: (tenantId: number, table: string) =>
-    `tenant ${tenantId} has no table "${clip(table)}"; create it with CreateTable or look at $tables`,
+  tableNotFound,
+  tableCreatedLater: tableNotFound,
   tableAlreadyExists: (tenantId: number, table: string) =>
     `tenant ${tenantId} has a table or projection "${table}" already; drop it first or use another name`,
   indexNotFound: (tenantId: number, index: string) => `tenant ${tenantId} has no index "${index}"; look at $indexes`,

@@ -60,7 +60,7 @@ export function showRow(columns: readonly Column[], row: StoredRow): Row {
   return shown;
 }
 
-/** Names the kind of a value in messages to people. */
+/** The `got` field of a TypeMismatch. It is stored, so changing it needs a protocol version. */
 export function kindOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'list';
