@@ -12,7 +12,7 @@ import { PackedReader } from './packed.ts';
 import { changeGroup } from '../derived/projection.ts';
 import type { Cell, Column } from '../values/value.ts';
 import type { IndexState } from '../state/state.ts';
-import { type Building, type CurrentTable, malformed } from './partial-state.ts';
+import { type PartialState, type CurrentTable, malformed } from './partial-state.ts';
 
 /** Of the row that is read, as far as keys need them. */
 const keyCells: Cell[] = [];
@@ -43,7 +43,7 @@ function isCanonicalCell(column: Column, cell: Cell): boolean {
 }
 
 /** The table whose rows come next, by the key of the first of them. */
-function enterTable(into: Building, key: string): CurrentTable | undefined {
+function enterTable(into: PartialState, key: string): CurrentTable | undefined {
   const at = into.tables.descend(`${key}\u00ff`);
   if (at.key === undefined || !key.startsWith(at.key)) return undefined;
   const { current } = into;
@@ -96,7 +96,7 @@ function readCells({ table, inKeys }: CurrentTable, reader: PackedReader, end: n
  * Reads a row. Its key follows from its cells, and is only compared with what is there: that costs less than reading
  * it. Keys of tables end themselves, so rows are in order when their tables are and, in each, their own keys.
  */
-export function readRow(into: Building, reader: PackedReader): string | undefined {
+export function readRow(into: PartialState, reader: PackedReader): string | undefined {
   const keyAt = reader.at + 4;
   const inTable = into.current !== undefined && reader.matches(keyAt, into.current.table.key);
   const keyLength = inTable ? reader.u32() : 0;

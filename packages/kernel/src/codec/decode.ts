@@ -28,7 +28,7 @@ import { type IndexState, makeTenant, type Rate } from '../state/state.ts';
 import { checkPrimaryKey } from '../validation/validate-schema.ts';
 import { checkTitle, isName } from '../validation/validate-value.ts';
 import type { Column } from '../values/value.ts';
-import { type Building, malformed } from './partial-state.ts';
+import { type PartialState, malformed } from './partial-state.ts';
 import { readRow } from './decode-row.ts';
 
 // The inverse of `encode`, record by record. The bytes come from a disk or another replica: everything is checked,
@@ -55,7 +55,7 @@ function members(value: Plain, names: readonly string[]): Members | undefined {
 }
 
 /** Counts and hashes an entity. */
-function admit(into: Building, which: Part, key: string, value: Plain, tenantId: number): void {
+function admit(into: PartialState, which: Part, key: string, value: Plain, tenantId: number): void {
   const bytes = digestEntity(one, which, key, value);
   into.digest.add(one);
   into.usedBytes += bytes;
@@ -64,7 +64,7 @@ function admit(into: Building, which: Part, key: string, value: Plain, tenantId:
   if (tenant !== undefined) tenant.usedBytes += bytes;
 }
 
-function readHeader(into: Building, key: string, value: Plain): boolean {
+function readHeader(into: PartialState, key: string, value: Plain): boolean {
   const names = ['position', 'op', 'timestamp', 'budgetBytes'];
   const header = members(value, names) ?? members(value, [...names, 'restored']);
   if (header === undefined || key !== '') return false;
@@ -95,7 +95,7 @@ function readRate(value: Plain | undefined): Rate | undefined {
 const readQuota = (value: Plain | undefined): number | null | undefined =>
   value === undefined ? null : isWhole(value) ? value : undefined;
 
-function readTenant(into: Building, key: string, value: Plain): boolean {
+function readTenant(into: PartialState, key: string, value: Plain): boolean {
   if (!isRecord(value)) return false;
   // Written only where they are set.
   const given = ['quotaRows', 'quotaTables', 'rate'].filter((name) => Object.hasOwn(value, name));
@@ -125,7 +125,7 @@ function readPlaces(value: Plain | undefined, count: number): readonly number[] 
   return places;
 }
 
-function readTable(into: Building, key: string, value: Plain): boolean {
+function readTable(into: PartialState, key: string, value: Plain): boolean {
   const table = members(value, ['tenantId', 'name', 'columns', 'key', 'created']);
   if (table === undefined) return false;
   const { tenantId, name, created } = table;
@@ -145,7 +145,7 @@ function readTable(into: Building, key: string, value: Plain): boolean {
   return true;
 }
 
-function readIndex(into: Building, key: string, value: Plain): boolean {
+function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const progress = readProgress(value);
   const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...Object.keys(progress)]);
   if (index === undefined) return false;
@@ -181,7 +181,7 @@ function readIndex(into: Building, key: string, value: Plain): boolean {
   return true;
 }
 
-function readNewProjection(into: Building, key: string, value: Plain): boolean {
+function readNewProjection(into: PartialState, key: string, value: Plain): boolean {
   const read = readProjection(into.tables, key, value);
   const table = read && into.tables.get(namedKey(read.tenantId, read.table));
   if (read === undefined || table === undefined) return false;
@@ -193,7 +193,7 @@ function readNewProjection(into: Building, key: string, value: Plain): boolean {
   return true;
 }
 
-function readOutcome(into: Building, key: string, value: Plain): boolean {
+function readOutcome(into: PartialState, key: string, value: Plain): boolean {
   const parts = members(value, ['idempotencyId', 'timestamp', 'commandHash', 'outcome']);
   if (parts === undefined || key.length !== 16) return false;
   const { idempotencyId, timestamp, commandHash, outcome } = parts;
@@ -217,7 +217,7 @@ function readOutcome(into: Building, key: string, value: Plain): boolean {
 }
 
 /** The beginning of a change log, or the next of its changes. */
-function readChanges(into: Building, key: string, value: Plain): boolean {
+function readChanges(into: PartialState, key: string, value: Plain): boolean {
   const logKey = key.slice(0, 8);
   const tenantId = tenantOfKey(logKey);
   if (key.length === 8) {
@@ -241,7 +241,7 @@ function readChanges(into: Building, key: string, value: Plain): boolean {
   return isRead;
 }
 
-function readEntity(into: Building, which: number, key: string, value: Plain): boolean {
+function readEntity(into: PartialState, which: number, key: string, value: Plain): boolean {
   switch (which) {
     case part.header:
       return readHeader(into, key, value);
@@ -263,7 +263,7 @@ function readEntity(into: Building, which: number, key: string, value: Plain): b
 }
 
 /** Reads an entry that is not a row. */
-function readKeyed(into: Building, which: number, reader: PackedReader): string | undefined {
+function readKeyed(into: PartialState, which: number, reader: PackedReader): string | undefined {
   const key = reader.byteString();
   const end = reader.u32() + reader.at;
   if (into.lastKey !== undefined && key <= into.lastKey) return 'is out of order';
@@ -277,7 +277,7 @@ function readKeyed(into: Building, which: number, reader: PackedReader): string 
  * Reads one record, which is all there from the reader's place on. Gives what is wrong with it; what was built is of
  * no use any more then.
  */
-export function readRecord(into: Building, reader: PackedReader): string | undefined {
+export function readRecord(into: PartialState, reader: PackedReader): string | undefined {
   const which = reader.u8();
   const { lastPart } = into;
   if (lastPart < 0 ? which !== part.header : which < lastPart) return 'is out of order';

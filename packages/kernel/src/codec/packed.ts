@@ -1,8 +1,8 @@
 import { assert, type DecodeText, decodeUtf8, encodeUtf8Into, err, ok, type Result } from '@kimberlite/base';
 import { Digest, hashInto, hashSlackBytes } from '../state/digest.ts';
 import { commandDepthMax } from '../limits.ts';
-import { ownBytes } from '../values/copy-bytes.ts';
-import { sharedText } from '../values/intern-text.ts';
+import { copyBytes } from '../values/copy-bytes.ts';
+import { internText } from '../values/intern-text.ts';
 import type { Cell, ColumnType, Lanes } from '../values/value.ts';
 
 // Packed form: one canonical byte string for every piece of plain data. It is what rows, schemas and
@@ -300,7 +300,7 @@ export class PackedReader {
 
   raw(length: number): Uint8Array {
     const at = this.need(length);
-    return at < 0 ? new Uint8Array(0) : ownBytes(this.bytes.subarray(at, at + length));
+    return at < 0 ? new Uint8Array(0) : copyBytes(this.bytes.subarray(at, at + length));
   }
 
   byteString(): string {
@@ -417,7 +417,7 @@ export class PackedReader {
         return Number.isFinite(value) && !Number.isSafeInteger(value) ? value : this.fail();
       }
       case 6:
-        return sharedText(this.text());
+        return internText(this.text());
       case 7:
         return this.raw(this.u32());
       default:

@@ -24,7 +24,7 @@ export interface CurrentTable {
 }
 
 /** A state under construction. */
-export interface Building {
+export interface PartialState {
   readonly edit: Edit;
   position: number;
   op: number;
@@ -56,7 +56,7 @@ export interface Building {
   lastKey: string | undefined;
 }
 
-export const newBuilding = (): Building => ({
+export const newPartialState = (): PartialState => ({
   edit: newEdit(),
   current: undefined,
   reading: undefined,
@@ -69,7 +69,7 @@ export const newBuilding = (): Building => ({
 });
 
 /** Finishes indexes, up to so many entries. True: all are whole. */
-export function settle({ unsettled, edit }: Building, entriesMax: number): boolean {
+export function settle({ unsettled, edit }: PartialState, entriesMax: number): boolean {
   let left = entriesMax;
   while (left > 0) {
     const runs = unsettled[unsettled.length - 1];
@@ -82,7 +82,7 @@ export function settle({ unsettled, edit }: Building, entriesMax: number): boole
 }
 
 /** The state built. Its edit token must not be used afterwards. */
-export function builtState(built: Building): KernelState {
+export function builtState(built: PartialState): KernelState {
   assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a state has a header, and whole indexes');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
   const { timers, changes, changeBytes, projections, work, digest, restored } = built;

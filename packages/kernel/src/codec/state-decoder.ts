@@ -1,6 +1,6 @@
 import { assert, type DecodeText, decodeUtf8, err, ok, type Result } from '@kimberlite/base';
 import { hashSlackBytes } from '../state/digest.ts';
-import { type Building, builtState, newBuilding, settle } from './partial-state.ts';
+import { type PartialState, builtState, newPartialState, settle } from './partial-state.ts';
 import { readRecord } from './decode.ts';
 import { recordBytesMax } from '../limits.ts';
 import { PackedReader } from './packed.ts';
@@ -50,7 +50,7 @@ function ownCopy(bytes: Uint8Array): Uint8Array {
 
 class RecordStream {
   private readonly decodeText: DecodeText;
-  private readonly building: Building = newBuilding();
+  private readonly building: PartialState = newPartialState();
   /** Bytes of the records read so far. */
   private offset = 0;
   /** The beginning of a record that is not all there. */

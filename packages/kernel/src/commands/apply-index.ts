@@ -1,7 +1,14 @@
 import { assert } from '@kimberlite/base';
 import { columnNames, wholeCells } from '../values/columns.ts';
 import type { CreateIndex, DropIndex } from '../command.ts';
-import { fill, fillOn, forgetWork, newlyDerived, noteProgress, rowsAtOnce } from '../derived/background-build.ts';
+import {
+  fill,
+  continueBuild,
+  forgetWork,
+  newlyDerived,
+  noteProgress,
+  rowsAtOnce,
+} from '../derived/background-build.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
@@ -102,7 +109,7 @@ export function continueIndex(draft: Draft, found: IndexState, rowsMax: number):
   const index = draft.ownIndex(found);
   const table = draft.table(index.tenantId, index.table);
   assert(table !== undefined, 'an index has a table');
-  fillOn(draft, index, rowsMax, {
+  continueBuild(draft, index, rowsMax, {
     digest: (out) => usedBytes(out, index),
     take: (key, row) => addToIndex(table, index, key, row.cells, draft.edit),
     empty: () => {

@@ -1,6 +1,13 @@
 import { assert } from '@kimberlite/base';
 import type { CreateProjection, DropProjection } from '../command.ts';
-import { fill, fillOn, forgetWork, newlyDerived, noteProgress, rowsAtOnce } from '../derived/background-build.ts';
+import {
+  fill,
+  continueBuild,
+  forgetWork,
+  newlyDerived,
+  noteProgress,
+  rowsAtOnce,
+} from '../derived/background-build.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, part, projectionPlain } from '../state/entry-digest.ts';
@@ -76,7 +83,7 @@ export function continueProjection(draft: Draft, found: ProjectionState, rowsMax
   const projection = draft.ownProjection(found);
   const table = draft.table(projection.tenantId, projection.table);
   assert(table !== undefined, 'a projection has a table');
-  fillOn(draft, projection, rowsMax, {
+  continueBuild(draft, projection, rowsMax, {
     digest: (out) => usedBytes(out, projection),
     take: (_, row) => takeRow(projection, table, row, draft.edit),
     empty: () => {

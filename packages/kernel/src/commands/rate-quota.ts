@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { tellOfQuota } from './quota-alerts.ts';
+import { emitQuotaAlert } from './quota-alerts.ts';
 import type { Command, LoggedCommand } from '../command.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
@@ -55,5 +55,5 @@ export function countCommand(draft: Draft, command: LoggedCommand): void {
   assert(bytes === bytesNow, 'counting takes no room');
   if (!isNews) return;
   const of = `${commands} of its ${rate.commandsPerSecond} commands a second`;
-  tellOfQuota(draft, draft.session, `tenant ${tenant.tenantId} has used ${of}; this is said at most once a minute`);
+  emitQuotaAlert(draft, draft.session, `tenant ${tenant.tenantId} has used ${of}; this is said at most once a minute`);
 }

@@ -96,7 +96,7 @@ export function forgetWork(draft: Draft, derived: Derived): void {
 }
 
 /** How something derived is filled. */
-export interface Filling {
+export interface BuildSteps {
   /** Hashes its record into `out`. Gives the bytes it counts for, with what is in it. */
   readonly digest: (out: Digest) => number;
   readonly take: (key: string, row: StoredRow) => KernelError | undefined;
@@ -106,11 +106,11 @@ export interface Filling {
 const entity = new Digest();
 
 /** Goes on with it, within the budget. Where it cannot have a row it fails: lets go of all, and stays to say so. */
-export function fillOn(
+export function continueBuild(
   draft: Draft,
   derived: Derived & { readonly name: string },
   rowsMax: number,
-  { digest, take, empty }: Filling,
+  { digest, take, empty }: BuildSteps,
 ): void {
   const table = draft.table(derived.tenantId, derived.table);
   assert(table !== undefined, 'what is made of a table goes with it');

@@ -10,7 +10,7 @@ import { groupKey, groupTable, withGroupOfAll } from '../derived/projection.ts';
 import type { Plan, Query } from './query-types.ts';
 import type { TableState } from '../state/state.ts';
 import type { Cell, Column } from '../values/value.ts';
-import { type Effort, exceeded, tooExpensive, walk } from './scan.ts';
+import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
 
 // `groupBy` and `aggregates` in a query: the same groups that a projection keeps, made for one answer.
 
@@ -63,7 +63,7 @@ export function groupRows(state: QueryState, table: TableState, asked: Query): R
     groups.rows = groups.rows.set(key, group, edit);
     return group;
   };
-  walk(prepared.value, (_, row) => {
+  scan(prepared.value, (_, row) => {
     effort.examined += 1;
     if (exceeded(effort) !== undefined) return true;
     if (!effort.matcher.matches(row)) return false;

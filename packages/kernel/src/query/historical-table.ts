@@ -14,7 +14,7 @@ import type { TableState } from '../state/state.ts';
 // Time travel: a table as it was is the table as it is with its newest changes undone, as the tenant's change log has
 // them. So it reaches back as far as that is kept, costs the present nothing, and is the same on every replica.
 
-export interface PastTable {
+export interface HistoricalTable {
   /** Without its indexes, which are those of today. Its columns are today's too. */
   readonly table: TableState;
   /** Behind which position it was like that, and when the change before that was made; 0: before all that are kept. */
@@ -36,12 +36,12 @@ function reaches(log: ChangeLog, at: Moment, oldest: WriteToLog | undefined, cre
 }
 
 /** The table as it was. Errors: PositionUnavailable, QueryTooExpensive, TableNotFound. */
-export function pastTable(
+export function historicalTable(
   state: Present,
   table: TableState,
   at: Moment,
   created: number,
-): Result<PastTable, KernelError> {
+): Result<HistoricalTable, KernelError> {
   if ('position' in at && at.position > state.position) {
     return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
   }

@@ -6,7 +6,7 @@ import { groupRows, isGrouped } from './group-by.ts';
 import { rowKey } from '../derived/index-entry.ts';
 import { queryReplyBytesMax } from '../limits.ts';
 import { newEdit } from '../collections/ordered-map.ts';
-import { pastTable } from './historical-table.ts';
+import { historicalTable } from './historical-table.ts';
 import { type Order, planOf } from './plan.ts';
 import { comparable, Matcher } from './where-operators.ts';
 import { findTable, type Prepared, prepare, type QueryState } from './prepare-query.ts';
@@ -15,7 +15,7 @@ import * as reject from '../rejections/reject.ts';
 import { findTenant, type TableState } from '../state/state.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 import type { Cell, Column, Row, StoredRow, Value } from '../values/value.ts';
-import { type Effort, exceeded, tooExpensive, walk } from './scan.ts';
+import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
 
 // Reading. The same function answers a Query in the log and one on the fast path.
 
@@ -78,7 +78,7 @@ function search(prepared: Prepared): Search {
   const matcher = new Matcher(prepared.predicate, table.columns);
   const result: Search = { found: [], matcher, examined, sorted: 0, more: false };
   const afterKey = after?.key.join('');
-  walk(prepared, (key, row) => look(prepared, result, key, row, afterKey));
+  scan(prepared, (key, row) => look(prepared, result, key, row, afterKey));
   return result;
 }
 
@@ -133,7 +133,7 @@ function pastState(state: QueryState, asked: Query, at: Moment): Result<PastStat
   }
   const created = findTenant(state, asked.tenantId)?.created;
   assert(created !== undefined, 'the tenant of a table exists');
-  const past = pastTable(state, table.value, at, created);
+  const past = historicalTable(state, table.value, at, created);
   if (!past.ok) return past;
   const { position, timestamp, examined } = past.value;
   const { tenants, indexes, projections, changes, restored, compared } = state;

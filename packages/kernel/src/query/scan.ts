@@ -36,7 +36,7 @@ function seek(range: KeyRange, prefix: string | undefined, descending: boolean):
 }
 
 /** Shows `visit` the rows of a query's path, in its order, from behind the cursor on, until it says that it has enough. */
-export function walk(prepared: Prepared, visit: (key: string, row: StoredRow) => boolean): void {
+export function scan(prepared: Prepared, visit: (key: string, row: StoredRow) => boolean): void {
   const { path, table, entries, after } = prepared;
   const { descending } = path.ordered ? path : { descending: false };
   const prefix = path.ordered && after !== undefined ? seekPrefix(prepared, after) : undefined;

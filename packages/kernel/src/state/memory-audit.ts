@@ -35,17 +35,17 @@ export type AuditStep =
   | { readonly type: 'damaged'; readonly where: string };
 
 /** Ends with what is damaged, or null. Yields where a slice is full. */
-type Look = Generator<undefined, string | null>;
+type Audit = Generator<undefined, string | null>;
 
 /** Goes round and round through a state that moves on meanwhile. */
 export class Auditor {
   private state: KernelState | undefined;
-  private round: Look | null = null;
+  private round: Audit | null = null;
 
   /** The next slice. After damage was found it begins again. */
   next(state: KernelState): AuditStep {
     this.state = state;
-    this.round ??= lookAtAll(() => this.current());
+    this.round ??= auditAll(() => this.current());
     const step = this.round.next();
     // Until the next slice much is written, and none of it is to be kept for a state that is not looked at again.
     this.state = undefined;
@@ -76,13 +76,13 @@ class Slice {
   }
 }
 
-function* lookAtAll(current: () => KernelState): Look {
+function* auditAll(current: () => KernelState): Audit {
   const slice = new Slice();
   return (
-    (yield* lookAtEntities(current(), slice)) ??
-    (yield* lookAtTables(current, slice)) ??
-    (yield* lookAtWindows(current, slice)) ??
-    (yield* lookAtChanges(current, slice))
+    (yield* auditEntities(current(), slice)) ??
+    (yield* auditTables(current, slice)) ??
+    (yield* auditWindows(current, slice)) ??
+    (yield* auditChanges(current, slice))
   );
 }
 
@@ -90,7 +90,7 @@ const one = new Digest();
 const isEqual = (a: Lanes, b: Lanes): boolean => a.a === b.a && a.b === b.b && a.c === b.c && a.d === b.d;
 
 /** Tenants, tables and indexes without what is in them, and the sums and counts of everything. */
-function* lookAtEntities(state: KernelState, slice: Slice): Look {
+function* auditEntities(state: KernelState, slice: Slice): Audit {
   const sum = new Digest();
   const used = new Map<number, number>();
   const rows = new Map<number, number>();
@@ -161,14 +161,14 @@ function tableProblem(state: KernelState, key: string, table: TableState): strin
 }
 
 /** Rows and their index entries, table by table, where they are now. */
-function* lookAtTables(current: () => KernelState, slice: Slice): Look {
+function* auditTables(current: () => KernelState, slice: Slice): Audit {
   let after = '';
   for (;;) {
     const at = current().tables.ascend(after);
     if (at.key === undefined) return null;
     const { key, value } = at;
     const problem =
-      tableProblem(current(), key, value) ?? (yield* lookAtRows(() => current().tables.get(key), current, slice));
+      tableProblem(current(), key, value) ?? (yield* auditRows(() => current().tables.get(key), current, slice));
     if (problem !== null) return problem;
     if (slice.count(entityOverheadBytes)) yield;
     // The next key: keys are strings, and none lies between this one and it with a character behind.
@@ -176,7 +176,7 @@ function* lookAtTables(current: () => KernelState, slice: Slice): Look {
   }
 }
 
-function* lookAtRows(find: () => TableState | undefined, current: () => KernelState, slice: Slice): Look {
+function* auditRows(find: () => TableState | undefined, current: () => KernelState, slice: Slice): Audit {
   let after = '';
   for (;;) {
     const table = find();
@@ -231,18 +231,18 @@ function rowProblem(
 }
 
 /** Each window in one state: it is bounded, and has only a sum. */
-function* lookAtWindows(current: () => KernelState, slice: Slice): Look {
+function* auditWindows(current: () => KernelState, slice: Slice): Audit {
   let after = '';
   for (;;) {
     const at = current().idempotency.ascend(after);
     if (at.key === undefined) return null;
-    const problem = yield* lookAtWindow(at.value, slice);
+    const problem = yield* auditWindow(at.value, slice);
     if (problem !== null) return problem;
     after = `${at.key}\u0000`;
   }
 }
 
-function* lookAtWindow(window: IdempotencyWindow, slice: Slice): Look {
+function* auditWindow(window: IdempotencyWindow, slice: Slice): Audit {
   const { tenantId, digest } = window;
   const where = `a remembered outcome of tenant ${tenantId}`;
   const sum = new Digest();
@@ -258,18 +258,18 @@ function* lookAtWindow(window: IdempotencyWindow, slice: Slice): Look {
 }
 
 /** Each change log in one state: it is bounded, and a chain. */
-function* lookAtChanges(current: () => KernelState, slice: Slice): Look {
+function* auditChanges(current: () => KernelState, slice: Slice): Audit {
   let after = '';
   for (;;) {
     const at = current().changes.ascend(after);
     if (at.key === undefined) return null;
-    const problem = yield* lookAtChangeLog(at.value, slice);
+    const problem = yield* auditChangeLog(at.value, slice);
     if (problem !== null) return problem;
     after = `${at.key}\u0000`;
   }
 }
 
-function* lookAtChangeLog(log: ChangeLog, slice: Slice): Look {
+function* auditChangeLog(log: ChangeLog, slice: Slice): Audit {
   const { tenantId, floorLink } = log;
   const where = `a change in the log of tenant ${tenantId}`;
   const link = new Digest(floorLink.a, floorLink.b, floorLink.c, floorLink.d);

@@ -1,7 +1,7 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { canonicalJson, isJsonValue, parseCanonicalJson } from './canonical-json.ts';
-import { ownBytes } from './copy-bytes.ts';
-import { sharedText } from './intern-text.ts';
+import { copyBytes } from './copy-bytes.ts';
+import { internText } from './intern-text.ts';
 import { isInt64, normalInt, parseBase64, parseInt64, parseIsoTimestamp, toBase64 } from './text-forms.ts';
 import type { Cell, Column, ColumnType, JsonValue, Row, StoredRow, Value } from './value.ts';
 
@@ -20,11 +20,11 @@ export function toCell(type: ColumnType, value: Value): Cell | undefined {
     case 'float':
       return typeof value === 'number' && Number.isFinite(value) ? value + 0 : undefined;
     case 'text':
-      return typeof value === 'string' ? sharedText(value) : undefined;
+      return typeof value === 'string' ? internText(value) : undefined;
     case 'bool':
       return typeof value === 'boolean' ? value : undefined;
     case 'bytes':
-      if (value instanceof Uint8Array) return ownBytes(value);
+      if (value instanceof Uint8Array) return copyBytes(value);
       return typeof value === 'string' ? parseBase64(value) : undefined;
     case 'json':
       return isJsonValue(value) ? canonicalJson(value) : undefined;

@@ -24,7 +24,7 @@ const small = slabOf(64, 1_024);
 const large = slabOf(1_024, 8_192);
 
 /** A copy that shares no byte with `value`. Never change what it is a view of: its neighbours are other rows. */
-export function ownBytes(value: Uint8Array): Uint8Array {
+export function copyBytes(value: Uint8Array): Uint8Array {
   const { length } = value;
   const slab = length <= small.valueBytesMax ? small : large;
   if (length > slab.valueBytesMax) return new Uint8Array(value);

@@ -9,7 +9,7 @@ const places = 4_096;
 const known = new Array<string>(places).fill('');
 
 /** The same text, most often as the string that an earlier one is. */
-export function sharedText(text: string): string {
+export function internText(text: string): string {
   if (text.length > sharedLengthMax) return text;
   let place = 0;
   for (let i = 0; i < text.length; i++) place = (place * 31 + text.charCodeAt(i)) & (places - 1);

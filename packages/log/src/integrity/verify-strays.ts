@@ -1,7 +1,7 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { type Done, eachInTurn } from '../completion.ts';
 import type { Disk } from '../disk.ts';
-import type { FoundSlots } from '../recovery/slot-scan.ts';
+import type { SlotScan } from '../recovery/slot-scan.ts';
 import {
   blockBytes,
   fileName,
@@ -29,7 +29,7 @@ export interface StrayOptions {
   readonly disk: Disk;
   readonly identity: LogIdentity;
   readonly geometry: Geometry;
-  readonly found: FoundSlots;
+  readonly found: SlotScan;
   /** The last place that a header record names. */
   readonly end: Location;
   /** The last whole prepare the scan met: beside a running node it may lie behind the durable end as first read. */
@@ -126,7 +126,7 @@ function wholeRecordAt(
   });
 }
 
-function problemOf(found: FoundSlots, damage: Damage): StrayProblem {
+function problemOf(found: SlotScan, damage: Damage): StrayProblem {
   const place = { file: fileName('segment', damage.segment), offset: damage.offset };
   const op = found.claimant(damage.segment, damage.offset);
   if (op !== null) return { ...place, op, kind: 'prepare', message: `the prepare of op ${op} is damaged` };

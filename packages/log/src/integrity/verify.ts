@@ -2,7 +2,7 @@ import { assert, err, ok, type Prepare, type Result } from '@kimberlite/base';
 import { type Done, eachInTurn, inTurn } from '../completion.ts';
 import type { DiskError } from '../disk.ts';
 import { checkFileHeader, fileSizeBytes } from '../format/file-header.ts';
-import { FoundSlots } from '../recovery/slot-scan.ts';
+import { SlotScan } from '../recovery/slot-scan.ts';
 import { type DirectoryOwner, type InspectOptions, inspectSuperblock, readOwner } from './inspect.ts';
 import {
   blockBytes,
@@ -78,7 +78,7 @@ interface Verification {
   readonly owner: DirectoryOwner;
   readonly files: readonly string[];
   readonly problems: LogProblem[];
-  readonly found: FoundSlots;
+  readonly found: SlotScan;
   /** Ops whose prepare is intact exactly where the header record says. */
   readonly confirmed: Set<number>;
   readonly strays: Damage[];
@@ -108,7 +108,7 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
         files: kept,
         checkpoints: [],
         problems: [],
-        found: new FoundSlots(geometry, identity, trim.op),
+        found: new SlotScan(geometry, identity, trim.op),
         confirmed: new Set(),
         strays: [],
         unfinished: [],

@@ -5,7 +5,7 @@ import type { MarkPort } from '../coverage.ts';
 import type { Disk } from '../disk.ts';
 import { checkFileHeader, encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
 import { withDisk } from '../format-log.ts';
-import { FoundSlots, type HeaderRepair } from './slot-scan.ts';
+import { SlotScan, type HeaderRepair } from './slot-scan.ts';
 import {
   blockBytes,
   type FileKind,
@@ -60,7 +60,7 @@ interface Opening {
   /** Left below it by a trim that was cut off. */
   readonly trimmed: readonly string[];
   readonly superblock: Superblock;
-  readonly found: FoundSlots;
+  readonly found: SlotScan;
   /** Header records that are known again, and written last. */
   repairs: readonly HeaderRepair[];
   /** Ops whose header record becomes zeros again. */
@@ -102,7 +102,7 @@ export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, L
 
 function beginOpening(options: OpenOptions, files: readonly string[], superblock: Superblock): Opening {
   const { geometry, trim } = superblock;
-  const found = new FoundSlots(geometry, options, trim.op, options);
+  const found = new SlotScan(geometry, options, trim.op, options);
   const trimmed = files.filter((file) => isTrimmed(file, geometry, trim));
   const kept = files.filter((file) => !trimmed.includes(file));
   return {
@@ -426,7 +426,7 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
     checkpoints,
     ...options,
   });
-  let source: FoundSlots | null = found;
+  let source: SlotScan | null = found;
   const recover = (wanted: Wanted): ReturnType<typeof recoverLog> => {
     assert(source !== null, 'a log is recovered once');
     const { highest, lowest } = source;

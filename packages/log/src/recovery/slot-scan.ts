@@ -37,7 +37,7 @@ interface Claim {
  * What opening a log finds out about every op: the header records as they are on the disk, the newest intact prepare
  * of each op, and the damage between them. Lives until the log is recovered.
  */
-export class FoundSlots {
+export class SlotScan {
   /** The newest intact prepare of each op; after `planRepairs` only where its header record is, or will be, its own. */
   readonly index = new LocationIndex();
   readonly damage: Damage[] = [];

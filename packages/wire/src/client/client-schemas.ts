@@ -3,7 +3,7 @@ import type { ClientReply, Refusal, RefusalReason } from '@kimberlite/vsr';
 import { z } from 'zod';
 import type { ClientMessage, ConnectionErrorCode, MemberAddress, ServerMessage, StatusRow } from './client-message.ts';
 import { addressLengthMax, messagesPerFrameMax, messageTextLengthMax, watchCreditMax } from '../limits.ts';
-import type { AnswerRun, Numbered, QueryRun } from './query-batches.ts';
+import type { AnswerBatch, Numbered, QueryBatch } from './query-batches.ts';
 
 // What a client connection may carry, checked once at the edge. The types in `client-message.ts` are the
 // contract; at the end of this file the compiler proves that these schemas say the same, and a test pins a
@@ -93,7 +93,7 @@ const numbered = (bodyBytesMax: number): z.ZodType<Numbered> =>
     .custom<Numbered>((value) => isNumbered(value, bodyBytesMax))
     .describe(`pairs of number and bytes, at most ${bodyBytesMax}, at most ${messagesPerFrameMax} pairs`);
 
-const queryRun = z.strictObject({
+const queryBatch = z.strictObject({
   type: z.literal('queries'),
   session: natural<ClientQuery['session']>(),
   after: natural<ClientQuery['after']>(),
@@ -245,7 +245,7 @@ const connectionErrorCodes = [
 
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 
-const answerRun = z.strictObject({ type: z.literal('answers'), op, timestamp, answers: numbered(frameBytesMax) });
+const answerBatch = z.strictObject({ type: z.literal('answers'), op, timestamp, answers: numbered(frameBytesMax) });
 
 const serverMessages = [
   z.strictObject({
@@ -293,11 +293,11 @@ export const serverGreetingSchema: z.ZodArray<z.ZodType<ServerMessage>> = z
   .array(z.discriminatedUnion('type', serverGreetings))
   .max(messagesPerFrameMax);
 
-export const clientFrameSchema: z.ZodArray<z.ZodType<ClientMessage | QueryRun>> = z
-  .array(z.discriminatedUnion('type', [...clientMessages, queryRun]))
+export const clientFrameSchema: z.ZodArray<z.ZodType<ClientMessage | QueryBatch>> = z
+  .array(z.discriminatedUnion('type', [...clientMessages, queryBatch]))
   .max(messagesPerFrameMax);
-export const serverFrameSchema: z.ZodArray<z.ZodType<ServerMessage | AnswerRun>> = z
-  .array(z.discriminatedUnion('type', [...serverMessages, answerRun]))
+export const serverFrameSchema: z.ZodArray<z.ZodType<ServerMessage | AnswerBatch>> = z
+  .array(z.discriminatedUnion('type', [...serverMessages, answerBatch]))
   .max(messagesPerFrameMax);
 
 /** Identical types, `readonly` and optional included, not only assignable ones. */
@@ -313,5 +313,5 @@ type DeepWritable<T> = T extends string | number | boolean | bigint | null | und
 const same = <Proof extends true>(proof: Proof): Proof => proof;
 same<Same<z.infer<typeof clientMessage>, ClientMessage>>(true);
 same<Same<z.infer<typeof serverMessage>, ServerMessage>>(true);
-same<Same<z.infer<typeof queryRun>, QueryRun>>(true);
-same<Same<z.infer<typeof answerRun>, AnswerRun>>(true);
+same<Same<z.infer<typeof queryBatch>, QueryBatch>>(true);
+same<Same<z.infer<typeof answerBatch>, AnswerBatch>>(true);

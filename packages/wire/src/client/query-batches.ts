@@ -12,13 +12,13 @@ type Answer = Extract<Reply['reply'], { type: 'answer' }>;
 export type Numbered = readonly (readonly [number: number, body: Uint8Array])[];
 
 /** Queries of one session, of one level, behind the same request. */
-export interface QueryRun extends Omit<QueryMessage['query'], 'query' | 'body'> {
+export interface QueryBatch extends Omit<QueryMessage['query'], 'query' | 'body'> {
   readonly type: 'queries';
   readonly queries: Numbered;
 }
 
 /** Answers from one state. */
-export interface AnswerRun extends Pick<Answer, 'op' | 'timestamp'> {
+export interface AnswerBatch extends Pick<Answer, 'op' | 'timestamp'> {
   readonly type: 'answers';
   readonly answers: Numbered;
 }
@@ -45,8 +45,8 @@ const isSameLevel = (a: Level, b: Level): boolean => a.type === b.type && positi
 
 type Growing<Run, Key extends keyof Run> = Omit<Run, Key> & { [K in Key]: (readonly [number, Uint8Array])[] };
 
-export function gatherQueries(messages: readonly ClientMessage[]): readonly (ClientMessage | QueryRun)[] {
-  type Open = Growing<QueryRun, 'queries'>;
+export function gatherQueries(messages: readonly ClientMessage[]): readonly (ClientMessage | QueryBatch)[] {
+  type Open = Growing<QueryBatch, 'queries'>;
   const open = (message: ClientMessage): Open | null => {
     if (message.type !== 'query') return null;
     const { query, body, ...shared } = message.query;
@@ -62,8 +62,8 @@ export function gatherQueries(messages: readonly ClientMessage[]): readonly (Cli
   return messages.length < 2 ? messages : gather(messages, open, joins);
 }
 
-export function gatherAnswers(messages: readonly ServerMessage[]): readonly (ServerMessage | AnswerRun)[] {
-  type Open = Growing<AnswerRun, 'answers'>;
+export function gatherAnswers(messages: readonly ServerMessage[]): readonly (ServerMessage | AnswerBatch)[] {
+  type Open = Growing<AnswerBatch, 'answers'>;
   const answerOf = (message: ServerMessage): Answer | null =>
     message.type === 'reply' && message.reply.type === 'answer' && message.reply.staleForUs === undefined
       ? message.reply
@@ -84,7 +84,7 @@ export function gatherAnswers(messages: readonly ServerMessage[]): readonly (Ser
 }
 
 /** Messages that a frame stands for, so that their number is known before they are made. */
-export function countMessages(packed: readonly (ClientMessage | ServerMessage | QueryRun | AnswerRun)[]): number {
+export function countMessages(packed: readonly (ClientMessage | ServerMessage | QueryBatch | AnswerBatch)[]): number {
   let count = 0;
   for (const message of packed) {
     if (message.type === 'queries') count += message.queries.length;
@@ -93,7 +93,7 @@ export function countMessages(packed: readonly (ClientMessage | ServerMessage | 
   return count;
 }
 
-export function spreadQueries(messages: readonly (ClientMessage | QueryRun)[]): readonly ClientMessage[] {
+export function spreadQueries(messages: readonly (ClientMessage | QueryBatch)[]): readonly ClientMessage[] {
   return messages.flatMap((message): ClientMessage | ClientMessage[] => {
     if (message.type !== 'queries') return message;
     const { session, after, level } = message;
@@ -101,7 +101,7 @@ export function spreadQueries(messages: readonly (ClientMessage | QueryRun)[]): 
   });
 }
 
-export function spreadAnswers(messages: readonly (ServerMessage | AnswerRun)[]): readonly ServerMessage[] {
+export function spreadAnswers(messages: readonly (ServerMessage | AnswerBatch)[]): readonly ServerMessage[] {
   return messages.flatMap((message): ServerMessage | ServerMessage[] => {
     if (message.type !== 'answers') return message;
     const { op, timestamp } = message;

@@ -4,11 +4,11 @@ import { assert, decodeUtf8 } from '@kimberlite/base';
 // mark and drops it. Such bodies are rare, and read here.
 
 /** Whether a text of that length begins with U+FEFF. */
-export const isMarked = (bytes: Uint8Array, at: number, length: number): boolean =>
+export const hasByteOrderMark = (bytes: Uint8Array, at: number, length: number): boolean =>
   length >= 3 && bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf;
 
 /** What msgpackr makes of plain msgpack, which these bytes have to be, with every text as it is. */
-export function readMarked(bytes: Uint8Array, options: { readonly copiesBytes: boolean }): unknown {
+export function readWithByteOrderMarks(bytes: Uint8Array, options: { readonly copiesBytes: boolean }): unknown {
   return new PlainReader(bytes, options.copiesBytes).value();
 }
 

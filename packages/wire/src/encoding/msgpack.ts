@@ -2,7 +2,7 @@ import { ok, type Result } from '@kimberlite/base';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import { frameHeaderBytes } from '../frame.ts';
 import { msgpackDepthMax } from '../limits.ts';
-import { isMarked, readMarked } from './byte-order-mark.ts';
+import { hasByteOrderMark, readWithByteOrderMarks } from './byte-order-mark.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 // msgpackr behind a gate. By itself it honours record definitions and class extensions from whoever sends
@@ -65,7 +65,7 @@ function unpackWith(
   if (typeof found === 'string') return wireError('shape', `not plain msgpack: ${found}`);
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const { marked, heapBytes } = found;
-  if (marked) return ok({ value: readMarked(plain, { copiesBytes: unpackr !== viewing }), heapBytes });
+  if (marked) return ok({ value: readWithByteOrderMarks(plain, { copiesBytes: unpackr !== viewing }), heapBytes });
   try {
     return ok({ value: unpackr.unpack(plain) as unknown, heapBytes });
   } catch (thrown) {
@@ -190,7 +190,7 @@ function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
     if (item.type === 'text') {
       if (!isUtf8(bytes, at, end)) return 'text is not well-formed UTF-8';
       if (wantsKey && isProto(bytes, at, length)) return 'a map has the key __proto__';
-      marked ||= isMarked(bytes, at, length);
+      marked ||= hasByteOrderMark(bytes, at, length);
     }
     at = end;
   }
