@@ -11,7 +11,7 @@ export function assert(condition: boolean, message: string | (() => string)): as
   if (!condition) throw new AssertionError(typeof message === 'string' ? message : message());
 }
 
-/** The end of an exhaustive switch: the compiler proves that nothing arrives here. */
+/** Ends an exhaustive switch. The compiler proves that it is never called. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${String(value)}`);
 }

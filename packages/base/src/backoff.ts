@@ -1,5 +1,5 @@
 export interface BackoffLimits {
-  /** The longest delay. Unlimited by default. */
+  /** The longest delay, in milliseconds. @default Infinity */
   readonly maxMs?: number;
   /** How often the delay may double. @default 16 */
   readonly doublingsMax?: number;

@@ -17,8 +17,8 @@ const hi = (byte: number | undefined): number => codeOfDigit[(byte as number) >>
 const lo = (byte: number | undefined): number => codeOfDigit[(byte as number) & 15] as number;
 
 /**
- * The 32 hex digits of the 16 bytes at `at`. In one call, since ids are read from every frame and compared at once:
- * a string put together piece by piece is a tree that has to be flattened first, which takes several times as long.
+ * Formats the 16 bytes at `at` as 32 hex digits. It builds the string in one call, because ids are compared for every
+ * frame and a concatenated string must be flattened first, which is several times slower.
  */
 export function hexOf128(bytes: Uint8Array, at: number): string {
   const b = bytes;
@@ -34,7 +34,7 @@ export function hexOf128(bytes: Uint8Array, at: number): string {
 const nibble = (code: number): number =>
   code >= 48 && code <= 57 ? code - 48 : code >= 97 && code <= 102 ? code - 87 : -1;
 
-/** Writes the bytes that lower-case hex digits stand for. */
+/** Decodes lower-case hex into `target` at `offset`. */
 export function hexInto(text: string, target: Uint8Array, offset: number): void {
   assert(text.length % 2 === 0, 'hex text has an even length');
   for (let i = 0; i < text.length; i += 2) {
@@ -76,8 +76,8 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 const two32 = 0x1_0000_0000;
 
 /**
- * Little-endian fields in a fixed layout. u64 carries safe integers only. Byte by byte, and not through a DataView:
- * making one costs more than writing most messages.
+ * Writes little-endian fields in a fixed layout. `u64` accepts only safe integers. It avoids a DataView, which costs
+ * more to create than most messages cost to write.
  */
 export class FixedWriter {
   readonly bytes: Uint8Array;

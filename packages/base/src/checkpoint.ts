@@ -6,18 +6,18 @@ import { checkpointPartBytes, checkpointPartsMax } from './limits.ts';
 import { decodePrepareHeader, encodePrepareHeader, type PrepareHeader, prepareHeaderBytes } from './prepare.ts';
 import { err, ok, type Result } from './result.ts';
 
-/** What names a checkpoint: equal on all replicas that have it. */
+/** Identifies a checkpoint. It is equal on all replicas that have the checkpoint. */
 export interface CheckpointRef {
-  /** Of the op it was taken at. */
+  /** The header of the op at which the checkpoint was taken. */
   readonly header: PrepareHeader;
   readonly contentBytes: number;
-  /** Of the manifest's bytes. */
+  /** The checksum of the encoded manifest. */
   readonly checksum: Checksum;
 }
 
 /**
- * The content of a checkpoint in parts of `checkpointPartBytes`, the last one shorter, each by its checksum. Nothing of
- * one replica is in it.
+ * Lists the checksums of a checkpoint's parts. Each part but the last has `checkpointPartBytes`. It holds nothing
+ * specific to one replica.
  *
  * Little-endian: magic u32 · version u16 · zero u16 · content length u64 · parts u32 · zero u32 · prepare header 128 ·
  * 16 for each part.
@@ -32,7 +32,7 @@ const magic = 0x464d_4d4b; // "KMMF"
 const version = 1;
 const fixedBytes = 24 + prepareHeaderBytes;
 
-/** Parts in a content of that length. */
+/** The number of parts in content of this length. */
 export const checkpointParts = (contentBytes: number): number => Math.ceil(contentBytes / checkpointPartBytes);
 
 /** Bytes of part `number`, from 0. */
@@ -54,7 +54,7 @@ export function encodeManifest(manifest: CheckpointManifest): Uint8Array {
 
 export type ManifestError = 'not-a-manifest' | 'version' | 'length' | 'header';
 
-/** Never throws. Whether it is the manifest of a certain checkpoint, its checksum tells. */
+/** Decodes a manifest. Never throws. The caller must compare its checksum with the checkpoint's. */
 export function decodeManifest(bytes: Uint8Array, hasher: Hasher): Result<CheckpointManifest, ManifestError> {
   const reader = new FixedReader(bytes);
   if (reader.u32() !== magic) return err('not-a-manifest');
@@ -74,7 +74,7 @@ export function decodeManifest(bytes: Uint8Array, hasher: Hasher): Result<Checkp
 export const sameCheckpoint = (a: CheckpointRef, b: CheckpointRef): boolean =>
   a.checksum === b.checksum && a.contentBytes === b.contentBytes && a.header.id === b.header.id;
 
-/** Draws a content to its end, and names it: the hash of the list of its parts' hashes. */
+/** Consumes the content and returns its reference, whose checksum covers the hashes of all parts. */
 export function nameContent(header: PrepareHeader, content: Iterable<Uint8Array>, hasher: Hasher): CheckpointRef {
   const parts: Checksum[] = [];
   const part = new Uint8Array(checkpointPartBytes);

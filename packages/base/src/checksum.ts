@@ -3,8 +3,8 @@ import type { Checksum } from './ids.ts';
 import { sha256 } from './sha256.ts';
 
 /**
- * 128 bits of SHA-256 over some bytes: an identity, not only an error check (pitfall 66).
- * Pure packages get it injected; the node passes the platform's implementation.
+ * SHA-256 truncated to 128 bits, used as an identity as well as an error check. The node injects the platform's
+ * implementation into the pure packages.
  */
 export type Hasher = (bytes: Uint8Array) => Checksum;
 

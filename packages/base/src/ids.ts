@@ -16,7 +16,7 @@ export type Position = Brand<number, 'Position'>;
 export type TenantId = Brand<number, 'TenantId'>;
 /** Microseconds since 1970-01-01T00:00:00Z. */
 export type Timestamp = Brand<number, 'Timestamp'>;
-/** 128 bits of a client's own choosing, as 32 lower-case hex digits. */
+/** A 128-bit id chosen by the client, as 32 lower-case hex digits. */
 export type ClientId = Brand<string, 'ClientId'>;
 /** The op that registered the session; 0 before registration. */
 export type SessionNumber = Brand<number, 'SessionNumber'>;
@@ -46,8 +46,8 @@ export const op = (value: number): Op => natural(value, 'op') as Op;
 export const view = (value: number): View => natural(value, 'view') as View;
 
 /**
- * The epoch of a view is its quotient by this number, so that views never go back across epochs, in memory and on the
- * disk, and every message that names a view names its epoch. A view a second would use one up in three hundred years.
+ * A view's epoch is the view divided by this number. Views therefore never decrease across epochs, and every message
+ * with a view also identifies its epoch. At one view per second, an epoch lasts 300 years.
  */
 export const viewsPerEpoch = 10_000_000_000;
 

@@ -4,14 +4,14 @@ import { assert } from './assert.ts';
 // change an outcome are constants of the protocol version, never configuration of one node.
 
 /**
- * The newest version of frames, prepares and state that this release speaks. Raised whenever any of them changes
- * meaning; what a version brought is listed in `vsr/src/version.ts`.
+ * The newest version of frames, prepares and state that this release supports. Raise it when any of them changes
+ * meaning. `vsr/src/version.ts` lists the changes in each version.
  */
 export const protocolVersion = 2;
 
 /**
- * The oldest one that it still speaks. A release drops a version only when no cluster needs it any more: nodes are
- * upgraded one by one, so the range of a release overlaps that of the one before.
+ * The oldest version that this release supports. Nodes are upgraded one at a time, so the range must overlap that of
+ * the previous release. Drop a version only when no cluster needs it.
  */
 export const protocolVersionOldest = 1;
 
@@ -19,12 +19,12 @@ export const protocolVersionOldest = 1;
 export const replicasMax = 6;
 
 /**
- * P: ops prepared but not committed, at every primary, inherited ones included (pitfall 55).
- * Eight in flight hide a sync behind the network; P + 1 headers describe everything undecided.
+ * Maximum uncommitted ops at a primary (P), including those from earlier views. Eight in flight overlap a disk sync
+ * with the network round trip. P + 1 headers describe all undecided ops.
  */
 export const pipelineMax = 8;
 
-/** Bytes of all requests in one prepare: one write, one message, one apply between two turns of the event loop. */
+/** Maximum bytes of requests in a prepare. Bounds one write, one message and one uninterrupted apply. */
 export const prepareBodyBytesMax = 1_114_112;
 
 /** Requests in one prepare; bounds the session checks of one apply. */
@@ -33,34 +33,34 @@ export const requestsPerPrepareMax = 1024;
 /** Bytes of one request's body: a batch of commands of one session. */
 export const requestBodyBytesMax = 1_048_576;
 
-/** Commands in one request: what one client may add to one apply. */
+/** Maximum commands in one request. Bounds the work that one client adds to an op. */
 export const commandsPerRequestMax = 512;
 
-/** W: requests of one session in flight; the table keeps at most this many outcomes a session. */
+/** Maximum requests in flight per session (W), and outcomes that the session table keeps for it. */
 export const sessionWindowMax = 512;
 
 /** Sessions in the table under protocol version 1. `vsr/src/session-eviction.ts` has the later limits. */
 export const sessionsMax = 1024;
 
 /**
- * Bytes of all outcomes the session table keeps. Past it the session that keeps the most is evicted, so that one
- * client that never says what it has read costs its own session and nobody else's.
+ * Maximum bytes of outcomes in the session table. Above it the largest session is evicted, so a client that never
+ * acknowledges replies loses only its own session.
  */
 export const sessionTableBytesMax = 268_435_456;
 
-/** Requests that wait at the primary for a place in the pipeline; past it, or past their half of it, clients are told `Overloaded`. */
+/** Maximum requests queued at the primary. A client gets `Overloaded` above it, or above its half of it. */
 export const requestQueueMax = 4096;
 
-/** Bytes of the requests that wait. */
+/** Maximum bytes of queued requests. */
 export const requestQueueBytesMax = 33_554_432;
 
-/** Queries that wait for a confirmation round; past it clients are told `Overloaded`. */
+/** Maximum queries waiting for a confirmation round. Above it clients get `Overloaded`. */
 export const queryQueueMax = 8192;
 
-/** Bytes of the queries that wait, for that or for a position or their answer. */
+/** Maximum bytes of queries waiting for confirmation, a position or execution. */
 export const queryQueueBytesMax = 33_554_432;
 
-/** Watches of one connection: one tells of a whole tenant, so few are needed. */
+/** Maximum watches per connection. One watch can cover a whole tenant, so few are needed. */
 export const watchesPerConnectionMax = 1_024;
 
 /** Bytes of one reply: outcomes of a request, or rows of a query. */
@@ -72,29 +72,29 @@ export const frameBytesMax = 4_194_304;
 /** Ops between two reported state hashes (H): often enough to find divergence within seconds. */
 export const stateHashInterval = 64;
 
-/** Bytes of one part of a checkpoint, which is hashed, stored and fetched whole: one read, one message, under a millisecond of hashing. */
+/**
+ * Bytes per checkpoint part, the unit of hashing, storage and transfer. A part takes one read, one message and under a
+ * millisecond to hash.
+ */
 export const checkpointPartBytes = 262_144;
 
 /** Parts of one checkpoint: 32 GiB of content, whose manifest still fits a frame. */
 export const checkpointPartsMax = 131_072;
 
 /**
- * Ops between two checkpoints, and bytes of their bodies, whichever comes first: bounds the log that a restart
- * replays. Fixed when a directory is formatted; the same on all replicas, which compare it before they talk.
+ * A checkpoint is due after this many ops or `checkpointIntervalBytes` of bodies, which bounds replay at restart. The
+ * interval is fixed at format time and must match on all replicas; the handshake checks it.
  */
 export const checkpointIntervalOpsDefault = 16_384;
 export const checkpointIntervalBytes = 67_108_864;
 
-/** Depth to which json values and query conditions may nest; everything that walks them is bounded by it. */
+/** Maximum nesting depth of JSON values and query conditions. Bounds all recursion over them. */
 export const nestingMax = 32;
 
 assert(requestBodyBytesMax + 1024 <= prepareBodyBytesMax, 'the largest request fits into a prepare');
 assert(prepareBodyBytesMax + 4096 <= frameBytesMax, 'the largest prepare fits into a frame');
 assert(replyBytesMax + 4096 <= frameBytesMax, 'the largest reply fits into a frame');
-assert(
-  replyBytesMax * 64 <= sessionTableBytesMax,
-  'a client that reads its replies has room for a pipeline of the largest',
-);
+assert(replyBytesMax * 64 <= sessionTableBytesMax, 'the session table fits a full pipeline of the largest replies');
 assert(requestsPerPrepareMax >= sessionWindowMax, 'one prepare can take a whole session window');
 assert(checkpointPartBytes + 4096 <= frameBytesMax, 'a part of a checkpoint fits into a frame');
 assert(checkpointPartsMax * 16 + 4096 <= frameBytesMax, 'the largest manifest fits into a frame');

@@ -6,10 +6,10 @@ import { prepareBodyBytesMax } from './limits.ts';
 import { err, ok, type Result } from './result.ts';
 
 /**
- * A prepare is the unit that is replicated and logged: a header and the bytes of a batch of requests.
- * Its id is a checksum over the whole header, which holds the checksum of the body; so the id names both,
- * a header can be checked without its body, and neither is ever encoded again (pitfall 66).
- * A prepare keeps its header for ever: sent again in a later view, only the message around it names that view.
+ * A prepare is the unit of replication and logging: a header and a batch of requests. Its id is a checksum of the
+ * header, which includes the body's checksum. The id therefore identifies both, and a header can be verified without
+ * its body. A prepare is never re-encoded: when it is resent in a later view, only the enclosing message carries that
+ * view.
  *
  * Header, little-endian, 128 bytes: id 16 · magic u32 · version u16 · reserved u16 · cluster 16 · op u64 ·
  * view u64 · parent 16 · timestamp u64 · body length u32 · reserved u32 · body checksum 16 · zeros to 128.
@@ -40,7 +40,7 @@ const idBytes = 16;
 
 export type PrepareError = 'truncated' | 'not-a-prepare' | 'version' | 'header-checksum' | 'length' | 'body-checksum';
 
-/** The header of op 0, from which every log grows. It differs by cluster, so foreign logs never link. */
+/** The header of op 0, the root of the hash chain. It differs by cluster, so logs of different clusters never link. */
 export function rootHeader(cluster: ClusterId, hasher: Hasher): PrepareHeader {
   return makePrepare({ cluster, op: 0, view: 0, parent: '0'.repeat(32), timestamp: 0, body: new Uint8Array(0) }, hasher)
     .header;

@@ -1,11 +1,11 @@
 import { assert } from './assert.ts';
 
-/** How many distinct replicas, self included, each decision takes. Sets of replica ids, never counts of messages. */
+/** The number of distinct replicas, including this one, that each decision needs. Count replicas, never messages. */
 export interface Quorums {
   /** Commit, read confirmation, checkpoint durability. */
   readonly replication: number;
   readonly viewChange: number;
-  /** n - replication + 1: so many who never acked an op prove that it was not committed (pitfall 9). */
+  /** n - replication + 1. If this many replicas never acknowledged an op, it was not committed. */
   readonly nack: number;
   /** Clocks and state hashes. */
   readonly majority: number;

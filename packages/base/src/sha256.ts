@@ -56,7 +56,7 @@ function compress(state: Uint32Array, data: Uint8Array, offset: number): void {
   for (let i = 0; i < 8; i++) state[i] = ((state[i] as number) + (sums[i] as number)) | 0;
 }
 
-/** 32 bytes. */
+/** Returns the 32-byte SHA-256 digest. */
 export function sha256(data: Uint8Array): Uint8Array {
   const state = initial.slice();
   const whole = data.length - (data.length % 64);

@@ -1,7 +1,4 @@
-/**
- * UTF-8 without TextEncoder, which is no part of the language and so not of the pure packages.
- * `encodeUtf8` expects well-formed text; `isWellFormed` says whether it is.
- */
+/** The UTF-8 length of well-formed text (see `isWellFormed`). Pure packages cannot use TextEncoder. */
 export function utf8Length(text: string): number {
   let length = 0;
   for (let i = 0; i < text.length; i++) {
@@ -16,7 +13,7 @@ export function utf8Length(text: string): number {
   return length;
 }
 
-/** Writes `text` at `offset` and returns the offset behind it. A lone surrogate becomes U+FFFD. */
+/** Writes `text` at `offset` and returns the end offset. A lone surrogate becomes U+FFFD. */
 export function encodeUtf8Into(text: string, target: Uint8Array, offset: number): number {
   let at = offset;
   for (let i = 0; i < text.length; i++) {
@@ -77,8 +74,8 @@ const unitsMax = 1_024;
 const units = new Array<number>(unitsMax).fill(0);
 
 /**
- * Decodes strictly: `undefined` for anything that is not well-formed UTF-8 (overlong forms and surrogates included).
- * Text is made of many units at once, because one put together unit by unit is a tree as long as the text.
+ * Decodes UTF-8 strictly. Returns undefined for malformed input, including overlong forms and surrogates. It converts
+ * in blocks, because appending single characters builds a rope as long as the text.
  */
 export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.length): string | undefined {
   let text = asciiText(bytes, start, end);
@@ -117,7 +114,7 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
   return isPieces && text.charCodeAt(0) !== bytes[start] ? undefined : text;
 }
 
-/** As `decodeUtf8`; a platform's may take its place, which is several times as fast. */
+/** The signature of `decodeUtf8`, so that a faster platform decoder can replace it. */
 export type DecodeText = (bytes: Uint8Array, start: number, end: number) => string | undefined;
 
 /** True when `text` has no lone surrogate, so that it has exactly one UTF-8 form. */

@@ -5,29 +5,29 @@ import type { Column, ColumnInput, Row } from './values/value.ts';
 // data that survives JSON and MessagePack, and `validate` accepts its own output unchanged.
 
 interface Idempotent {
-  /** 1 to 128 bytes of text of the client's choosing; remembered per tenant within the documented window. */
+  /** Deduplicates retries: 1 to 128 UTF-8 bytes chosen by the client, kept in the tenant's idempotency window. */
   readonly idempotencyId?: string;
 }
 
-/** What a tenant may have and do at most; one that is left out does not bind. */
+/** A tenant's limits. An omitted quota is unlimited. */
 export interface Quotas {
-  /** Of its tables, rows and indexes together; the cluster's budget binds all the same. */
+  /** Maximum bytes of tables, rows and indexes. The cluster's budget also applies. */
   readonly quotaBytes?: number;
-  /** In all of its tables. */
+  /** Maximum rows across all tables. */
   readonly quotaRows?: number;
   readonly quotaTables?: number;
-  /** Commands that may take effect in one second of the cluster's clock, those of a transaction each. */
+  /** Maximum commands applied per second of cluster time. Each command in a transaction counts. */
   readonly quotaCommandsPerSecond?: number;
 }
 
 export interface CreateTenant extends Idempotent, Quotas {
   readonly type: 'CreateTenant';
-  /** From 1. */
+  /** An integer from 1 to 2^53-1. */
   readonly tenantId: number;
   readonly name: string;
 }
 
-/** Sets the quotas that it names: null takes one away, and the others stay. What is there stays too, whatever is set. */
+/** Changes the specified quotas; null removes one. Existing data is kept even if it exceeds a new quota. */
 export interface SetQuota extends Idempotent {
   readonly type: 'SetQuota';
   readonly tenantId: number;
@@ -48,23 +48,23 @@ export interface CreateTable extends Idempotent {
   readonly table: string;
   /** In the order they were given. */
   readonly columns: readonly Column[];
-  /** At least one; none nullable, none json. */
+  /** At least one column. Key columns cannot be nullable or json. */
   readonly primaryKey: readonly string[];
 }
 
 /**
- * Adds, renames and drops columns, all at once; names are those from before. Rows are not rewritten: they show the
- * default of a column that came later, and what they had in a dropped one stays in state until they are next written.
+ * Adds, renames and drops columns atomically. `rename` and `drop` refer to the old names. Rows are not rewritten: they
+ * show an added column's default, and keep a dropped column's data until their next write.
  */
 export interface AlterTable extends Idempotent {
   readonly type: 'AlterTable';
   readonly tenantId: number;
   readonly table: string;
-  /** Each takes null or has a default. */
+  /** Each added column must be nullable or have a default. */
   readonly add?: readonly Column[];
   /** Old name to new name. */
   readonly rename?: Readonly<Record<string, string>>;
-  /** None of the primary key's, nor an index's. */
+  /** Cannot include a column used by the primary key, an index or a projection. */
   readonly drop?: readonly string[];
 }
 
@@ -81,7 +81,7 @@ export interface CreateIndex extends Idempotent {
   /** Unique within the tenant. */
   readonly index: string;
   readonly columns: readonly string[];
-  /** A row with a null in one of the columns never collides. */
+  /** Whether to reject duplicates. Rows with a null in an indexed column are exempt. */
   readonly unique: boolean;
 }
 
@@ -92,17 +92,17 @@ export interface DropIndex extends Idempotent {
 }
 
 /**
- * A view of one table that is kept up with every write: rows that match `where`, grouped by the values they have in
- * common, one row a group. Queried like a table, at the cost of its own size.
+ * Creates a materialized view, updated on every write, with one row per group of rows that match `where`. It is queried
+ * like a table, at a cost that depends only on its own size.
  */
 export interface CreateProjection extends Idempotent {
   readonly type: 'CreateProjection';
   readonly tenantId: number;
-  /** Shares its names with the tenant's tables. */
+  /** Must be unique among the tenant's tables and projections. */
   readonly projection: string;
   readonly table: string;
   readonly where?: Where;
-  /** None: one group of all rows. A group without rows is not there. */
+  /** An empty list puts all rows in one group. Otherwise groups without rows are omitted. */
   readonly groupBy: readonly string[];
   readonly aggregates: Aggregates;
 }
@@ -113,11 +113,11 @@ export interface DropProjection extends Idempotent {
   readonly projection: string;
 }
 
-/** When the row is to go away by itself: never early, and late by as long as it takes to commit that. One of the two at most. */
+/** Row expiry. A row is never deleted early, but may be late by the time to commit. Set at most one field. */
 export interface Expiring {
-  /** Microseconds since 1970; null: never. Left out: never, and in an Update as before. */
+  /** Microseconds since 1970, or null for never. By default an Update keeps the expiry and other writes set none. */
   readonly expiresAt?: number | null;
-  /** Milliseconds from the timestamp of the command's op on: nobody's clock counts but the cluster's. */
+  /** Time to live in milliseconds from the op's timestamp, by the cluster's clock. */
   readonly ttlMs?: number;
 }
 
@@ -136,7 +136,7 @@ export interface Update extends Idempotent, Expiring {
   readonly key: Row;
   /** Columns outside the primary key. */
   readonly set: Row;
-  /** Applies only while the row's `$version` is this. */
+  /** Requires the row's `$version` to equal this. */
   readonly ifVersion?: number;
 }
 
@@ -146,7 +146,7 @@ export interface Upsert extends Idempotent, Expiring {
   readonly tenantId: number;
   readonly table: string;
   readonly row: Row;
-  /** Applies only while the row's `$version` is this; 0: only while there is no such row. */
+  /** Requires the row's `$version` to equal this. 0 requires that the row does not exist. */
   readonly ifVersion?: number;
 }
 
@@ -161,12 +161,12 @@ export interface Delete extends Idempotent {
 /** The commands that change one row. */
 export type RowCommand = Insert | Update | Upsert | Delete;
 
-/** What must hold of one row before a transaction begins; everything given must. */
+/** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition {
   readonly table: string;
   /** Every primary key column, and nothing else. */
   readonly key: Row;
-  /** Whether there is such a row; left out: there is. */
+  /** Whether the row must exist. @default true */
   readonly exists?: boolean;
   /** The row's `$version`. */
   readonly version?: number;
@@ -175,15 +175,15 @@ export interface Precondition {
 }
 
 /**
- * Changes rows of one tenant, all of them or none: the commands run in order, each seeing what those before it did, once
- * every precondition holds. All share one position, which is the `$version` of every row they write. Commands about
- * schemas are not among them: their work may take many positions.
+ * Changes rows of one tenant atomically. If all preconditions hold, the commands run in order and each sees the earlier
+ * ones' writes. They share one position, which becomes the `$version` of every row written. Schema commands are not
+ * allowed, because their work can span many positions.
  */
 export interface Transaction extends Idempotent {
   readonly type: 'Transaction';
   readonly tenantId: number;
   readonly if: readonly Precondition[];
-  /** At least one; of this tenant, and without idempotency ids of their own. */
+  /** At least one command, all for this tenant and without their own idempotency ids. */
   readonly commands: readonly RowCommand[];
 }
 
@@ -193,28 +193,28 @@ export interface QueryCommand {
   readonly query: Query;
 }
 
-/** Makes its op an extra checkpoint op on every replica; the outcome means scheduled. A repetition schedules nothing. */
+/** Schedules a checkpoint at this op on every replica. Success means scheduled. An idempotent retry does nothing. */
 export interface Checkpoint extends Idempotent {
   readonly type: 'Checkpoint';
 }
 
 /**
- * Lets every replica delete, at once, the older checkpoints and the log that the newest checkpoint of a quorum makes
- * superfluous, which it otherwise keeps for as long as its retention says; the outcome means scheduled.
+ * Makes every replica delete the checkpoints and log superseded by the newest checkpoint that a quorum has, regardless
+ * of retention. Success means scheduled.
  */
 export interface Compact extends Idempotent {
   readonly type: 'Compact';
 }
 
-/** Bounds the bytes of state in the whole cluster; past it growing commands are rejected with QuotaExceeded. */
+/** Limits the bytes of state in the cluster. Commands that would grow beyond it are rejected with QuotaExceeded. */
 export interface SetBudget extends Idempotent {
   readonly type: 'SetBudget';
   readonly budgetBytes: number;
 }
 
 /**
- * How much of a tenant's change log is kept, for `watch` and for audits: bytes of changes, and their age. Null: as much as
- * the cluster keeps for everybody; changes of any age.
+ * Limits a tenant's change log, used by watches and audits, by size and age. A null `retainBytes` selects the default
+ * of 16 MiB. A null `retainSeconds` sets no age limit.
  */
 export interface SetRetention extends Idempotent {
   readonly type: 'SetRetention';
@@ -247,29 +247,29 @@ export type Command =
 
 export type CommandType = Command['type'];
 
-/** Timers that are due by the timestamp of its op fire, at most so many of them. One that comes late or twice finds none. */
+/** Expires up to `expiredRowsMax` rows that are due at the op's timestamp. A late or repeated one is harmless. */
 export interface TimerFired {
   readonly type: 'TimerFired';
 }
 
-/** Goes on with unfinished work, further than every other command does, while no client sends any. */
+/** Advances background builds by a larger step than other commands do, while clients are idle. */
 export interface ContinueWork {
   readonly type: 'ContinueWork';
 }
 
-/** What the cluster commands itself: put into the log by the primary, and unknown to `validate`. */
+/** A command that the primary issues itself. `validate` rejects it. */
 export type InternalCommand = TimerFired | ContinueWork;
 
 export type LoggedCommand = Command | InternalCommand;
 
-/** A command of a transaction as a person writes it: the tenant is the transaction's. */
+/** The input form of a command in a transaction. It inherits the transaction's tenant. */
 export type RowCommandInput = RowCommand extends infer C
   ? C extends RowCommand
     ? Omit<C, 'tenantId' | 'idempotencyId'> & { readonly tenantId?: number }
     : never
   : never;
 
-/** Commands that a person may write more shortly than they are kept. */
+/** Commands whose input form allows shorthand. */
 interface Loose {
   readonly CreateTable: Omit<CreateTable, 'columns'> & {
     readonly columns: Readonly<Record<string, ColumnInput>> | readonly Column[];
@@ -288,5 +288,5 @@ interface Loose {
   readonly Query: QueryCommand | ({ readonly type: 'Query'; readonly idempotencyId?: never } & Query);
 }
 
-/** A command as a person writes it; `validate` turns it into a Command. */
+/** The input form of a command. `validate` normalises it to a `Command`. */
 export type CommandInput = Exclude<Command, { readonly type: keyof Loose }> | Loose[keyof Loose];

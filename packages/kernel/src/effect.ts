@@ -4,17 +4,17 @@ import type { Column, StoredRow } from './values/value.ts';
 // Effects are data. The kernel says what is to be done; the node does it. Which node, and whether again when
 // the log is replayed (pitfall 40), is written beside each.
 
-/** A change, as the tenant's change log keeps it (`change-log.ts`). Every replica; again on replay, idempotent by position. */
+/** An entry in the tenant's change log. Runs on every replica and on replay; idempotent by position. */
 export interface WriteToLog {
   readonly type: 'WriteToLog';
   readonly position: number;
   readonly op: number;
   readonly timestamp: number;
-  /** Of the client that asked; 0: nobody did. */
+  /** The client's session, or 0 for an internal command. */
   readonly session: number;
   readonly tenantId: number;
   readonly table: string;
-  /** `expire`: its time had come. `drop`: the table went, with all its rows. */
+  /** `expire` means that the row expired. `drop` means that the table was dropped with all its rows. */
   readonly change: 'insert' | 'update' | 'delete' | 'expire' | 'drop';
   /** The row's key in state. */
   readonly key: string;
@@ -24,10 +24,7 @@ export interface WriteToLog {
   readonly after: StoredRow | null;
 }
 
-/**
- * The state as it is after this op becomes durable as a checkpoint. Every replica; again on replay, idempotent by op: one
- * that is there already is not written again.
- */
+/** Writes a checkpoint of the state after this op, unless it exists. Runs on every replica and on replay. */
 export interface FlushToDisk {
   readonly type: 'FlushToDisk';
   readonly op: number;
@@ -35,14 +32,13 @@ export interface FlushToDisk {
 }
 
 /**
- * What a DeleteFile may name. Never a path: each replica knows which of its files stand for it. Tables and tenants have
- * none: all that is kept of them is state.
- *   checkpoint/superseded: every checkpoint but the newest that a quorum has
- *   log/superseded: the log that this newest one covers
+ * The target of a DeleteFile, which each replica maps to its own files. Tables and tenants have no files.
+ * - `checkpoint/superseded`: every checkpoint but the newest that a quorum has
+ * - `log/superseded`: the log that this checkpoint covers
  */
 export type LogicalName = 'checkpoint/superseded' | 'log/superseded';
 
-/** What this name stands for is no longer needed. Every replica; again on replay, idempotent. */
+/** Deletes files that are no longer needed. Runs on every replica and on replay; idempotent. */
 export interface DeleteFile {
   readonly type: 'DeleteFile';
   readonly name: LogicalName;
@@ -55,25 +51,25 @@ export interface NotifyClient {
   readonly outcome: Outcome;
 }
 
-/** Something that a client should know and did not ask for. To one session, by whichever node has it connected. Not on replay. */
+/** An unsolicited notice to one session, sent by the node that it is connected to. Skipped on replay. */
 export interface SendMessage {
   readonly type: 'SendMessage';
   readonly session: number;
   readonly position: number;
-  /** The kind, for programs. */
+  /** A machine-readable code. */
   readonly notice: Notice;
-  /** For people. */
+  /** A human-readable description. */
   readonly message: string;
 }
 
 export type Notice = 'QuotaNearlyUsed';
 
-/** Whose changes its subscribers want to hear of. */
+/** The changes of one tenant, by tenant id. */
 export type Topic = `changes/${number}`;
 
 /**
- * There is something new under a topic that no WriteToLog tells of. To its subscribers, by whichever node has them
- * connected. Not on replay: they go on from the position that they have come to.
+ * Wakes a topic's subscribers on each node for an event that has no WriteToLog. Skipped on replay, because subscribers
+ * resume from their own position.
  */
 export interface BroadcastMessage {
   readonly type: 'BroadcastMessage';
@@ -94,7 +90,7 @@ export interface CancelTimer {
   readonly name: string;
 }
 
-/** Log line, metric and admin API of the primary. Not on replay. */
+/** An alert that the primary reports in its log, metrics and admin API. Skipped on replay. */
 export interface TriggerAlert {
   readonly type: 'TriggerAlert';
   readonly alert: string;

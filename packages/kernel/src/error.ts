@@ -2,7 +2,7 @@ import type { Row } from './values/value.ts';
 
 interface Rejection<Code extends string> {
   readonly code: Code;
-  /** What happened and what to do next, for a person. */
+  /** The problem and the fix. The wording may change between releases; match on `code`. */
   readonly message: string;
   /** True when the same command may succeed later without being changed. */
   readonly retryable: boolean;
@@ -36,7 +36,7 @@ export type KernelError =
   | (Rejection<'PreconditionFailed'> &
       InTable & {
         readonly key: Row;
-        /** 0: no such row was expected; null: one of any version. */
+        /** 0 if the row was expected not to exist; null if any version was acceptable. */
         readonly expectedVersion: number | null;
         /** 0: there is no such row. */
         readonly actualVersion: number;
@@ -55,7 +55,7 @@ export type KernelError =
   | (Rejection<'QuotaExceeded'> & {
       readonly scope: 'rate';
       readonly commandsPerSecond: number;
-      /** From then on a command may go through. */
+      /** Milliseconds until the quota resets. */
       readonly retryAfterMs: number;
     })
   | (Rejection<'QueryTooExpensive'> &
@@ -67,13 +67,13 @@ export type KernelError =
         readonly suggestedIndex: readonly string[];
       })
   | (Rejection<'PositionUnavailable'> & {
-      /** The oldest position that can be asked for; null: the one that was asked for is still to come. */
+      /** The oldest readable position, or null if the requested one is in the future. */
       readonly oldest: number | null;
       readonly newest: number;
     })
   | (Rejection<'DuplicateIdempotencyId'> & { readonly idempotencyId: string; readonly firstPosition: number })
   | (Rejection<'InvalidCommand'> & {
-      /** Where in the command, such as `row.name` or `columns[2].type`. */
+      /** The invalid field, such as `row.name` or `columns[2].type`. */
       readonly path: string;
     })
   | (Rejection<'StateTransitionFailed'> & { readonly reason: string });

@@ -1,30 +1,30 @@
 import type { KernelError } from './error.ts';
 import type { QueryAnswer } from './query/query-types.ts';
 
-/** What a command gives back beyond having happened. */
+/** The data that a successful command returns. */
 export type CommandResult =
   /** Transaction: the result of each of its commands, null where one gives none. */
   | { readonly results: readonly (CommandResult | null)[] }
   | QueryAnswer
-  /** Upsert: whether there was no such row before. */
+  /** Upsert: true if the row was inserted, false if it was replaced. */
   | { readonly inserted: boolean }
-  /** CreateIndex: rows that are in it. While it is building, `$indexes` says how far it is. */
+  /** CreateIndex: the rows indexed so far. `$indexes` shows the progress of a build. */
   | { readonly indexedRows: number; readonly state: 'ready' | 'building' }
-  /** CreateProjection: groups that are in it. While it is building, `$projections` says how far it is. */
+  /** CreateProjection: the groups so far. `$projections` shows the progress of a build. */
   | { readonly groups: number; readonly state: 'ready' | 'building' }
   /** Checkpoint, Compact: accepted; the state machine schedules, the node does it. */
   | { readonly scheduled: true };
 
 /**
- * What became of one command, as plain data: the body of a reply and what NotifyClient carries. Of a replay it
- * is the first outcome (its position, op and timestamp) with `isReplay` true.
+ * The result of one command, as plain data for replies and NotifyClient. An idempotent retry returns the original
+ * position, op and timestamp, with `isReplay` true.
  */
 export type Outcome =
   | {
       readonly ok: true;
       readonly position: number;
       readonly op: number;
-      /** Microseconds since 1970, of the op. */
+      /** The op's timestamp, in microseconds since 1970. */
       readonly timestamp: number;
       readonly isReplay: boolean;
       readonly result?: CommandResult;

@@ -1,4 +1,4 @@
-/** Branches of the log that tests must not miss. A log says at a port which of them it takes; see vsr's coverage.ts. */
+/** Branches of the log that tests must cover. The log reports each one it takes through `mark`. */
 export const logMarks = [
   // Opening.
   'superblock-copy-rewritten',
@@ -36,7 +36,7 @@ export const logMarks = [
 
 export type LogMark = (typeof logMarks)[number];
 
-/** Hears which branches are taken. Left out: nobody listens. */
+/** An optional listener for coverage marks. */
 export interface MarkPort {
   readonly mark?: (name: LogMark) => void;
 }

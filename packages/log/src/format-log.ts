@@ -23,7 +23,7 @@ export interface FormatOptions extends LogIdentity {
   readonly disk: Disk;
   /** Payload of the first superblock. */
   readonly superblock: Uint8Array;
-  /** Sizes of files, for good. Smaller ones are for tests and the simulator. */
+  /** File sizes, which cannot change later. Tests and the simulator use smaller ones. @default defaultGeometry */
   readonly geometry?: Geometry;
 }
 
@@ -64,7 +64,7 @@ function clearLeftovers(disk: Disk, geometry: Geometry, files: readonly string[]
   if (files.includes(superblockFile)) {
     return done(
       err(
-        alreadyFormatted(superblockFile, 'the directory is formatted already. To start over, use another directory.'),
+        alreadyFormatted(superblockFile, 'the directory is already formatted. To start over, use another directory.'),
       ),
     );
   }
@@ -75,7 +75,14 @@ function clearLeftovers(disk: Disk, geometry: Geometry, files: readonly string[]
     if (parseFileName(file)?.type === 'unfinished') return remove();
     const kind = first.find((candidate) => fileName(candidate, 1) === file);
     const refuse = (): void =>
-      finished(err(alreadyFormatted(file, 'it holds a log whose superblock is gone. This replica must be replaced.')));
+      finished(
+        err(
+          alreadyFormatted(
+            file,
+            'it holds a log whose superblock is missing. This replica must be replaced; see `kimberlite recover`.',
+          ),
+        ),
+      );
     if (kind === undefined) return refuse();
     disk.size(file, (size) => {
       if (!size.ok) return finished(err(diskFailure(size.error)));
@@ -91,8 +98,8 @@ function clearLeftovers(disk: Disk, geometry: Geometry, files: readonly string[]
 }
 
 /**
- * Prepares an empty directory. The superblock gets its name last, so that an interrupted format is known for one, and
- * formatting again finishes it.
+ * Formats an empty directory. The superblock is renamed into place last, so an interrupted format is detectable and can
+ * be repeated.
  */
 export function formatLog(options: FormatOptions, done: (result: Result<void, LogError>) => void): void {
   const { disk, cluster, replica, hasher, superblock: payload } = options;

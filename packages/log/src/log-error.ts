@@ -1,6 +1,6 @@
 import type { DiskError } from './disk.ts';
 
-/** Why a log cannot be formatted or opened. `message` is for people and names what to do. */
+/** Why a log cannot be formatted or opened. `message` states the problem and the fix. */
 export interface LogError {
   readonly kind:
     | 'missing-directory'

@@ -26,31 +26,31 @@ import { Scrubber } from './integrity/scrubber.ts';
 import { SuperblockWrites } from './write/superblock-writes.ts';
 import { Trimming } from './write/trimming.ts';
 
-/** An open log. Completions come after the call has returned; after a fatal error none comes. */
+/** An open log. Callbacks run after the call has returned, and never after a fatal error. */
 export interface Log {
-  /** Ends when the prepare is on stable storage; its header record follows. Appends of different ops share syncs. */
+  /** Completes when the prepare is durable; its header record is written afterwards. Appends share syncs. */
   readonly append: (prepare: Prepare, done: () => void) => void;
   /** The prepare with that id, or null when the log does not hold it intact. */
   readonly read: (op: Op, id: Checksum, done: (prepare: Prepare | null) => void) => void;
-  /** One at a time. `sequence` grows by the caller's count, for as long as the log is open. */
+  /** Writes the superblock, one call at a time. `sequence` must increase while the log is open. */
   readonly writeSuperblock: (sequence: number, payload: Uint8Array, done: () => void) => void;
   /**
-   * Writes and syncs a checkpoint, one at a time. `content` gives pieces of any length, and is drawn a part's worth at a
-   * time, as the disk can take it. Null: no space, and nothing is left of it.
+   * Writes and syncs a checkpoint, one at a time. `content` yields chunks of any length and is consumed at the disk's
+   * pace. If the disk is full, removes the partial file and completes with null.
    */
   readonly writeCheckpoint: (
     header: PrepareHeader,
     content: Iterator<Uint8Array>,
     done: (ref: CheckpointRef | null) => void,
   ) => void;
-  /** Part `number`, from 0, checked against the manifest; null when it is not here intact. */
+  /** Reads part `number`, from 0, and checks it against the manifest. Null if it is missing or damaged. */
   readonly readCheckpointPart: (ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void) => void;
-  /** Checked against the ref's checksum; null when it is not here intact. */
+  /** Reads the manifest and checks it against `ref`. Null if it is missing or damaged. */
   readonly readManifest: (ref: CheckpointRef, done: (bytes: Uint8Array | null) => void) => void;
   /**
-   * Begins to store a checkpoint that comes from peers, or goes on with it, after a restart too; one at a time, and
-   * another one takes its place. `missing`: the parts that are not here intact, ascending; of a checkpoint that is
-   * here and damaged, the damaged ones. Null: not the manifest of `ref`, or no space.
+   * Starts or resumes receiving a checkpoint from peers, also after a restart, and replaces any other transfer.
+   * `missing` lists the absent or damaged parts, ascending. It is null if the manifest does not match `ref` or the disk
+   * is full.
    */
   readonly receiveCheckpoint: (
     ref: CheckpointRef,
@@ -58,8 +58,8 @@ export interface Log {
     done: (missing: readonly number[] | null) => void,
   ) => void;
   /**
-   * A part of the checkpoint that is being received. False: not what the manifest says, not being received, or no space;
-   * nothing of it counts as stored. With the last one the checkpoint is whole and can be read.
+   * Stores a part of the checkpoint being received, which becomes readable after the last one. Completes with false if
+   * the part does not match the manifest, the checkpoint is not being received, or the disk is full.
    */
   readonly storeCheckpointPart: (
     ref: CheckpointRef,
@@ -68,15 +68,16 @@ export interface Log {
     done: (stored: boolean) => void,
   ) => void;
   /**
-   * The log below `op`, and every checkpoint not in `keep` and no newer than those, may go: whole files, when nothing
-   * above needs them, and only after the superblock says so. From the call on nothing below `op` is read, and an append below it ends unwritten.
+   * Trims the log before `op`, and checkpoints that are neither in `keep` nor newer. A file is deleted once no later op
+   * needs it and the superblock records the trim. After the call, earlier ops cannot be read, and appending one
+   * completes without a write.
    */
   readonly trim: (op: Op, keep: readonly CheckpointRef[]) => void;
   /**
-   * Reads the next piece of all that is to last, and begins again behind the last one; one at a time. What the log knows
-   * otherwise it writes again. A damaged prepare is as one that `read` found damaged: it is here again once it was
-   * appended again. `checkpoints`: those that are relied on; a damaged one can be received. `unusedAbove`: the op
-   * above which damage cannot hide a prepare that the replica answers for; without it such damage is left in place.
+   * Checks the next slice of the files, cyclically and one call at a time, and repairs what it can from local data. A
+   * damaged prepare must be appended again. `checkpoints` are those in use; a damaged one must be received again.
+   * `unusedAbove` gives the op after which damage cannot hide a prepare that the replica must keep; without it such
+   * damage is left in place.
    */
   readonly scrub: (
     checkpoints: readonly CheckpointRef[],
@@ -85,15 +86,15 @@ export interface Log {
   ) => void;
   /** Bytes of all files. */
   readonly usedBytes: () => number;
-  /** True when there was no space to make the next file ahead of need: appends go on until the current one is full. */
+  /** Whether preallocating the next file ran out of space. Appends continue until the current file is full. */
   readonly isLowOnSpace: () => boolean;
-  /** True while an append waits for room. It completes when there is some; reads and what is in place go on. */
+  /** Whether an append is waiting for free disk space. Reads and in-place writes continue. */
   readonly isFull: () => boolean;
-  /** Looks for room again now. Without it that happens only when files of the log itself have gone. */
+  /** Checks for free disk space again. Otherwise the log checks only after deleting its own files. */
   readonly tryAgain: () => void;
-  /** Bytes of prepares that were appended and are not on the disk yet: whoever appends more than it takes holds them in memory. */
+  /** Bytes of appended prepares that are held in memory until the disk has written them. */
   readonly waitingBytes: () => number;
-  /** Waits for what is under way. No call may follow. */
+  /** Waits for pending I/O and closes the log. No call may follow. */
   readonly close: (done: () => void) => void;
 }
 
@@ -115,18 +116,18 @@ export interface OpenLogOptions extends MarkPort {
 
 /** What a person has to do about a failed write or sync. What was acknowledged is on the other replicas as well. */
 function afterFailure(code: DiskError['code']): string {
-  const lost = 'If the directory cannot be read any more, this replica is lost: see `kimberlite recover`.';
+  const lost = 'If the directory is no longer readable, replace this replica with `kimberlite recover`.';
   switch (code) {
     case 'read-only':
-      return `The file system takes no writes; most are mounted read-only after an error of the device. Look at the kernel's log, repair or replace the disk, and start this node again. ${lost}`;
+      return `The file system is read-only, which often follows a device error. Check the kernel log, repair or replace the disk, and restart this node. ${lost}`;
     case 'no-space':
-      return 'There was no room to change a file in place, as on a copy-on-write file system. Make room, and start this node again.';
+      return 'An in-place write ran out of space, which can happen on a copy-on-write file system. Free disk space and restart this node.';
     case 'io':
-      return `What the disk holds now is unknown, so this node stops rather than try again. Look at the kernel's log, replace a disk that fails, and start this node again: what is damaged is repaired from the others. ${lost}`;
+      return `The disk contents are now unknown, so this node stops instead of retrying. Check the kernel log, replace the disk if it is failing, and restart this node; it repairs damage from the other replicas. ${lost}`;
     case 'missing':
     case 'exists':
     case 'short':
-      return `A file of the data directory was removed, added or cut off under the running node. Find out by whom. ${lost}`;
+      return `A file in the data directory was removed, added or truncated while the node was running. Stop the process that changed it and restart this node. ${lost}`;
     default:
       return unreachable(code);
   }
@@ -192,13 +193,13 @@ export class OpenLog implements Log {
   }
 
   private assertOpen(): void {
-    assert(this.state !== 'closing', 'nothing is asked of a log that is being closed');
+    assert(this.state !== 'closing', 'the log is not used after close');
   }
 
   append(prepare: Prepare, done: () => void): void {
     this.assertOpen();
     assert(prepare.header.op >= 1, 'the root is never appended');
-    assert(prepare.header.cluster === this.options.identity.cluster, 'a prepare is of this cluster');
+    assert(prepare.header.cluster === this.options.identity.cluster, 'a prepare belongs to this cluster');
     if (this.state !== 'open') return;
     // Its checkpoint is durable, which is more than a prepare could be here.
     if (prepare.header.op < this.trimming.lowest) return this.later(done);
@@ -245,7 +246,7 @@ export class OpenLog implements Log {
     done: (ref: CheckpointRef | null) => void,
   ): void {
     this.assertOpen();
-    assert(header.cluster === this.options.identity.cluster, 'a checkpoint is of this cluster');
+    assert(header.cluster === this.options.identity.cluster, 'a checkpoint belongs to this cluster');
     if (this.state === 'open') this.writer.write(header, content, done);
   }
 

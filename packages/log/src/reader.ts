@@ -28,16 +28,16 @@ import { decodeRecord } from './format/record.ts';
 import { scanSegment, type ScanVisitor } from './recovery/segment-scan.ts';
 import type { Superblock } from './format/superblock.ts';
 
-/** The header records of a directory as they were when it was opened, and the prepares they lead to. Reads only. */
+/** A read-only snapshot of a directory's header records, with access to their prepares. */
 export interface LogReader {
   readonly superblock: Superblock;
-  /** By op; ops without a record are not in it. */
+  /** The header records by op. Ops without a record are absent. */
   readonly headers: ReadonlyMap<number, HeaderRecord>;
   /** Intact records after a gap in the last write. They were never acknowledged and are not in `headers`. */
   readonly cutOff: readonly { readonly file: string; readonly offset: number; readonly lengthBytes: number }[];
   /** The prepare of an op, or null when it is not intact where its header record puts it. */
   readonly read: (op: number, done: (prepare: Prepare | null) => void) => void;
-  /** Of every checkpoint whose header block is whole, ascending by op. */
+  /** Every checkpoint with an intact header block, in op order. */
   readonly checkpoints: readonly CheckpointRef[];
   /** Part `number` of its content, from 0, or null when it is not intact. */
   readonly readCheckpointPart: (ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void) => void;

@@ -16,13 +16,13 @@ export interface ReplayedLog {
   readonly op: number;
   readonly stateHash: string;
   readonly position: number;
-  /** Why it ended before the end of the log; null when it did not. */
+  /** Why the replay stopped early, or null if it did not. */
   readonly stopped: { readonly op: number; readonly message: string } | null;
-  /** Checkpoints that are not what they should be. */
+  /** Checkpoints that are unreadable or differ from the replayed state. */
   readonly checkpoints: readonly CheckpointVerdict[];
-  /** Where the log that is left begins; zeros: with the first op. */
+  /** The start of the retained log. Both fields are 0 if it starts at op 1. */
   readonly begins: { readonly position: number; readonly timestamp: number };
-  /** Where it ended, to go on from. */
+  /** The final replay state, which the caller can continue. */
   readonly replay: Replay;
 }
 
@@ -32,8 +32,8 @@ export interface CheckpointVerdict {
 }
 
 /**
- * Where the log of a directory ends, as a restart would find it (Table D): the ids the superblock keeps, and above them
- * what was prepared in the log view itself. Records of other views there belong to nobody.
+ * The last op of the log, as log-slot recovery would find it: the superblock's suffix, extended by prepares of the log
+ * view. Later records from other views are ignored.
  */
 export function endOfLog(durable: DurableState, headers: ReadonlyMap<number, HeaderRecord>): number {
   // The log of a replica that fetched its state begins, and may end, at the checkpoint.
@@ -46,7 +46,7 @@ export function endOfLog(durable: DurableState, headers: ReadonlyMap<number, Hea
   return head;
 }
 
-/** At least this many ops are committed: what the superblock says, and all but a pipeline of the rest (pitfall 55). */
+/** A lower bound on the commit number. It uses the rule that at most `pipelineMax` ops are uncommitted. */
 export const committedAtLeast = (durable: DurableState, head: number): number =>
   Math.max(durable.commit, head - pipelineMax, 0);
 
@@ -63,7 +63,7 @@ async function restoreFrom(replay: Replay, reader: LogReader, ref: CheckpointRef
   const restoring = replay.restore(ref);
   for (let part = 0; part < checkpointParts(ref.contentBytes); part++) {
     const bytes = await readPart(reader, ref, part);
-    if (bytes === null) return `part ${part} of it is damaged`;
+    if (bytes === null) return `part ${part} is damaged`;
     const pushed = restoring.push(bytes);
     if (!pushed.ok) return pushed.error;
   }
@@ -78,17 +78,17 @@ async function restoreFrom(replay: Replay, reader: LogReader, ref: CheckpointRef
 const namedIn = (durable: DurableState): readonly CheckpointRef[] => [...durable.checkpoints].reverse();
 
 /**
- * Replays from the oldest checkpoint, or the first op, to `to`, with the code a replica executes committed ops with.
- * Every later checkpoint on the way has to come out the same, byte for byte.
+ * Replays from the oldest checkpoint, or op 1, up to `to`, with the replica's own execution code. Checks that the
+ * replay reproduces each later checkpoint byte for byte.
  */
 export async function replayLog(options: {
   readonly inspect: InspectOptions;
   readonly reader: LogReader;
   readonly durable: DurableState;
   readonly to: number;
-  /** Ends before `to`, where it comes to this; at once, when `begins` is behind it. */
+  /** Stops at this point if it precedes `to`. Replays nothing if `begins` is after it. */
   readonly until?: Until;
-  /** The platform's, where it has a faster one. */
+  /** A faster platform decoder. @default decodeUtf8 */
   readonly decodeText?: DecodeText;
   readonly onProgress?: (op: number) => void;
 }): Promise<ReplayedLog> {
@@ -109,8 +109,7 @@ export async function replayLog(options: {
     if (problem === null) begun = true;
     else checkpoints.push({ op, message: `the checkpoint cannot be read: ${problem}` });
   }
-  if (!begun)
-    stopped = { op: 1, message: 'the log begins above its first op, and no checkpoint before that can be read' };
+  if (!begun) stopped = { op: 1, message: 'the log was trimmed, and there is no readable checkpoint to start from' };
   const begins = { position: replay.position(), timestamp: replay.timestamp() };
   const isThere = (): boolean => until?.type === 'position' && replay.position() >= until.position;
   const later = new Map(namedIn(durable).map((ref) => [ref.header.op as number, ref]));
@@ -127,7 +126,7 @@ export async function replayLog(options: {
       !isThere() &&
       nameContent(checkpoint.header, replay.content(), inspect.hasher).checksum !== checkpoint.checksum
     ) {
-      checkpoints.push({ op, message: 'a replay of the log makes another checkpoint than the one there is' });
+      checkpoints.push({ op, message: 'the stored checkpoint differs from the state produced by replaying the log' });
     }
     if (op % 1000 === 0) onProgress?.(op);
   }

@@ -2,7 +2,7 @@ import type { StateMachine } from '@kimberlite/vsr';
 import { decodeCommands, encodeCommands } from '@kimberlite/wire';
 import type { CommandInput } from '@kimberlite/kernel';
 
-/** The last thing that a replay executes: a command, or the last op of a moment. */
+/** The inclusive end of a replay: a position, or the last op at or before a time. */
 export type Until =
   | { readonly type: 'position'; readonly position: number }
   /** Microseconds since 1970. */

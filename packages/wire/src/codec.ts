@@ -9,9 +9,9 @@ import { type WireError, wireError } from './wire-error.ts';
 
 /** Encodes and decodes the frames of both client and peer connections. */
 export interface Codec extends ClientCodec {
-  /** `incarnation` of the sender; left out: the first. */
+  /** `incarnation` is the sender's and defaults to 0. */
   readonly encodePeerMessage: (message: Message, incarnation?: number, version?: number) => Uint8Array;
-  /** Of the sender of a frame that could be decoded; anything for other bytes. */
+  /** The sender's incarnation. Meaningful only for a frame that decodes. */
   readonly peerIncarnation: (frame: Uint8Array) => number;
   readonly decodePeerMessage: (frame: Uint8Array) => Result<Message, WireError>;
   readonly encodePeerHello: (hello: PeerHello) => Uint8Array;
@@ -36,7 +36,8 @@ export function createCodec(options: CodecOptions = {}): Codec {
       const opened = open('peer', frame);
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
-      if (version === greetingVersion) return wireError('version', 'a message between replicas is no greeting');
+      if (version === greetingVersion)
+        return wireError('version', 'a peer message has version 0, which is reserved for handshakes');
       return decodePeerBody(body, hasher);
     },
     encodePeerHello: (hello) => sealFrame('peer-hello', greetingVersion, packFrameBody(hello), checksum),

@@ -11,15 +11,11 @@ import {
 import { type WireError, wireError } from './wire-error.ts';
 
 /**
- * Every message on every socket travels in a frame: a fixed header written by hand, then a body.
- *
- * Header, little-endian, 16 bytes: magic u32 · crc32 u32 over all that follows · protocol version u16 ·
- * kind u8 · reserved u8 (0) · body length u32. So a flip anywhere is found: in the magic or the checksum by
- * comparison, everywhere else by the checksum.
- *
- * The header is the same in every version of the protocol, and so is what travels with version 0: greetings, with which
- * two sides find out what they have in common, and the errors that say that it is nothing. A later release may add to
- * a greeting, which earlier ones overlook, and never takes anything away.
+ * Every message on every socket is sent in a frame: a fixed header, then a body.
+ * Header, little-endian, 16 bytes: magic u32 · crc32 u32 over all that follows · protocol version u16 · kind u8 ·
+ * reserved u8 (0) · body length u32. A bit flip anywhere fails the magic or checksum comparison.
+ * The header is the same in every protocol version. So are version 0 frames, which carry handshake messages and their
+ * errors. A later release may add handshake fields, which earlier ones ignore, but never removes any.
  */
 export const frameHeaderBytes = 16;
 const magic = 0x574c_424b; // "KBLW"
@@ -40,8 +36,8 @@ const kindCodes: { readonly [Kind in FrameKind]: number } = { peer: 1, client: 2
 
 /** Writes the header in front of a body that is in place already, at `frameHeaderBytes`. */
 export function sealFrame(kind: FrameKind, version: number, frame: Uint8Array, crc32: Crc32): Uint8Array {
-  assert(frame.length >= frameHeaderBytes, 'a frame has room for its header');
-  assert(frame.length <= frameBytesMax, () => `a frame of ${frame.length} bytes is over its bound ${frameBytesMax}`);
+  assert(frame.length >= frameHeaderBytes, 'a frame is at least as long as its header');
+  assert(frame.length <= frameBytesMax, () => `a frame of ${frame.length} bytes exceeds the limit of ${frameBytesMax}`);
   const data = new DataView(frame.buffer, frame.byteOffset, frame.length);
   data.setUint32(0, magic, true);
   data.setUint16(8, version, true);
@@ -62,32 +58,32 @@ export interface OpenOptions {
 export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOptions): Result<Opened, WireError> {
   // The size first: nothing below may cost more than a bounded amount.
   if (frame.length > frameBytesMax) {
-    return wireError('too-large', `a frame of ${frame.length} bytes; at most ${frameBytesMax} are allowed`);
+    return wireError('too-large', `the frame has ${frame.length} bytes; at most ${frameBytesMax} are allowed`);
   }
   if (frame.length < frameHeaderBytes) {
-    return wireError('truncated', `a frame of ${frame.length} bytes; its header alone has ${frameHeaderBytes}`);
+    return wireError('truncated', `the frame has ${frame.length} bytes; its header needs ${frameHeaderBytes}`);
   }
   const data = new DataView(frame.buffer, frame.byteOffset, frame.length);
   if (data.getUint32(0, true) !== magic) return wireError('magic', 'this is not a Kimberlite frame');
   const version = data.getUint16(8, true);
   if (version !== greetingVersion && !speaks(versions, version)) {
     const own = describeVersions(versions);
-    return wireError('version', `a frame of protocol version ${version}; this side speaks ${own}`);
+    return wireError('version', `the frame uses protocol version ${version}; the receiver supports ${own}`);
   }
   const lengthBytes = data.getUint32(12, true);
   const foundBytes = frame.length - frameHeaderBytes;
   if (foundBytes < lengthBytes) {
-    return wireError('truncated', `a frame body of ${foundBytes} bytes; its header says ${lengthBytes}`);
+    return wireError('truncated', `the frame body has ${foundBytes} bytes; its header declares ${lengthBytes}`);
   }
   if (foundBytes > lengthBytes) {
-    return wireError('length', `a frame body of ${foundBytes} bytes; its header says ${lengthBytes}`);
+    return wireError('length', `the frame body has ${foundBytes} bytes; its header declares ${lengthBytes}`);
   }
   if (data.getUint32(4, true) !== crc32(frame.subarray(checkedFrom))) {
-    return wireError('checksum', 'the frame was damaged on its way');
+    return wireError('checksum', 'the frame is damaged (checksum mismatch)');
   }
   const found = data.getUint8(10);
   if (found !== kindCodes[kind])
-    return wireError('kind', `a frame of kind ${found}; ${kindCodes[kind]} (${kind}) was expected`);
+    return wireError('kind', `the frame has kind ${found}; expected ${kindCodes[kind]} (${kind})`);
   if (data.getUint8(11) !== 0) return wireError('shape', 'the reserved byte of the frame is not 0');
   // A plain view also where the platform hands out a subclass whose `slice` does not copy.
   return ok({ version, body: new Uint8Array(frame.buffer, frame.byteOffset + frameHeaderBytes, lengthBytes) });

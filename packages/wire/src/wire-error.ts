@@ -1,22 +1,21 @@
 import { err } from '@kimberlite/base';
 
 /**
- * Why bytes from outside were not taken.
- *
- * - `too-large`: more than `frameBytesMax`; said before anything is read
- * - `truncated`: shorter than its header says, or than a header
- * - `magic`: not a Kimberlite frame at all
- * - `version`: another version of the protocol
- * - `length`: longer than its header says
- * - `checksum`: damaged
- * - `kind`: an intact frame, but not of the kind expected on this connection
- * - `shape`: an intact frame whose content is not what its kind promises
+ * Why received bytes were rejected.
+ * - `too-large`: over `frameBytesMax`, checked before reading
+ * - `truncated`: shorter than a header or than the declared length
+ * - `magic`: not a Kimberlite frame
+ * - `version`: an unsupported protocol version
+ * - `length`: longer than the declared length
+ * - `checksum`: corrupt
+ * - `kind`: intact, but the wrong kind for this connection
+ * - `shape`: intact, but with malformed content
  */
 export type WireErrorCode = 'too-large' | 'truncated' | 'magic' | 'version' | 'length' | 'checksum' | 'kind' | 'shape';
 
 export interface WireError {
   readonly code: WireErrorCode;
-  /** For people: what was found and what was expected. */
+  /** Describes what was found and what was expected. */
   readonly message: string;
 }
 

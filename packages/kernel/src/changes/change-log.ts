@@ -144,7 +144,7 @@ function findOwnLog(draft: Draft, tenantId: number): ChangeLog {
   const found = draft.changes.get(key);
   if (found !== undefined && found.edit === draft.edit) return found;
   const created = draft.tenant(tenantId)?.created;
-  assert(created !== undefined, 'what belongs to a tenant exists only while the tenant does');
+  assert(created !== undefined, 'the owning tenant exists');
   const own = found === undefined ? emptyChangeLog(tenantId, created, draft.edit) : copyChangeLog(found, draft.edit);
   if (found === undefined) digestLog(draft, own, 'add');
   draft.changes = draft.changes.set(key, own, draft.edit);
@@ -242,7 +242,7 @@ export function dropChangeLog(draft: Draft, tenantId: number): void {
   draft.lastLog = undefined;
 }
 
-/** The changes that are here, oldest first. */
+/** Yields the retained changes, oldest first. */
 export function* changesOf(log: ChangeLog): Generator<WriteToLog, undefined> {
   for (const chunk of log.full) yield* chunk.changes;
   for (let i = 0; i < log.openLength; i++) yield log.open[i] as WriteToLog;
@@ -282,6 +282,6 @@ function firstAfter<T>(items: readonly T[], position: number, of: (item: T) => n
     if (of(items[middle] as T) > position) high = middle;
     else low = middle + 1;
   }
-  assert(low <= items.length, 'a place is in the list or behind it');
+  assert(low <= items.length, 'the search result is at most the list length');
   return low;
 }

@@ -17,62 +17,66 @@ import type { KernelState } from '../state/state.ts';
 import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
 
-/** What somebody wants to see of a tenant's changes. */
+/** Selects the changes of a tenant that a watch receives. */
 export interface ChangeFilter {
   readonly tenantId: number;
-  /** Null: all of them. */
+  /** Null selects all tables. */
   readonly table: string | null;
-  /** A change is shown when the row satisfied it before or does so now. Only with a table. */
+  /** Matches a change if the row satisfies it before or after. Requires `table`. */
   readonly where?: Where;
 }
 
-/** Checks what somebody wants to watch: as a query, of which it has three members. Total on any value. */
+/** Validates a watch filter by the rules for queries. Accepts a value of any type. */
 export function validateChangeFilter(value: unknown): Result<ChangeFilter, KernelError> {
   const problem = (message: string): Result<never, KernelError> => err(invalidCommand('', message));
-  if (!isRecord(value)) return problem('a watch must be a record with tenantId and table');
+  if (!isRecord(value)) return problem('a watch must be an object with tenantId and table');
   const { tenantId, table = null, where, ...others } = value;
-  if (Object.keys(others).length > 0) return problem('a watch has the members tenantId, table and where');
-  if (table === null && where !== undefined) return problem('where needs a table: another one has other columns');
-  if (isSystemTable(table)) return problem(`${table} has no changes to watch; give a table of a tenant`);
+  if (Object.keys(others).length > 0)
+    return problem(
+      `unknown watch field ${JSON.stringify(Object.keys(others)[0]?.slice(0, 64))}; expected tenantId, table or where`,
+    );
+  if (table === null && where !== undefined)
+    return problem('where needs a table, because columns differ between tables; specify table or omit where');
+  if (isSystemTable(table)) return problem(`system table ${table} cannot be watched; watch a user table`);
   const query = validateQuery({ tenantId, table: table ?? 'any', ...(where === undefined ? {} : { where }) });
   if (!query.ok) return query;
   const filter = { tenantId: query.value.tenantId, table: table === null ? null : query.value.table };
   return ok(query.value.where === undefined ? filter : { ...filter, where: query.value.where });
 }
 
-/** Up to where somebody has read. */
+/** A reader's progress in a change log. */
 export interface ChangePlace {
-  /** All changes up to this position. */
+  /** All changes up to and including this position have been read. */
   readonly through: number;
-  /** And so many of the next position that has any: only where those of one position take more than one reading. */
+  /** The number of changes read from the next position, if its changes span several batches. */
   readonly taken: number;
 }
 
-/** A change as people see it. */
+/** A change with decoded rows. */
 export interface Change {
   readonly position: number;
   /** Microseconds since 1970. */
   readonly timestamp: number;
-  /** Of the client that made it. */
+  /** The session of the client that made the change. */
   readonly session: number;
   readonly table: string;
-  /** `drop`: the table went, with all its rows. */
+  /** `drop` means that the table was dropped with all its rows. */
   readonly change: WriteToLog['change'];
   readonly before: Row | null;
   readonly after: Row | null;
-  /** Those the rows have. */
+  /** The table's columns at the time of the change. */
   readonly columns: readonly Column[];
 }
 
 export type ChangesRead =
-  /** What comes next, and up to where that is. There may be more behind it. */
+  /** The next batch and the place to resume from. More changes may follow. */
   | { readonly type: 'changes'; readonly changes: readonly Change[]; readonly next: ChangePlace }
-  /** Changes behind the place are not here any more; those after `oldest` are. Null: nor is the tenant. */
+  /** The requested changes are no longer retained. History resumes after `oldest`; null if the tenant is gone. */
   | { readonly type: 'gone'; readonly oldest: number | null }
-  /** The table was altered, and `where` names what it does not have now: nothing would be shown ever after. */
+  /** The table was altered and `where` is no longer valid for it, so no further change can match. */
   | { readonly type: 'unfit'; readonly message: string };
 
-/** Reads a tenant's changes in order, a slice at a time, from whatever state there is by then. */
+/** Reads a tenant's changes in order, one batch at a time, from successive states. */
 export class ChangeReading {
   private readonly filter: ChangeFilter;
   /**
@@ -85,7 +89,7 @@ export class ChangeReading {
     this.filter = filter;
   }
 
-  /** Costs what it looks at, which is bounded. */
+  /** Reads the next batch, with bounded work. */
   next(state: KernelState, from: ChangePlace): ChangesRead {
     const read = this.read(state, from);
     // What it can still show comes first. A replica that is behind the watcher's place has an older table, and says nothing.
@@ -146,7 +150,7 @@ export class ChangeReading {
     if (this.testOf(table.name, table.columns, where) !== null) return undefined;
     const compiled = compileWhere(table, where);
     if (compiled.ok) return undefined;
-    const why = `its where does not fit the table any more and has to change: ${compiled.error.message}`;
+    const why = `its where filter is no longer valid for the table and must be changed: ${compiled.error.message}`;
     return { type: 'unfit', message: why };
   }
 

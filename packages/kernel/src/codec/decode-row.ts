@@ -136,7 +136,7 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
     const later = runs[i];
     const failure =
       later === undefined ? addToIndex(table, index, own, cells, into.edit) : later.add(table, own, cells);
-    if (failure !== undefined) return `contradicts index "${index.name}": ${failure.message}`;
+    if (failure !== undefined) return `conflicts with index "${index.name}": ${failure.message}`;
     bytes += index.entryBytes - before;
   }
   for (const projection of projections) {

@@ -60,7 +60,7 @@ function admit(into: PartialState, which: Part, key: string, value: Plain, tenan
   into.digest.add(one);
   into.usedBytes += bytes;
   const tenant = tenantId === 0 ? undefined : into.tenants.get(tenantKey(tenantId));
-  assert(tenantId === 0 || tenant !== undefined, 'the tenant was read before what it has');
+  assert(tenantId === 0 || tenant !== undefined, 'a tenant is decoded before its contents');
   if (tenant !== undefined) tenant.usedBytes += bytes;
 }
 

@@ -79,9 +79,8 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
 }
 
 /**
- * The state as chunks of canonical bytes, each made when it is asked for: the state never changes, so a checkpoint of
- * it is written in slices while later commands go on from it. A chunk is at most `chunkBytes` and one record long; a
- * few may be short or empty. Joined, they are what `decode` reads.
+ * Lazily encodes the state as canonical chunks for `decode`. The state is immutable, so later commands can run while a
+ * checkpoint is written. A chunk has at most `chunkBytes` plus one record, and may be short or empty.
  */
 export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefined> {
   const chunk = new PackedWriter(chunkBytes + 8_192);
@@ -130,7 +129,7 @@ export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefin
   return undefined;
 }
 
-/** All chunks at once. */
+/** Encodes the whole state at once. */
 export function encode(state: KernelState): Uint8Array[] {
   const chunks = [...encodeChunks(state)];
   assert(chunks.length > 0, 'even the first state has a header');
@@ -138,8 +137,8 @@ export function encode(state: KernelState): Uint8Array[] {
 }
 
 /**
- * 128 bits over everything `encode` writes, as hex. The part that grows is maintained with every command;
- * only the header is hashed here.
+ * A 128-bit hex hash of everything that `encode` writes. Commands maintain it incrementally; only the header is hashed
+ * here.
  */
 export function stateHash(state: KernelState): string {
   const sum = state.digest.copy();
@@ -158,7 +157,7 @@ function rehashed(change: WriteToLog): WriteToLog {
   return { ...change, before: again(before), after: again(after) };
 }
 
-/** The same from scratch, from the entries alone; costs as much as encoding. For tests and `verify`. */
+/** Computes `stateHash` from scratch, at the cost of a full encoding. For tests and `verify`. */
 export function recomputeStateHash(state: KernelState): string {
   const sum = new Digest();
   const one = new Digest();

@@ -338,7 +338,7 @@ export class PackedReader {
 
   /** Writes the bytes between two places as they are. */
   copyTo(writer: PackedWriter, from: number, to: number): void {
-    assert(from <= to && to <= this.bytes.length, 'what is copied is there');
+    assert(from <= to && to <= this.bytes.length, 'the copied range is within the input');
     writer.rawOf(this.bytes, from, to);
   }
 

@@ -83,7 +83,7 @@ export function settle({ unsettled, edit }: PartialState, entriesMax: number): b
 
 /** The state built. Its edit token must not be used afterwards. */
 export function builtState(built: PartialState): KernelState {
-  assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a state has a header, and whole indexes');
+  assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a decoded state has a header and complete indexes');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
   const { timers, changes, changeBytes, projections, work, digest, restored } = built;
   const { metrics, spent, branch } = initialState();

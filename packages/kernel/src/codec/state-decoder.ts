@@ -16,18 +16,18 @@ const beforeValueBytes = 4;
 /** Lengths that are learned of a record as it comes: to the end of what is before the key, of the key, of the value. */
 const lengthsLearned = 3;
 
-/** Reads the state that `encode` wrote, in pieces of any size. Total: what is damaged is an error, whatever it is. */
+/** Decodes the output of `encode` from chunks of any size. Damaged input returns an error and never throws. */
 export interface StateDecoder {
   /**
-   * The next bytes. Costs what they are, and nothing of what came before them. They are copied, which takes a quarter of
-   * the time (new memory is slow when it is first touched), unless they are `given`: then they are the state's, and nobody may change them.
+   * Decodes the next bytes, in time proportional to their length. They are copied, which takes a quarter of that time.
+   * With `given`, the state takes ownership instead and the caller must not modify them.
    */
   readonly push: (bytes: Uint8Array, given?: boolean) => Result<void, string>;
-  /** Entries made so far, of rows, indexes and projections: they are what takes time. */
+  /** The number of row, index and projection entries built so far, as a measure of work. */
   readonly entries: () => number;
-  /** Once all has come: finishes what is derived, up to so many entries. False: there is more of it. */
+  /** After the last `push`, builds up to `entriesMax` derived entries. Returns false if more remain. */
   readonly settle: (entriesMax: number) => boolean;
-  /** Says that all has come. In constant time where all is settled; else it does that first. */
+  /** Ends the input and returns the state, after completing any work left by `settle`. */
   readonly finish: () => Result<KernelState, string>;
 }
 
@@ -78,11 +78,11 @@ class RecordStream {
 
   finish(): Result<KernelState, string> {
     if (this.failure !== undefined) return err(this.failure);
-    if (this.keptLength > 0) this.failure = `record at byte ${this.offset} is cut off`;
-    else if (this.offset === 0) this.failure = 'there is nothing';
+    if (this.keptLength > 0) this.failure = `record at byte ${this.offset} is truncated`;
+    else if (this.offset === 0) this.failure = 'the encoded state is empty';
     if (this.failure !== undefined) return err(this.failure);
     settle(this.building, Number.POSITIVE_INFINITY);
-    this.failure = 'the state was given out';
+    this.failure = 'the decoder has already finished';
     return ok(builtState(this.building));
   }
 
@@ -97,7 +97,7 @@ class RecordStream {
     const hashedEnd = bytes.buffer.byteLength - bytes.byteOffset - hashSlackBytes;
     while (at < bytes.length) {
       const length = recordLength(data, at, bytes.length - at);
-      if (length > recordBytesMax) return this.problem('is larger than any can be');
+      if (length > recordBytesMax) return this.problem(`exceeds the limit of ${recordBytesMax} bytes`);
       if (length > bytes.length - at) break;
       reader.at = at;
       const isRoomy = at + length <= hashedEnd;
@@ -126,7 +126,7 @@ class RecordStream {
     for (let i = 0; i < lengthsLearned; i++) {
       const length = recordLength(viewOf(this.kept), 0, this.keptLength);
       if (length > recordBytesMax) {
-        this.failure = this.problem('is larger than any can be');
+        this.failure = this.problem(`exceeds the limit of ${recordBytesMax} bytes`);
         return taken;
       }
       const missing = Math.min(length - this.keptLength, bytes.length - taken);
@@ -147,7 +147,7 @@ class RecordStream {
 
   private keep(bytes: Uint8Array, at: number, length: number): void {
     const end = this.keptLength + length;
-    assert(end <= recordBytesMax, 'what is kept of a record is bounded');
+    assert(end <= recordBytesMax, 'a buffered record is within the size limit');
     if (end > this.kept.length) {
       const grown = new Uint8Array(Math.max(end, this.kept.length * 2));
       grown.set(this.kept.subarray(0, this.keptLength));
@@ -158,7 +158,7 @@ class RecordStream {
   }
 }
 
-/** A decoder for one state. The platform may decode text; it has to give what `decodeUtf8` gives. */
+/** Creates a decoder for one state. `decodeText` must give the same results as `decodeUtf8`. */
 export function decoder(decodeText: DecodeText = decodeUtf8): StateDecoder {
   const stream = new RecordStream(decodeText);
   return {
@@ -169,7 +169,7 @@ export function decoder(decodeText: DecodeText = decodeUtf8): StateDecoder {
   };
 }
 
-/** The state whose chunks these are, joined in order. The error says where they are damaged. */
+/** Decodes a state from its chunks, in order. An error gives the offset of the damage. */
 export function decode(chunks: readonly Uint8Array[]): Result<KernelState, string> {
   const { push, finish } = decoder();
   for (const chunk of chunks) {

@@ -60,7 +60,7 @@ export class MapCursor<V> {
       this.places.push(i);
       node = node.children[i] as Node<V>;
     }
-    assert(node.leaf, 'the tree is deeper than any tree can be');
+    assert(node.leaf, 'the tree exceeds the maximum depth');
     this.node = node;
     const at = bound === undefined ? node.keys.length : lowerBound(node, head, bound);
     this.place = this.up ? at : at - 1;
@@ -76,7 +76,7 @@ export class MapCursor<V> {
     }
     this.key = this.node.keys[this.place];
     this.held = this.node.values[this.place];
-    assert(this.key !== undefined, 'only a whole tree may be an empty leaf');
+    assert(this.key !== undefined, 'only the root may be an empty leaf');
   }
 
   /** Moves on to the neighbouring leaf. False: there is none. */

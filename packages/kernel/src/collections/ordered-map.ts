@@ -113,7 +113,7 @@ export class OrderedMap<V> {
       }
       node = node.children[childIndex(node, head, key)] as Node<V>;
     }
-    return assert(false, 'the tree is deeper than any tree can be') as never;
+    return assert(false, 'the tree exceeds the maximum depth') as never;
   }
 
   has(key: string): boolean {
@@ -146,7 +146,7 @@ export class OrderedMap<V> {
     for (let depth = 0; depth < depthMax && !node.leaf; depth++) {
       node = node.children[node.children.length - 1] as Node<V>;
     }
-    assert(node.leaf, 'the tree is deeper than any tree can be');
+    assert(node.leaf, 'the tree exceeds the maximum depth');
     const { keys, heads, values, owner, keysOwner } = node;
     assert(keys.length === 0 || (keys[keys.length - 1] as string) < key, 'an appended key is above all others');
     const isOwn = owner === map.owner && keysOwner === map.owner;
@@ -220,7 +220,7 @@ export class OrderedMap<V> {
     const between: OrderedMap<V>[] = [this];
     let { newer: newest } = this;
     for (; newest !== null && newest.root === null; newest = newest.newer) between.push(newest);
-    assert(newest?.root != null, 'a version without a tree knows the one that took it');
+    assert(newest?.root != null, 'a version without a tree links to a newer version with one');
     newest.owner = null;
     const old = new OrderedMap(newest.root, newest.count, null);
     old.owner = newOwner();
@@ -286,7 +286,7 @@ export class OrderedMap<V> {
       node = child.leaf ? child : editable(child, owner);
       parent.children[place] = node;
     }
-    assert(false, 'the tree is deeper than any tree can be');
+    assert(false, 'the tree exceeds the maximum depth');
   }
 
   /** The root with room for one more entry; a branch may be changed. */
@@ -326,6 +326,6 @@ export class OrderedMap<V> {
       node.children[i] = child;
       node = child;
     }
-    assert(false, 'the tree is deeper than any tree can be');
+    assert(false, 'the tree exceeds the maximum depth');
   }
 }

@@ -43,7 +43,7 @@ function setCell(table: TableState, cells: (Cell | undefined)[], place: number, 
 
 function unknownColumn(table: TableState, row: Row): KernelError {
   const stranger = Object.keys(row).find((name) => !table.places.has(name));
-  assert(stranger !== undefined, 'a row with more members than columns found has a stranger');
+  assert(stranger !== undefined, 'a row with unmatched fields has an unknown column');
   return reject.columnNotFound(table, stranger, columnNames(table));
 }
 
@@ -233,7 +233,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Sto
 }
 
 function applyInsert(draft: Draft, command: Insert): Failure {
-  assert(command.tenantId !== 0, 'a tenant id is from 1');
+  assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
   const cells = new Array<Cell>(table.columns.length);
@@ -248,7 +248,7 @@ function applyInsert(draft: Draft, command: Insert): Failure {
 }
 
 function applyUpsert(draft: Draft, command: Upsert): Failure {
-  assert(command.tenantId !== 0, 'a tenant id is from 1');
+  assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
   const cells = new Array<Cell>(table.columns.length);
@@ -295,7 +295,7 @@ export const isError = (found: object): found is KernelError => 'code' in found;
 
 /** Finds the row that `given` names, or says why there can be none. */
 export function findRow(draft: Draft, tenantId: number, name: string, given: Row): Named | KernelError {
-  assert(tenantId !== 0, 'a tenant id is from 1');
+  assert(tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(tenantId, name);
   if (table === undefined) return draft.missingTable(tenantId, name);
   const keyCells = new Array<Cell>(table.columns.length);

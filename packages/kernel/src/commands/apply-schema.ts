@@ -23,7 +23,7 @@ const newRate = (commandsPerSecond: number): Rate => ({ commandsPerSecond, secon
 
 export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure {
   const { tenantId, name } = command;
-  assert(tenantId !== 0, 'a tenant id is from 1');
+  assert(tenantId !== 0, 'tenant ids start at 1');
   const found = draft.tenant(tenantId);
   if (found !== undefined) return reject.tenantAlreadyExists(tenantId, found.name);
   if (draft.tenants.size >= tenantsMax) {
@@ -46,7 +46,7 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
 /** Everything of the tenant goes: its tables, its indexes and its remembered outcomes. */
 export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure {
   const { tenantId } = command;
-  assert(tenantId !== 0, 'a tenant id is from 1');
+  assert(tenantId !== 0, 'tenant ids start at 1');
   const tenant = draft.tenant(tenantId);
   if (tenant === undefined) return reject.tenantNotFound(tenantId);
   const key = tenantKey(tenantId);
@@ -136,7 +136,7 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
 }
 
 export function applyDropTable(draft: Draft, command: DropTable): Failure {
-  assert(command.tenantId !== 0, 'a tenant id is from 1');
+  assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
   recordChange(draft, table, '', null, null);
@@ -158,5 +158,5 @@ function removeTable(draft: Draft, table: TableState): void {
   draft.count(table.tenantId, -bytes - table.rowBytes, -table.rows.size);
   const tenant = draft.ownTenant(table.tenantId);
   tenant.tables -= 1;
-  assert(tenant.tables >= 0 && tenant.rows >= 0 && tenant.usedBytes >= 0, 'a tenant never has less than nothing');
+  assert(tenant.tables >= 0 && tenant.rows >= 0 && tenant.usedBytes >= 0, 'tenant usage is never negative');
 }

@@ -29,20 +29,20 @@ import { fireTimers, tellTimer } from './timers.ts';
 import { applyTransaction } from './transaction.ts';
 import { withVersion1Wording } from '../rejections/version-1-wording.ts';
 
-/** A committed command with what consensus gave it. */
+/** A committed command with the metadata assigned by consensus. */
 export interface CommittedCommand {
   /** One more than the position of the state it is applied to. Every command has one, rejected ones too. */
   readonly position: number;
   /** Op of the prepare it came in; several commands may share one. */
   readonly op: number;
-  /** Of the op, in microseconds since 1970; never less than the one before. */
+  /** The op's timestamp, in microseconds since 1970. It never decreases. */
   readonly timestamp: number;
   /** Session of the client that asked; NotifyClient carries it back. */
   readonly session: number;
-  /** Goes before the command's own. */
+  /** Overrides the command's own id. */
   readonly idempotencyId?: string;
   readonly command: LoggedCommand;
-  /** The protocol version in force. Defaults to 1. */
+  /** The protocol version in force. @default 1 */
   readonly version?: number;
 }
 
@@ -57,9 +57,9 @@ export type Applied =
 
 export interface AppliedBatch {
   readonly state: KernelState;
-  /** One a command, in order. */
+  /** One outcome per command, in order. */
   readonly outcomes: readonly Outcome[];
-  /** One list a command, in order. */
+  /** One list per command, in order. */
   readonly effects: readonly (readonly Effect[])[];
 }
 
@@ -226,8 +226,8 @@ const notification = (entry: CommittedCommand, outcome: Outcome): Effect => ({
 });
 
 /**
- * Applies one committed command. Total on every validated command: a rejection is an outcome, not an exception,
- * and takes its position all the same (pitfall 37). `state` stays valid and unchanged.
+ * Applies one committed command without modifying `state`. Never throws for a validated command: a rejection is an
+ * outcome and also consumes a position.
  */
 export function applyCommitted(state: KernelState, entry: CommittedCommand): Applied {
   const draft = new Draft(state);
@@ -238,7 +238,7 @@ export function applyCommitted(state: KernelState, entry: CommittedCommand): App
   return outcome.ok ? { ok: true, state: next, effects } : { ok: false, error: outcome.error, state: next, effects };
 }
 
-/** Applies commands in order; the same, to the byte, as one at a time, but each tree node is copied once only. */
+/** Applies commands in order. The result equals applying them one by one, but each tree node is copied only once. */
 export function applyBatch(state: KernelState, entries: readonly CommittedCommand[]): AppliedBatch {
   const draft = new Draft(state);
   const outcomes = new Array<Outcome>(entries.length);
@@ -250,6 +250,6 @@ export function applyBatch(state: KernelState, entries: readonly CommittedComman
     effects[i] = draft.takeEffects(notification(entry, outcome));
   }
   const next = draft.finish();
-  assert(next.position === state.position + entries.length, 'the position advances by one a command');
+  assert(next.position === state.position + entries.length, 'the position advances by one per command');
   return { state: next, outcomes, effects };
 }

@@ -9,7 +9,7 @@ import { invalid } from '../validation/validate-value.ts';
 export const isInternal = (command: LoggedCommand): command is InternalCommand =>
   command.type === 'TimerFired' || command.type === 'ContinueWork';
 
-/** Reads one back from the log. Total on any value. */
+/** Parses an internal command from the log. Accepts a value of any type. */
 export function readInternal(value: unknown): Result<InternalCommand, KernelError> {
   const type = isRecord(value) ? value['type'] : undefined;
   if (type === 'TimerFired' || type === 'ContinueWork') return ok({ type });

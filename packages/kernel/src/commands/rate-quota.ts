@@ -52,8 +52,8 @@ export function countCommand(draft: Draft, command: LoggedCommand): void {
   tenant.rate = { ...rate, second: now, commands, toldSecond: isNews ? now : rate.toldSecond };
   const bytesNow = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
   draft.digest.add(entity);
-  assert(bytes === bytesNow, 'counting takes no room');
+  assert(bytes === bytesNow, 'updating the rate counter does not change the size of the tenant');
   if (!isNews) return;
-  const of = `${commands} of its ${rate.commandsPerSecond} commands a second`;
-  emitQuotaAlert(draft, draft.session, `tenant ${tenant.tenantId} has used ${of}; this is said at most once a minute`);
+  const of = `${commands} of its ${rate.commandsPerSecond} commands per second`;
+  emitQuotaAlert(draft, draft.session, `tenant ${tenant.tenantId} has used ${of} (reported at most once a minute)`);
 }

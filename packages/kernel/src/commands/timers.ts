@@ -18,7 +18,7 @@ export function fireTimers(draft: Draft): undefined {
     const table = draft.tables.get(draft.timers.ascend().value);
     const key = table?.expiries.ascend().value;
     const row = key === undefined ? undefined : table?.rows.get(key);
-    assert(table !== undefined && key !== undefined && row !== undefined, 'a row that is due is there');
+    assert(table !== undefined && key !== undefined && row !== undefined, 'an expiring row exists');
     removeRow(draft, table, key, row);
   }
   // What is left is due already, and the timer says so.

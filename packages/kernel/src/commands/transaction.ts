@@ -26,7 +26,7 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
   if (where === undefined) return undefined;
   const predicate = compileWhere(table, where);
   if (!predicate.ok) return predicate.error;
-  assert(row !== undefined, 'validation takes no columns of a row that is not to exist');
+  assert(row !== undefined, 'validation rejects where combined with exists: false');
   if (new Matcher(predicate.value, table.columns).matches(wholeRow(table, row))) return undefined;
   return reject.columnsDiffer(table, shownKey(table, keyCells), Object.keys(where), actual);
 }

@@ -34,7 +34,7 @@ export function partsOf(aggregate: Aggregate): readonly [AggregateKind, string |
   if (aggregate === 'count') return ['count', undefined];
   const members: Readonly<Partial<Record<AggregateKind, string>>> = aggregate;
   const kind = kinds.find((each) => members[each] !== undefined);
-  assert(kind !== undefined, 'validation saw what is asked for');
+  assert(kind !== undefined, 'a validated aggregate has a known kind');
   return [kind, members[kind]];
 }
 

@@ -74,7 +74,7 @@ export function rowsAtOnce(draft: Draft, table: TableState): number {
   const spent = spentIn(draft, draft.op);
   const rows = Math.min(table.rows.size, workRowsMax, workRowsPerOp - spent.filled);
   draft.spent = { ...spent, filled: spent.filled + rows };
-  assert(rows >= 0, 'an op takes no more rows than it may');
+  assert(rows >= 0, 'an op stays within its build limit');
   return rows;
 }
 
@@ -113,7 +113,7 @@ export function continueBuild(
   { digest, take, empty }: BuildSteps,
 ): void {
   const table = draft.table(derived.tenantId, derived.table);
-  assert(table !== undefined, 'what is made of a table goes with it');
+  assert(table !== undefined, 'the source table of a build exists');
   const before = digest(entity);
   draft.digest.subtract(entity);
   const failure = fill(table, derived, rowsMax, take) ?? draft.growthProblem(derived.tenantId, digest(entity) - before);

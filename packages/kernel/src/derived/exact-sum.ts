@@ -26,7 +26,7 @@ const bitLength = (value: bigint): number => value.toString(2).length;
 
 /** `numerator / denominator`, both above 0, rounded once to the nearest double, ties to even; Infinity beyond the largest. */
 function nearest(numerator: bigint, denominator: bigint): number {
-  assert(numerator > 0n && denominator > 0n, 'signs are dealt with by who asks');
+  assert(numerator > 0n && denominator > 0n, 'the numerator and denominator are positive');
   let exponent = bitLength(numerator) - bitLength(denominator) - precision;
   // The lengths give the quotient's within one bit: it has 53 bits at this exponent or 54.
   const wide = exponent >= 0 ? numerator : numerator << BigInt(-exponent);
@@ -120,7 +120,7 @@ export class ExactSum {
   /** The sum of ints, exact. */
   toInt(): bigint {
     const { units, exponent } = this.parts();
-    assert(exponent === 0, 'a sum of ints is one');
+    assert(exponent === 0, 'a sum of integers is an integer');
     return units;
   }
 
@@ -131,7 +131,7 @@ export class ExactSum {
 
   /** The sum divided by `count` (at least 1), as the nearest double. */
   over(count: number): number {
-    assert(Number.isSafeInteger(count) && count > 0, 'a mean is of something');
+    assert(Number.isSafeInteger(count) && count > 0, 'a mean has a positive count');
     const { units, exponent } = this.parts();
     if (units === 0n) return 0;
     const size = nearest(units < 0n ? -units : units, BigInt(count) << BigInt(-exponent));

@@ -39,7 +39,7 @@ export class IndexRuns {
 
   /** Of an index that no row was put into, and whose rows are all told apart by their keys. */
   constructor(index: IndexState) {
-    assert(!index.unique && index.entries.size === 0, 'only an index that refuses no row can take them later');
+    assert(!index.unique && index.entries.size === 0, 'only an empty non-unique index defers its entries');
     this.index = index;
   }
 

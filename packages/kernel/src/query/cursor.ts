@@ -43,7 +43,7 @@ function byteString(text: string): Uint8Array {
 }
 
 export function encodeCursor(scope: Scope, place: Place): string {
-  assert(place.key.length > 0, 'a place is unique by its primary key');
+  assert(place.key.length > 0, 'a cursor includes the primary key');
   return toBase64(pack([shapeOf(scope), place.order.map(byteString), place.key.map(byteString)]));
 }
 

@@ -19,7 +19,7 @@ export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !=
 const groupingOf = (table: TableState, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
   compileGrouping(table, groupBy, aggregates);
 
-/** Columns of what a query of this table answers, before `select`. */
+/** The columns of a query's result, before `select` is applied. */
 export function answerColumns(table: TableState, asked: Query): readonly Column[] {
   if (!isGrouped(asked)) return table.columns;
   const grouping = groupingOf(table, asked);

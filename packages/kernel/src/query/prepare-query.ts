@@ -24,9 +24,9 @@ export interface QueryState
   > {
   /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
   readonly version?: number;
-  /** Brought along by who has them: they are not the kernel's. */
+  /** The rows of `$sessions`. The caller supplies them, because they are not kernel state. */
   readonly sessions?: Iterable<SessionInfo>;
-  /** Hears of the characters that were compared and sorted by, which take time as rows do. */
+  /** Receives the number of characters compared and sorted, for work accounting. */
   readonly compared?: (characters: number) => void;
 }
 

@@ -14,14 +14,14 @@ export interface Condition {
 }
 
 /**
- * Column name to condition, all of which must hold; `and`, `or` (lists) and `not` (one) combine further ones.
- * Null is a value like any other, the lowest: `{ born: null }` finds rows without one.
+ * Maps column names to conditions, all of which must hold. `and` and `or` take lists of filters; `not` takes one. Null
+ * compares as the lowest value, so `{ born: null }` matches rows where `born` is null.
  */
 export type Where = { readonly [columnOrKeyword: string]: Condition | Value | readonly Where[] | Where };
 
 /**
- * One value made of many rows: how many there are, or the sum, mean, least or greatest value of a column. Nulls are left
- * out; of nothing but nulls it is null. Sums and means are exact, rounded once; one that its type cannot hold is null.
+ * A row count, or the sum, mean, minimum or maximum of a column. Nulls are ignored; if all values are null, so is the
+ * result. Sums and means are computed exactly and rounded once. They are null on overflow.
  */
 export type Aggregate =
   | 'count'
@@ -30,59 +30,54 @@ export type Aggregate =
   | { readonly min: string }
   | { readonly max: string };
 
-/** Column of the result to what is in it. */
+/** Maps result column names to aggregates. */
 export type Aggregates = Readonly<Record<string, Aggregate>>;
 
 /** `"name"` ascending, or with a direction. */
 export type OrderBy = string | { readonly column: string; readonly direction?: 'asc' | 'desc' };
 
-/** A moment of the past: behind a command, or behind the last op at or before a time in microseconds since 1970. */
+/** A point in history: after a position, or after the last op at or before a time in microseconds since 1970. */
 export type Moment = { readonly position: number } | { readonly timestamp: number };
 
 /** A read of one table, or of `$tenants`, `$tables`, `$indexes`, `$projections`, `$sessions`. */
 export interface Query {
-  /** 0 only for `$tenants`, and always for `$sessions`. */
+  /** The tenant to read. Use 0 for `$sessions`, or for all tenants in `$tenants`. */
   readonly tenantId: number;
   readonly table: string;
   readonly where?: Where;
   /**
-   * One row for each combination of values that these columns have, and of all rows together without it. With this or
-   * `aggregates` the answer is a table of groups, with these columns and one an aggregate: `select` and `orderBy` name those.
+   * Returns one row per distinct combination of these columns. Without it, `aggregates` covers all rows. A grouped
+   * result has these columns and one per aggregate, and `select` and `orderBy` refer to those.
    */
   readonly groupBy?: readonly string[];
   readonly aggregates?: Aggregates;
-  /** Columns to return, and `$version` and `$expiresAt` if they are named; left out: all columns. */
+  /** The columns to return, which may include `$version` and `$expiresAt`. @default all columns */
   readonly select?: readonly string[];
-  /** Ties are broken by the primary key. Default: by primary key. */
+  /** The sort order. The primary key breaks ties. @default primary key order */
   readonly orderBy?: readonly OrderBy[];
-  /** 1 to 10,000; default 1000. */
+  /** Maximum rows per page, from 1 to 10,000. @default 1000 */
   readonly limit?: number;
-  /** From an earlier answer to the same query; goes on after its last row. */
+  /** The cursor from an earlier page of the same query. The result continues after that page. */
   readonly cursor?: string;
-  /** True: the answer says how it was found. */
+  /** Whether to include the query plan in the result. @default false */
   readonly explain?: boolean;
-  /**
-   * The rows as they were then, as far back as the tenant's change log is kept, in the columns of today.
-   */
+  /** Reads the rows as of this point, with the current columns. It must be within the tenant's retained history. */
   readonly at?: Moment;
 }
 
-/**
- * What `$sessions` shows of a client's session. The table of sessions is not the kernel's but the protocol's: who answers a
- * query brings it along.
- */
+/** A row of `$sessions`. The session table belongs to the protocol, so the caller of `query` supplies it. */
 export interface SessionInfo {
-  /** The op that registered it; changes name their client by it. */
+  /** The op that registered the session. Changes identify their client by it. */
   readonly session: number;
-  /** The beginning of the client's id, to tell apart those that one op registered. All of it would let others speak for it. */
+  /** A prefix of the client id, to distinguish sessions of one op. The full id would allow impersonation. */
   readonly client: string;
-  /** Of the last one that was executed; 0: none yet. */
+  /** The number of the last executed request, or 0. */
   readonly requestNumber: number;
-  /** The op that it did something in last: who has been quiet the longest makes room for others. */
+  /** The last op in which the session was active. The longest-idle session is evicted first. */
   readonly lastOp: number;
   /** When its last request was executed, in microseconds since 1970, if that outcome is still kept. */
   readonly lastAt: number | null;
-  /** Outcomes that are kept in case it asks again, and their bytes. */
+  /** The number of outcomes kept for retries. `outcomeBytes` is their size. */
   readonly outcomes: number;
   readonly outcomeBytes: number;
 }
@@ -94,7 +89,7 @@ export interface Plan {
   readonly index?: string;
   /** True when rows had to be sorted after they were found. */
   readonly sorted: boolean;
-  /** Rows looked at. */
+  /** The number of rows examined. */
   readonly examined: number;
 }
 
@@ -111,6 +106,6 @@ export interface QueryAnswer {
 
 export type { JsonValue };
 
-/** A query as a person writes it: `at` also as a position alone, or as ISO 8601 text. */
+/** The input form of a query, in which `at` may also be a position or an ISO 8601 string. */
 export type QueryInput = Omit<Query, 'at'> & { readonly at?: MomentInput };
 export type MomentInput = Moment | number | string;

@@ -190,9 +190,9 @@ function queryNow(state: QueryState, asked: Query): Result<QueryAnswer, KernelEr
 }
 
 /**
- * Answers a validated query from one state; reads only. Errors: TenantNotFound, TableNotFound, ColumnNotFound,
- * TypeMismatch, InvalidCommand (a foreign cursor), QueryTooExpensive, PositionUnavailable. `latestUs`: the latest that it
- * can be now. A query in the log leaves it out: its op has the time, which is the same on every replica.
+ * Runs a validated query without changing the state. Errors: TenantNotFound, TableNotFound, ColumnNotFound,
+ * TypeMismatch, InvalidCommand, QueryTooExpensive, PositionUnavailable, StateTransitionFailed. `latestUs` is an upper
+ * bound on the current time. A query in the log omits it, so that every replica uses the op's timestamp.
  */
 export function query(
   state: QueryState,

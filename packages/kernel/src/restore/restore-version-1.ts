@@ -9,7 +9,7 @@ export const positionsOfOneCluster = 2 ** 40;
 /** The position behind which the cluster began that came to this one. */
 export const foundingPosition = (position: number): number => position - (position % positionsOfOneCluster);
 
-/** The first state of a cluster that goes on from this one. */
+/** The initial state of a cluster restored from `state` under protocol version 1. */
 export const refounded = (state: KernelState): KernelState => {
   return { ...state, position: foundingPosition(state.position) + positionsOfOneCluster };
 };

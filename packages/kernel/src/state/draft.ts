@@ -166,7 +166,7 @@ export class Draft {
    * taken over with `become`, or ended with `drop`, and then nothing of it remains.
    */
   fork(): Draft {
-    assert(!this.emitted, 'what has effects already can no longer be undone');
+    assert(!this.emitted, 'a draft is forked before it emits effects');
     const fork = new Draft(this.soFar());
     fork.version = this.version;
     fork.session = this.session;
@@ -196,7 +196,7 @@ export class Draft {
 
   ownTenant(tenantId: number): TenantState {
     const tenant = this.tenant(tenantId);
-    assert(tenant !== undefined, 'what belongs to a tenant exists only while the tenant does');
+    assert(tenant !== undefined, 'the owning tenant exists');
     if (tenant.edit === this.edit) return tenant;
     const own = copyTenant(tenant, this.edit);
     this.tenants = this.tenants.set(tenantKey(tenantId), own, this.edit);
@@ -264,7 +264,7 @@ export class Draft {
     }
     if (tenantId === 0) return undefined;
     const tenant = this.tenant(tenantId);
-    assert(tenant !== undefined, 'what belongs to a tenant exists only while the tenant does');
+    assert(tenant !== undefined, 'the owning tenant exists');
     const { usedBytes, quotaBytes } = tenant;
     if (quotaBytes === null || usedBytes + bytes <= quotaBytes) return undefined;
     return quotaExceeded({ scope: 'tenant', usedBytes, neededBytes: bytes, limitBytes: quotaBytes });
@@ -280,7 +280,7 @@ export class Draft {
   /** Why the tenant can have no further row. */
   rowsProblem(tenantId: number): KernelError | undefined {
     const tenant = this.tenant(tenantId);
-    assert(tenant !== undefined, 'what belongs to a tenant exists only while the tenant does');
+    assert(tenant !== undefined, 'the owning tenant exists');
     const { rows, quotaRows } = tenant;
     return quotaRows === null || rows < quotaRows ? undefined : tooMany('rows', rows, quotaRows);
   }

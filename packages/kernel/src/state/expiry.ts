@@ -23,15 +23,15 @@ export function timerKey(table: TableState): string | undefined {
   return first === undefined ? undefined : first.slice(0, timeBytes) + table.key;
 }
 
-/** When the row at the place `key` of the table expires. */
+/** The earliest expiry of any row, in microseconds since 1970, or null if no row expires. */
 export function nextExpiry({ timers, tables }: Pick<KernelState, 'timers' | 'tables'>): number | null {
   const first = timers.ascend();
   if (first.key === undefined) return null;
   const table = tables.get(first.value);
   const rowKey = table?.expiries.ascend();
-  assert(table !== undefined && rowKey?.key !== undefined, 'a timer is of a table with rows that expire');
+  assert(table !== undefined && rowKey?.key !== undefined, 'a timer refers to a table with expiring rows');
   const expiresAt = table.rows.get(rowKey.value)?.expiresAt;
-  assert(expiresAt !== undefined, 'what is to expire is there');
+  assert(expiresAt !== undefined, 'an expiring row exists');
   return expiresAt;
 }
 

@@ -61,7 +61,7 @@ export function findOutcome({ runs, gone, newest }: IdempotencyWindow, id: strin
 const isRemembered = (window: IdempotencyWindow, outcome: RememberedOutcome): boolean =>
   window.replaced === 0 || findOutcome(window, outcome.idempotencyId) === outcome;
 
-/** All that are remembered, the oldest first. */
+/** Yields the window's outcomes, oldest first. */
 export function* outcomesOf(window: IdempotencyWindow): Generator<RememberedOutcome, undefined> {
   const { runs, gone, newest } = window;
   for (const [i, { outcomes }] of runs.entries()) {

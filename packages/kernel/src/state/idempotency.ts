@@ -88,7 +88,7 @@ export function recall(draft: Draft, tenantId: number, id: string, timestamp: nu
   const window = draft.idempotency.get(tenantKey(tenantId));
   const found = window && findOutcome(window, id);
   if (found === undefined) return undefined;
-  assert(found.timestamp <= timestamp, 'nothing is remembered from the future');
+  assert(found.timestamp <= timestamp, 'a stored outcome is not newer than the current op');
   return timestamp - found.timestamp > idempotencyAgeMaxUs ? undefined : found;
 }
 

@@ -37,12 +37,12 @@ export type AuditStep =
 /** Ends with what is damaged, or null. Yields where a slice is full. */
 type Audit = Generator<undefined, string | null>;
 
-/** Goes round and round through a state that moves on meanwhile. */
+/** Checks a changing state for memory corruption, in repeated incremental passes. */
 export class Auditor {
   private state: KernelState | undefined;
   private round: Audit | null = null;
 
-  /** The next slice. After damage was found it begins again. */
+  /** Checks the next slice. Starts a new pass after finding damage. */
   next(state: KernelState): AuditStep {
     this.state = state;
     this.round ??= auditAll(() => this.current());
@@ -55,7 +55,7 @@ export class Auditor {
   }
 
   private current(): KernelState {
-    assert(this.state !== undefined, 'a slice is of a state');
+    assert(this.state !== undefined, 'an audit slice has a state');
     return this.state;
   }
 }
@@ -217,9 +217,9 @@ function rowProblem(
   if (!isSoundRow(table.seed, key, row)) return `a row of version ${version}`;
   const { cells } = row;
   if (cells.length > table.columns.length) return `a row of version ${version}`;
-  if (table.rows.get(key) !== row) return `the place of a row of version ${version}`;
+  if (table.rows.get(key) !== row) return `the tree position of a row of version ${version}`;
   if (expiresAt !== undefined && table.expiries.get(expiryKey(expiresAt, key)) !== key) {
-    return `the time of a row of version ${version}`;
+    return `the expiry of a row of version ${version}`;
   }
   for (const index of indexes) {
     if (index === undefined || !includes(index, key, version)) continue;
@@ -244,7 +244,7 @@ function* auditWindows(current: () => KernelState, slice: Slice): Audit {
 
 function* auditWindow(window: IdempotencyWindow, slice: Slice): Audit {
   const { tenantId, digest } = window;
-  const where = `a remembered outcome of tenant ${tenantId}`;
+  const where = `an idempotency record of tenant ${tenantId}`;
   const sum = new Digest();
   let usedBytes = 0;
   for (const remembered of outcomesOf(window)) {

@@ -121,7 +121,7 @@ export interface Spent {
   readonly filled: number;
 }
 
-/** Everything the log adds up to. */
+/** The replicated state that results from applying the log. */
 export interface KernelState {
   /** Position of the last command; 0 before the first. */
   readonly position: number;
@@ -141,30 +141,30 @@ export interface KernelState {
   readonly timers: OrderedMap<string>;
   readonly projections: OrderedMap<ProjectionState>;
   readonly idempotency: OrderedMap<IdempotencyWindow>;
-  /** A tenant's is here from its first change on. */
+  /** The change logs by tenant. Each is created by the tenant's first change. */
   readonly changes: OrderedMap<ChangeLog>;
-  /** Derived: bytes of all changes that are kept. Bounded by itself, so not counted against the budget. */
+  /** Derived: bytes of retained changes. They have their own limit, separate from the budget. */
   readonly changeBytes: number;
-  /** Derived: the indexes and projections that have not all rows yet, in the order in which they get them. */
+  /** Derived: the indexes and projections that are still building, in build order. */
   readonly work: OrderedMap<Unfinished>;
   /** Sum of the hashes of everything but the header (position, op, timestamp, budget, restores). */
   readonly digest: Digest;
   readonly metrics: Metrics;
-  /** In neither encoding nor hash: a checkpoint lies between two ops. */
+  /** The work done in the current op. Not encoded or hashed, because checkpoints fall between ops. */
   readonly spent: Spent;
-  /** Of the maps. It says nothing of the content. */
+  /** The branch of the persistent maps (see `branchOf`). It does not affect the content. */
   readonly branch: number;
 }
 
 /**
- * The same state to go on from, where the given one is kept to be read. Any old state can be read; but the later it is, the
- * more has to be undone for it at once, unless what goes on is a branch.
+ * Returns an equal state to apply commands to, so that `state` stays cheap to read. Without a branch, reading an old
+ * state must first undo all later changes.
  */
 export const branchOf = (state: KernelState): KernelState => ({ ...state, branch: state.branch + 1 });
 
 const nothingSpent = { examined: 0, answerBytes: 0, filled: 0 } as const;
 
-/** What was spent in this op before. */
+/** The work already done in this op. */
 export const spentIn = ({ spent }: Pick<KernelState, 'spent'>, op: number): Spent =>
   spent.op === op ? spent : { op, ...nothingSpent };
 

@@ -204,7 +204,7 @@ function checkQuery(value: unknown): Result<Query, KernelError> {
   return ok(query);
 }
 
-/** Checks and normalises a query. Total on any value. */
+/** Validates and normalises a query. Never throws. */
 export function validateQuery(value: unknown): Result<Query, KernelError> {
   try {
     return checkQuery(value);

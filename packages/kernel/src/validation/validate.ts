@@ -218,8 +218,8 @@ function check(value: unknown): Checked {
 }
 
 /**
- * Checks a command from outside and gives its normal form, which it accepts unchanged. Total on any value. What
- * needs the schema (column types, existence, uniqueness) is checked when it is applied, after consensus.
+ * Validates and normalises an untrusted command. Idempotent, and never throws. Checks that need the schema (column
+ * types, existence, uniqueness) run when the command is applied, after consensus.
  */
 export function validate(value: unknown): Result<Command, KernelError> {
   try {

@@ -39,16 +39,16 @@ function toInt(value: Value): number | bigint | undefined {
   return typeof value === 'string' ? parseInt64(value) : undefined;
 }
 
-/** A cell as people see it. */
+/** Converts a stored cell to its public value. */
 export function showCell(type: ColumnType, cell: Cell): Value {
   if (type !== 'json' || cell === null) return cell;
   assert(typeof cell === 'string', 'a json cell is its canonical text');
   return parseCanonicalJson(cell);
 }
 
-/** A stored row as people see it: column name to value. */
+/** Converts a stored row to an object keyed by column name. */
 export function showRow(columns: readonly Column[], row: StoredRow): Row {
-  assert(columns.length >= row.cells.length, 'a row has no more cells than there are places');
+  assert(columns.length >= row.cells.length, 'a row has no more cells than column slots');
   const shown: Record<string, Value> = {};
   for (let i = 0; i < columns.length; i++) {
     const column = columns[i] as Column;
@@ -80,8 +80,8 @@ export const typeTakes: Readonly<Record<ColumnType, string>> = {
 };
 
 /**
- * Any outcome, row or answer as JSON can carry it: ints beyond the safe ones as decimal strings, bytes as
- * base64. Undefined members are left out. The input is the kernel's own, so its depth is bounded.
+ * Converts an outcome, row or answer to JSON: bigints become decimal strings, bytes become base64, and undefined fields
+ * are omitted. The input must come from the kernel, which bounds its depth.
  */
 export function toJson(value: unknown): JsonValue {
   if (typeof value === 'bigint') return value.toString();

@@ -115,5 +115,5 @@ export function afterPrefix(prefix: string): string | undefined {
 /** Key of a tenant in state. */
 export const tenantKey = (tenantId: number): string => intKey(tenantId);
 
-/** Key of something a tenant names. Names are ASCII, so the name is its own byte string. */
+/** The state key of a table, index or projection. Names are ASCII, so they need no encoding. */
 export const namedKey = (tenantId: number, name: string): string => `${intKey(tenantId)}${name}\u0000`;

@@ -10,7 +10,7 @@ export type JsonValue = null | boolean | number | string | readonly JsonValue[] 
  */
 export type Value = JsonValue | bigint | Uint8Array;
 
-/** A row as people see it: column name to value, and `$version` where it was selected. */
+/** Maps column names to values, including `$version` if it was selected. */
 export type Row = Readonly<Record<string, Value>>;
 
 /** One canonical value as state holds it; json is its RFC 8785 text. The column's type says how to read it. */
@@ -25,21 +25,21 @@ export interface Lanes {
 }
 
 /**
- * A row as state holds it: cells in the order of the table's columns. Never changed once made. Its hash (the lanes)
- * is kept with it, so that replacing it or taking it away does not mean hashing it again.
+ * An immutable stored row, with cells in column order. It caches its hash (the lanes), so replacing or deleting it
+ * needs no rehash.
  */
 export interface StoredRow extends Lanes {
   /** Position of the last command that wrote the row. */
   readonly version: number;
-  /** Fewer than the table's columns, where some were added since. */
+  /** Has no cells for columns that were added after the row was written. */
   readonly cells: readonly Cell[];
-  /** Microseconds since 1970. Left out: never. */
+  /** Microseconds since 1970. Absent if the row never expires. */
   readonly expiresAt?: number;
-  /** Derived: bytes it counts for. */
+  /** Derived: bytes counted against the budget. */
   readonly bytes: number;
 }
 
-/** A column, normalised: `default` is the value a row gets that leaves the column out. */
+/** A normalised column definition. `default` applies when a row omits the column. */
 export interface Column {
   readonly name: string;
   readonly type: ColumnType;
@@ -47,7 +47,7 @@ export interface Column {
   readonly default?: Value;
 }
 
-/** A column as a person writes it: `"int"`, `"text?"` (nullable), or the parts by name. */
+/** The input form of a column: `"int"`, `"text?"` (nullable), or an object. */
 export type ColumnInput =
   | ColumnType
   | `${ColumnType}?`

@@ -22,7 +22,7 @@ import { alignToBlock, blockBytes, isZero, type LogIdentity } from '../format/la
 const magic = 0x4b43_4d4b;
 const version = 1;
 
-assert(checkpointPartBytes % blockBytes === 0, 'parts of checkpoints lie at whole blocks');
+assert(checkpointPartBytes % blockBytes === 0, 'checkpoint parts are block-aligned');
 
 export const partOffset = (number: number): number => blockBytes + number * checkpointPartBytes;
 export const manifestOffset = (contentBytes: number): number => blockBytes + alignToBlock(contentBytes);

@@ -297,7 +297,11 @@ export class CheckpointReceiver {
           disk.free((free) => {
             if (!free.ok || free.value >= sizeBytes) return next(free.ok ? ok(undefined) : free);
             next(
-              err({ code: 'no-space', file, message: `${file} needs ${sizeBytes} bytes, and ${free.value} are free` }),
+              err({
+                code: 'no-space',
+                file,
+                message: `${file} needs ${sizeBytes} bytes, but only ${free.value} are free`,
+              }),
             );
           }),
         (next) => disk.create(unfinished, sizeBytes, next),

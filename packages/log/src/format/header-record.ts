@@ -14,7 +14,7 @@ const magic = 0x4852_4d4b;
 const version = 1;
 const prepareHeaderAt = 64;
 
-/** H of Table D. */
+/** The content of an op's header slot: empty, damaged, or a header with the location of its prepare. */
 export type HeaderRecord =
   | { readonly state: 'none' }
   | { readonly state: 'bad' }

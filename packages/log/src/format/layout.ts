@@ -8,7 +8,7 @@ import {
   type ReplicaId,
 } from '@kimberlite/base';
 
-/** What every checksummed thing on the disk is bound to, and how it is checked. */
+/** The owner that all checksummed records are bound to, and the checksum functions. */
 export interface LogIdentity {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
@@ -47,7 +47,7 @@ export const segmentBytesMin: number = blockBytes + recordBytesMax;
 const segmentBytesMax = 0x4000_0000;
 const headerSlotsMax = 0x10_0000;
 
-/** 64 MiB: seldom enough a new file, soon enough zeroed. 65,536 slots: 16 MiB. */
+/** 64 MiB segments are created rarely and zeroed quickly. 65,536 header slots take 16 MiB. */
 export const defaultGeometry: Geometry = { segmentBytes: 67_108_864, headerSlots: 65_536 };
 
 export const isGeometry = (g: Geometry): boolean =>

@@ -25,7 +25,7 @@ const headerBytes = 128;
 export const superblockCopies = 4;
 export const superblockCopyBytes = 16_384;
 export const superblockBytes: number = superblockCopies * superblockCopyBytes;
-/** Bytes of the replica's part: P + 1 headers with room to spare. */
+/** Maximum bytes of the replica's payload, which exceeds `pipelineMax` + 1 headers. */
 export const superblockPayloadBytesMax: number = superblockCopyBytes - headerBytes;
 
 /** A half is written and synced before the other is touched, so that one whole copy exists at every moment. */
@@ -37,15 +37,15 @@ const halves: readonly (readonly number[])[] = [
 export interface Superblock {
   readonly cluster: ClusterId;
   readonly replica: number;
-  /** Counts writes of this directory; the log's own, and unlike the caller's not starting again at a boot. */
+  /** Counts superblock writes. Unlike the caller's sequence, it continues across restarts. */
   readonly sequence: number;
   readonly geometry: Geometry;
-  /** What may be gone, and what of it is left is a leftover. */
+  /** The start of the log. Files before it are leftovers. */
   readonly trim: Trim;
   readonly payload: Uint8Array;
 }
 
-/** The low end of the log. Files below it are removed; one missing above it is known for damage. */
+/** The start of the log. Earlier files are deleted; a missing later file is damage. */
 export interface Trim {
   /** The lowest op that is kept, from 1. The lowest headers file is the one of this op. */
   readonly op: number;
@@ -83,13 +83,13 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   const bad = (reason: string): SuperblockCopy => ({ state: 'bad', reason });
   const reader = new FixedReader(bytes);
   const id = reader.hex128();
-  if (reader.u32() !== magic) return bad('it does not start as a superblock does');
+  if (reader.u32() !== magic) return bad('its magic number is wrong');
   const found = reader.u16();
   if (hasher(bytes.subarray(16, headerBytes)) !== id) return bad('the checksum of its header does not match');
   if (found !== version && found !== versionWithoutTrim) {
-    return bad(`its format has version ${found}, this program knows ${versionWithoutTrim} to ${version}`);
+    return bad(`its format is version ${found}, but this release supports ${versionWithoutTrim} to ${version}`);
   }
-  if (reader.u16() !== copy) return bad('it is another copy, written to the wrong place');
+  if (reader.u16() !== copy) return bad('it holds another copy (misdirected write)');
   const cluster = reader.hex128() as ClusterId;
   const replica = reader.u32();
   const payloadLength = reader.u32();

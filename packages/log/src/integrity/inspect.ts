@@ -28,7 +28,7 @@ export interface InspectOptions {
 }
 
 export interface SuperblockInspection {
-  /** What opening would choose; the error it would give when there is no choice. */
+  /** The copy that `openLog` would use, or the error it would return. */
   readonly chosen: Result<Superblock, LogError>;
   readonly copies: readonly SuperblockCopy[];
 }
@@ -40,7 +40,7 @@ export function inspectSuperblock(
   readSuperblockCopies(options.disk, options.hasher, (copies) => {
     if (!copies.ok) {
       const missing = copies.error.cause?.code === 'missing';
-      const message = `The directory has no superblock: it is no data directory of a node (${copies.error.message}).`;
+      const message = `The directory has no superblock (${copies.error.message}). Check that it is a node's data directory.`;
       return done(missing ? err({ ...copies.error, kind: 'not-formatted', message }) : copies);
     }
     done(ok({ chosen: chooseSuperblock(copies.value), copies: copies.value }));
@@ -99,7 +99,7 @@ export function inspectOp(
   });
 }
 
-/** Visits the header record of every op the log still holds and that has one, whole or damaged, ascending. */
+/** Visits every header record in the retained log, intact or damaged, in op order. */
 export function listLog(
   options: InspectOptions,
   visit: (op: number, header: HeaderRecord) => void,

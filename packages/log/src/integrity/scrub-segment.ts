@@ -7,7 +7,7 @@ import { readTolerant } from '../tolerant-read.ts';
 
 /** Bytes of a segment read at once; the largest record fits. Checking them takes a few milliseconds. */
 export const windowBytes: number = recordBytesMax;
-assert(windowBytes % blockBytes === 0, 'a window is whole blocks');
+assert(windowBytes % blockBytes === 0, 'a scrub window is block-aligned');
 
 /** Checks a window of the written part of a segment. `checkedBytes` ends before a record that leaves the window. */
 export function scrubRecords(

@@ -9,7 +9,7 @@ import type { LocationIndex } from '../location-index.ts';
 import type { LostPrepares } from '../recovery/lost-prepares.ts';
 import type { SuperblockWrites } from '../write/superblock-writes.ts';
 
-/** Damage that a scrub found. What is `mended` the log has written again from what it knows otherwise. */
+/** Damage found by the scrubber. `mended` means that the log repaired it from local data. */
 export type Found =
   | { readonly kind: 'superblock'; readonly copies: number; readonly mended: true }
   | {
@@ -20,7 +20,7 @@ export type Found =
   | { readonly kind: 'header-record'; readonly file: string; readonly op: number; readonly mended: true }
   /** Bytes that should have been zero. */
   | { readonly kind: 'padding' | 'stray-bytes'; readonly file: string; readonly offset: number; readonly mended: true }
-  /** The prepare is not in the log any more, until it is appended again. */
+  /** The prepare is unavailable until it is appended again. */
   | {
       readonly kind: 'prepare';
       readonly file: string;
@@ -29,7 +29,7 @@ export type Found =
       readonly id: Checksum;
       readonly mended: false;
     }
-  /** Of the manifest the part is the one behind the last. */
+  /** For a damaged manifest, `part` is one more than the last part. */
   | {
       readonly kind: 'checkpoint';
       readonly file: string;
@@ -41,7 +41,7 @@ export type Found =
 export interface ScrubStep {
   readonly readBytes: number;
   readonly found: readonly Found[];
-  /** Everything has been read once since the last such step, or the opening. */
+  /** Whether this step completed a pass over all files. */
   readonly passEnded: boolean;
   /** The low end of the log. Damaged prepares below it need no repair any more. */
   readonly lowestOp: number;

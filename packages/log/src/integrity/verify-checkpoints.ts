@@ -88,7 +88,7 @@ export function inspectCheckpoint(
       done(ok({ file, op, ref, sizeBytes, problems }));
     };
     if (size.value < blockBytes || size.value % blockBytes !== 0) {
-      note(checking, 'size', 0, `has ${size.value} bytes, which no checkpoint has`);
+      note(checking, 'size', 0, `has ${size.value} bytes, which is not a valid checkpoint size`);
       return finish(ok(undefined));
     }
     checkHeader(checking, finish);
@@ -123,7 +123,12 @@ function checkHeader(checking: Checking, done: Done<LogError>): void {
     if (!read.ok) return done(err(diskFailure(read.error)));
     checking.ref = decodeCheckpointHeader(read.value, op, identity);
     if (checking.ref === null) {
-      note(checking, 'checkpoint-header', 0, 'its header block is damaged, or of another place, replica or cluster');
+      note(
+        checking,
+        'checkpoint-header',
+        0,
+        'its header block is damaged, or belongs to another op, replica or cluster',
+      );
       const place = findManifest(sizeBytes);
       return place === null ? done(ok(undefined)) : checkManifest(checking, place, done);
     }
@@ -151,11 +156,11 @@ function checkManifest(
     const decoded = decodeManifest(bytes, identity.hasher);
     const { ref } = checking;
     if (!decoded.ok || (ref !== null && ref.checksum !== checksum)) {
-      note(checking, 'checkpoint-manifest', place.offset, 'the list of its parts is damaged');
+      note(checking, 'checkpoint-manifest', place.offset, 'its manifest is damaged');
       return done(ok(undefined));
     }
     if (!isZero(read.value, place.lengthBytes)) {
-      note(checking, 'padding', place.offset, 'bytes behind the list of its parts are not zero');
+      note(checking, 'padding', place.offset, 'the padding after its manifest is not zero');
     }
     const { header, contentBytes } = decoded.value;
     checking.ref ??= { header, contentBytes, checksum };
@@ -172,7 +177,7 @@ function checkParts(checking: Checking, manifest: CheckpointManifest, done: Done
       if (identity.hasher(read.value.subarray(0, lengthBytes)) !== manifest.parts[number]) {
         note(checking, 'checkpoint-part', partOffset(number), `part ${number} is damaged`);
       } else if (!isZero(read.value, lengthBytes)) {
-        note(checking, 'padding', partOffset(number), 'bytes behind its content are not zero');
+        note(checking, 'padding', partOffset(number), 'the padding after its content is not zero');
       }
       next(ok(undefined));
     });

@@ -131,6 +131,6 @@ function problemOf(found: SlotScan, damage: Damage): StrayProblem {
   const op = found.claimant(damage.segment, damage.offset);
   if (op !== null) return { ...place, op, kind: 'prepare', message: `the prepare of op ${op} is damaged` };
   const known = damage.op === null ? {} : { op: damage.op };
-  const message = 'bytes that belong to no whole record, where zeros should be';
+  const message = 'non-zero bytes outside any intact record';
   return { ...place, ...known, kind: 'stray-bytes', message };
 }

@@ -50,9 +50,9 @@ export interface LogProblem {
 }
 
 export interface VerifyOptions extends InspectOptions {
-  /** A node has the directory open: what lies behind the end of the durable log may be half written. */
+  /** Whether a node has the directory open, so that data after the durable end may be partly written. */
   readonly running: boolean;
-  /** Up to this op every prepare must name the one before it: the commit number. */
+  /** Checks the hash chain up to this op, normally the commit number. By default it is not checked. */
   readonly chainTo?: number;
 }
 
@@ -62,11 +62,11 @@ export interface VerifyReport {
   readonly highest: number;
   /** Prepares whose header record and body are intact. */
   readonly intact: number;
-  /** Pieces of writes that were cut off behind the durable end, and never acknowledged; the next start clears them. */
+  /** Apparent torn writes after the durable end. The next start clears them. */
   readonly unfinished: readonly Damage[];
-  /** Every file that has the name of a checkpoint, ascending; those without problems can be started from. */
+  /** Every checkpoint file, in op order. A replica can start from any that has no problems. */
   readonly checkpoints: readonly CheckpointInspection[];
-  /** Files that are being made or received, and what a trim that was cut off left: nothing to repair. */
+  /** Files that are being created or received, or were left by an interrupted trim. They need no repair. */
   readonly leftovers: readonly string[];
 }
 
@@ -89,9 +89,9 @@ interface Verification {
 }
 
 /**
- * Checks every byte of every file of a log, without changing any. What is neither a whole, checksummed record nor zero
- * is named. Bodies are synced before the header records that name them, so everything before the last place a header
- * record names must be whole, also while a node writes; behind it, unfinished writes are nothing to report.
+ * Checks every byte of a log without modifying it, and reports all that is neither an intact record nor zero. Bodies
+ * are synced before their header records, so everything up to the last recorded location must be intact, even while a
+ * node writes. Unfinished writes after it are not problems.
  */
 export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyReport, LogError>) => void): void {
   const { disk } = options;
@@ -212,7 +212,7 @@ function reportCopy(v: Verification, copy: number, found: SuperblockCopy, newest
   if (found.state === 'bad') {
     return report(v, { ...place, kind: 'superblock-copy', message: `copy ${copy}: ${found.reason}` });
   }
-  const message = `copy ${copy} has sequence ${found.superblock.sequence}, the newest ${newest}`;
+  const message = `copy ${copy} is stale (sequence ${found.superblock.sequence}, newest ${newest})`;
   report(v, { ...place, kind: 'superblock-stale', message });
 }
 
@@ -246,6 +246,13 @@ function readSettled(
   attempt(attempts);
 }
 
+const headerProblems = {
+  bad: 'is damaged',
+  foreign: 'belongs to another file, replica or cluster',
+  version: 'has an unsupported format version',
+  unreadable: 'is unreadable',
+} as const;
+
 /** Size and file header; false when the rest of the file cannot be looked at. */
 function verifyFile(v: Verification, kind: FileKind, sequence: number, done: (usable: boolean) => void): void {
   const file = fileName(kind, sequence);
@@ -253,7 +260,7 @@ function verifyFile(v: Verification, kind: FileKind, sequence: number, done: (us
   const sizeBytes = fileSizeBytes(geometry, kind);
   verifySize(v, file, sizeBytes, (same) => {
     if (!same) return done(false);
-    const verdict = (bytes: Uint8Array): string => checkFileHeader(bytes, { kind, sequence, sizeBytes }, identity);
+    const verdict = (bytes: Uint8Array) => checkFileHeader(bytes, { kind, sequence, sizeBytes }, identity);
     readSettled(
       v,
       file,
@@ -262,7 +269,8 @@ function verifyFile(v: Verification, kind: FileKind, sequence: number, done: (us
       (bytes) => verdict(bytes) === 'intact',
       (bytes) => {
         const found = bytes === null ? 'unreadable' : verdict(bytes);
-        if (found !== 'intact') report(v, { file, offset: 0, kind: 'file-header', message: `its header is ${found}` });
+        if (found !== 'intact')
+          report(v, { file, offset: 0, kind: 'file-header', message: `its header ${headerProblems[found]}` });
         done(true);
       },
     );
@@ -359,11 +367,11 @@ function verifyRecord(v: Verification, prepare: Prepare, place: Location, paddin
     if (op >= v.found.lowest && record.header.id === prepare.header.id) v.confirmed.add(op);
   } else if (op >= v.found.lowest && record.state === 'none' && !isNear(place, end, v.owner.geometry)) {
     // Near the end a crash may have left some records of a group and not others; the next start writes them.
-    const message = `op ${op} is whole, and its header record is missing`;
+    const message = `op ${op} is intact, but its header record is missing`;
     report(v, { file, offset: place.offset, op, kind: 'header-missing', message });
   }
   if (!paddingZero) {
-    report(v, { file, offset: place.offset, op, kind: 'padding', message: `bytes behind op ${op} are not zero` });
+    report(v, { file, offset: place.offset, op, kind: 'padding', message: `the padding after op ${op} is not zero` });
   }
 }
 
@@ -390,7 +398,7 @@ function checkBodies(v: Verification): void {
     // Made since the directory was listed.
     if (v.options.running && !segments.has(segment)) continue;
     const file = fileName('segment', segment);
-    report(v, { file, offset, op, kind: 'prepare', message: `op ${op} is not where its header record says` });
+    report(v, { file, offset, op, kind: 'prepare', message: `op ${op} is not at the location in its header record` });
   }
 }
 
@@ -403,7 +411,7 @@ function checkChain(v: Verification): void {
     const below = v.found.header(op - 1);
     if (record.state !== 'header' || below.state !== 'header' || record.header.parent === below.header.id) continue;
     const { sequence, offset } = headerPlace(v.owner.geometry, op);
-    const message = `op ${op} does not name op ${op - 1} as the one before it`;
+    const message = `the hash chain is broken: the parent of op ${op} is not op ${op - 1}`;
     report(v, { file: fileName('headers', sequence), offset, op, kind: 'chain', message });
   }
 }

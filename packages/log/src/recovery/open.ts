@@ -38,7 +38,7 @@ export interface OpenOptions extends LogIdentity, MarkPort {
   readonly disk: Disk;
   /** Called at most once; nothing completes afterwards. */
   readonly onFatal: (error: Error) => void;
-  /** Appends wait for room on the disk (true); or go on again. */
+  /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
 }
 
@@ -46,9 +46,9 @@ export interface OpenedLog {
   /** Payload of the superblock. */
   readonly superblock: Uint8Array;
   readonly log: Log;
-  /** Damaged copies of the superblock, file headers and header records that were written again. */
+  /** The number of superblock copies, file headers and header records repaired while opening. */
   readonly mended: number;
-  /** Table D over what was found. Once, before the first append. */
+  /** Runs log-slot recovery. Call it once, before the first append. */
   readonly recover: (wanted: Wanted) => ReturnType<typeof recoverLog>;
 }
 
@@ -70,8 +70,8 @@ interface Opening {
 }
 
 /**
- * Opens a directory that `formatLog` made. Everything that was only written, by a process that was killed, is synced
- * before it is believed; stale copies of the superblock and cut-off header records are written again (pitfall 62).
+ * Opens a directory created by `formatLog`. Syncs the files before trusting them, because a killed process can leave
+ * writes that are readable but not durable. Rewrites stale superblock copies and missing header records.
  */
 export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, LogError>) => void): void {
   const { disk } = options;
@@ -123,7 +123,7 @@ function notFormatted(files: readonly string[]): LogError {
   const detail = traces.length > 0 ? ' (a format was interrupted, or the superblock was removed)' : '';
   return {
     kind: 'not-formatted',
-    message: `The directory has no ${superblockFile}${detail}. A new node is prepared once with "kimberlite format". If this one had data: is its volume mounted? What is lost comes back with "kimberlite recover", never with format.`,
+    message: `The directory has no ${superblockFile}${detail}. For a new node, run "kimberlite format" once. If this node had data, check that its volume is mounted. If the data is lost, run "kimberlite recover", never format.`,
   };
 }
 
@@ -154,11 +154,11 @@ function openSuperblock(
 
 function checkOwner(superblock: Superblock, cluster: ClusterId, replica: number): LogError | null {
   if (superblock.cluster !== cluster) {
-    const message = `The directory belongs to cluster ${superblock.cluster}, this node to ${cluster}. Check clusterId and dataDir.`;
+    const message = `The directory belongs to cluster ${superblock.cluster}, but this node is configured for ${cluster}. Check clusterId and dataDir.`;
     return { kind: 'foreign-cluster', message, file: superblockFile };
   }
   if (superblock.replica !== replica) {
-    const message = `The directory belongs to replica ${superblock.replica}, this node is replica ${replica}. Check replica and dataDir.`;
+    const message = `The directory belongs to replica ${superblock.replica}, but this node is replica ${replica}. Check replica and dataDir.`;
     return { kind: 'foreign-replica', message, file: superblockFile };
   }
   return null;
@@ -224,12 +224,18 @@ function openNumbered(opening: Opening, kind: FileKind, sequence: number, done: 
           err(
             damaged(
               file,
-              `${file} belongs to another replica, place or cluster. Restore the file of this one, or replace this replica.`,
+              `${file} was renamed or belongs to another replica or cluster. Restore the original file, or replace this replica.`,
             ),
           ),
         );
       if (verdict === 'version') {
-        return done(err({ kind: 'version', message: `${file} was written by another version of this program.`, file }));
+        return done(
+          err({
+            kind: 'version',
+            message: `${file} has an unsupported format version. Run the Kimberlite release that wrote it.`,
+            file,
+          }),
+        );
       }
       options.mark?.('file-header-rewritten');
       opening.mended += 1;

@@ -12,7 +12,7 @@ import { decideAbove, decideWanted, type Seen, type SeenAbove } from './recovery
 
 /** What the replica knows of its log from its superblock. */
 export interface Wanted {
-  /** The checkpoint it starts from; slots are given above it. Left out: none, the log starts at op 1. */
+  /** The starting checkpoint; only later slots are recovered. Without it the log starts at op 1. */
   readonly base?: { readonly op: Op; readonly id: Checksum };
   readonly view: View;
   readonly logView: View;
@@ -24,13 +24,13 @@ export type BodyState = 'none' | 'bad' | 'intact';
 
 /** What opening the log found, by op from 1. */
 export interface SlotSource {
-  /** The lowest op the log still holds; what is below was acknowledged once and may be gone. Left out: 1. */
+  /** The lowest retained op. Earlier ops were acknowledged and may have been trimmed. @default 1 */
   readonly lowest?: number;
-  /** No op above it has a header record, whole or damaged. */
+  /** The highest op with a header record, intact or damaged. */
   readonly highest: number;
   readonly header: (op: number) => HeaderRecord;
   readonly body: (op: number) => BodyState;
-  /** Where the body is bad: a whole prepare of this op all the same, of which nothing tells whether it was the newest. */
+  /** For a bad body, an intact prepare of the same op that may not be the newest. */
   readonly aside?: (op: number) => PrepareHeader | null;
 }
 
@@ -125,7 +125,7 @@ function recoverSlots(source: SlotSource, wanted: Wanted, head: number): readonl
   return slots.reverse();
 }
 
-/** Table D, rows 1 to 3, over what opening the log found. */
+/** Applies the log-slot recovery rules (docs/internals/protocol.md) to the scanned slots. */
 export function recoverLog(source: SlotSource, wanted: Wanted): RecoveredLog {
   assert(wanted.view >= wanted.logView, 'the log view is never above the view');
   const { head, undecided } = findHead(source, wanted);

@@ -153,7 +153,7 @@ export class GroupCommit {
 
   private settle(op: number): void {
     const left = (this.pending.get(op) ?? 0) - 1;
-    assert(left >= 0, 'an append is over once');
+    assert(left >= 0, 'an append completes once');
     if (left === 0) this.pending.delete(op);
     else this.pending.set(op, left);
   }

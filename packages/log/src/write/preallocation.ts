@@ -54,6 +54,6 @@ function checkRoom(options: PreallocationOptions, file: string, sizeBytes: numbe
     if (!free.ok) return done(free);
     const wanted = sizeBytes + (options.reserveBytes?.() ?? 0);
     if (free.value >= wanted) return done(ok(undefined));
-    done(err({ code: 'no-space', file, message: `${file} needs ${wanted} bytes, and ${free.value} are free` }));
+    done(err({ code: 'no-space', file, message: `${file} needs ${wanted} bytes, but only ${free.value} are free` }));
   });
 }

@@ -24,14 +24,14 @@ const columnTypes = [
 export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);
 
 function tooLarge(bytes: number): KernelError {
-  const reason = `the answer takes ${bytes} bytes, more than a reply may have (${replyBytesMax})`;
-  const message = `The query cannot be answered: ${reason}. Select fewer columns, or set a lower limit and go on with the cursor.`;
+  const reason = `the result is ${bytes} bytes, over the reply limit of ${replyBytesMax}`;
+  const message = `${reason}; select fewer columns, or lower the limit and page with the cursor`;
   return { code: 'StateTransitionFailed', message, retryable: false, reason };
 }
 
 /**
- * At most `replyBytesMax` bytes. JSON can be longer here than the kernel counts it: `0.5` is nine bytes instead of three. So a longer
- * answer is asked for again with fewer rows, its first page; where it cannot be shorter it becomes an error that names the bound.
+ * Encodes an answer in at most `replyBytesMax` bytes. JSON can be larger here than the kernel counts: `0.5` takes nine
+ * bytes, not three. An oversized answer is retried through `askAgain` with fewer rows, or becomes an error.
  */
 export function encodeQueryAnswer(
   answer: Result<QueryAnswer, KernelError>,
@@ -71,11 +71,11 @@ function unpackedRows(columns: readonly string[], lists: readonly unknown[]): Ro
   return rows;
 }
 
-/** Never throws. */
+/** Decodes a query's answer or rejection. Never throws. */
 export function decodeQueryAnswer(body: Uint8Array): Result<Result<TypedAnswer, KernelError>, WireError> {
   const value = unpack(body);
   if (!value.ok) return value;
-  const refused = wireError('shape', 'an answer is not what an answer looks like');
+  const refused = wireError('shape', 'malformed query result');
   if (!isList(value.value)) return refused;
   if (value.value.length === 1) {
     const [error] = value.value;

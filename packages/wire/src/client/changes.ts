@@ -29,7 +29,7 @@ export interface WatchedChange extends Omit<Change, 'columns'> {
 
 export type { ChangePlace } from '@kimberlite/kernel';
 
-/** What one reading gave. `body` is null where nothing is to be shown; `more`: not all that the state has. */
+/** One encoded batch of changes. `body` is null if none matched. `more` means that the state has further changes. */
 export type ChangesOnWire =
   | {
       readonly type: 'changes';
@@ -39,29 +39,29 @@ export type ChangesOnWire =
     }
   | Exclude<ChangesRead, { readonly type: 'changes' }>;
 
-/** Reads on for those who want to see the same. */
+/** Reads changes for all watches that share a filter. */
 export interface ChangeReader<State> {
-  /** Told of whenever there may be more to read. */
+  /** The topic that is notified when there may be more to read. */
   readonly topic: string;
-  /** What it takes on the heap for as long as it is kept, by and large. */
+  /** Approximate heap bytes that the reader retains. */
   readonly heapBytes: number;
   readonly next: (state: State, from: ChangePlace) => ChangesOnWire;
 }
 
-/** To one client. */
+/** A notice for one client session. */
 export type NoticeTo = Pick<SendMessage, 'session' | 'position' | 'notice' | 'message'>;
 
 export interface Messages {
-  /** Whose subscribers are to look for more. */
+  /** The topics that may have new changes. */
   readonly topics: ReadonlySet<string>;
   readonly notices: readonly NoticeTo[];
 }
 
-/** The side of a state machine that can be watched. */
+/** The watch interface of a state machine. */
 export interface ChangeFeed<State> {
-  /** `body`: what `encodeChangeFilter` made. Total. */
+  /** Creates a reader from the output of `encodeChangeFilter`. Never throws. */
   readonly watch: (body: Uint8Array) => Result<ChangeReader<State>, { readonly message: string }>;
-  /** What the effects of an op would have the node tell clients that did not ask just now. */
+  /** Extracts the topics and client notices from an op's effects. */
   readonly messages: (effects: readonly unknown[]) => Messages;
 }
 
@@ -163,12 +163,12 @@ function changeOf(value: unknown, shapes: readonly Shape[]): WatchedChange | nul
   return { position, timestamp, session, table, change, before, after, types };
 }
 
-/** Never throws. */
+/** Decodes a batch of changes. Never throws. */
 export function decodeChanges(body: Uint8Array): Result<readonly WatchedChange[], WireError> {
   if (body.length === 0) return ok([]);
   const value = unpack(body);
   if (!value.ok) return value;
-  const refused = wireError('shape', 'changes are not what changes look like');
+  const refused = wireError('shape', 'malformed batch of changes');
   const [shapes, packed] = isList(value.value) ? value.value : [];
   if (!isList(shapes) || !shapes.every(isShape) || !isList(packed)) return refused;
   const changes: WatchedChange[] = [];

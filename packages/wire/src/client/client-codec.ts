@@ -19,25 +19,25 @@ import { toVersion1 } from './version-1-messages.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 /**
- * Frames in both directions of a client connection. Decoders never throw and keep nothing of the frame. `version`
- * is what the two ends of the connection have agreed on; left out: the newest there is.
+ * Encodes and decodes the frames of a client connection. Decoders never throw or retain the frame. `version` is the
+ * connection's negotiated version and defaults to the newest.
  */
 export interface ClientCodec {
-  /** What it reads, and can be asked to write. */
+  /** The protocol versions that the codec reads and writes. */
   readonly versions: VersionRange;
   readonly encodeClientFrame: (messages: readonly ClientMessage[], version?: number) => Uint8Array;
   readonly decodeClientFrame: (frame: Uint8Array) => Result<readonly ClientMessage[], WireError>;
   readonly encodeServerFrame: (messages: readonly ServerMessage[], version?: number) => Uint8Array;
-  /** As few frames as the bounds on one allow, in order: for what one turn produced, however much that is. */
+  /** Encodes any number of messages, in order, into as few frames as the limits allow. */
   readonly encodeClientFrames: (messages: readonly ClientMessage[], version?: number) => readonly Uint8Array[];
   readonly encodeServerFrames: (messages: readonly ServerMessage[], version?: number) => readonly Uint8Array[];
   readonly decodeServerFrame: (frame: Uint8Array) => Result<readonly ServerMessage[], WireError>;
 }
 
 export interface ClientCodecOptions {
-  /** Defaults to the one in plain JavaScript; the node passes the platform's. */
+  /** The node passes the platform's faster implementation. @default crc32 from `@kimberlite/base` */
   readonly crc32?: Crc32;
-  /** Left out: those of this release. */
+  /** The supported protocol versions. @default ownVersions */
   readonly versions?: VersionRange;
 }
 
@@ -47,7 +47,7 @@ function parseWith<T>(schema: z.ZodArray<z.ZodType<T>>, body: Uint8Array): Resul
   if (!unpacked.ok) return unpacked;
   const { value } = unpacked;
   if (!Array.isArray(value) || value.length > messagesPerFrameMax) {
-    return wireError('shape', `a frame is a list of at most ${messagesPerFrameMax} messages`);
+    return wireError('shape', `a frame must be a list of at most ${messagesPerFrameMax} messages`);
   }
   const messages: T[] = [];
   for (const message of value) {
@@ -68,7 +68,7 @@ function spread<Packed extends Parameters<typeof countMessages>[0], Message>(
   if (!packed.ok) return packed;
   const count = countMessages(packed.value);
   if (count <= messagesPerFrameMax) return ok(spreadOut(packed.value));
-  return wireError('shape', `a frame of ${count} messages; at most ${messagesPerFrameMax} are allowed`);
+  return wireError('shape', `the frame has ${count} messages; at most ${messagesPerFrameMax} are allowed`);
 }
 
 /** More than the fields of a message take beside its body, or beside its texts where it has any. */

@@ -7,12 +7,12 @@ import type { ClientQuery, ClientReply, ClientRequest, DivergenceStatus } from '
 /** First message of a connection. */
 export interface Hello {
   readonly type: 'hello';
-  /** The newest version that the client speaks. */
+  /** The newest version that the client supports. */
   readonly protocolVersion: number;
-  /** The oldest; left out: that one alone. */
+  /** The oldest version that the client supports. @default protocolVersion */
   readonly protocolVersionOldest?: number;
   readonly client: ClientId;
-  /** Null: any cluster; the SDK remembers the one it met first and insists on it afterwards. */
+  /** The expected cluster, or null for any. The SDK pins the first cluster that it connects to. */
   readonly cluster: ClusterId | null;
 }
 
@@ -21,29 +21,29 @@ export type ClientMessage =
   | { readonly type: 'request'; readonly request: Omit<ClientRequest, 'client'> }
   | { readonly type: 'query'; readonly query: Omit<ClientQuery, 'client'> }
   | WatchRequest
-  /** So many more messages of a watch may come. */
+  /** Allows the node to send `credit` more messages for a watch. */
   | { readonly type: 'watch-more'; readonly watch: number; readonly credit: number }
   | { readonly type: 'unwatch'; readonly watch: number }
   /** Asks for the row that `kimberlite status` prints. */
   | { readonly type: 'status' };
 
-/** Asks to be sent changes as they commit. Any replica does that. */
+/** Subscribes to changes as they commit. Any replica can serve it. */
 export interface WatchRequest {
   readonly type: 'watch';
-  /** Of the client's choosing; says which watch a message is about. */
+  /** An id chosen by the client, which identifies the watch in later messages. */
   readonly watch: number;
   /** Changes of later positions are sent. */
   readonly after: number;
-  /** Messages that may come until the client asks for more: what a slow reader does not take is not kept for it. */
+  /** The number of messages that the node may send before `watch-more`. It buffers nothing for a slow reader. */
   readonly credit: number;
-  /** What to see, packed by `encodeChangeFilter`. */
+  /** The filter, encoded by `encodeChangeFilter`. */
   readonly body: Uint8Array;
 }
 
 /** Where a replica of the cluster can be reached, as far as the answering node knows. */
 export interface MemberAddress {
   readonly replica: ReplicaId;
-  /** `ws://host:port`, or null while that peer was never met. */
+  /** `ws://host:port`, or null until the first handshake with that peer. */
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
 }
@@ -92,17 +92,17 @@ export interface StatusRow {
   readonly stateHash: string;
   readonly stateHashOp: number;
   readonly version: string;
-  /** The protocol version in force, as this replica's log says, and the newest that its release speaks. */
+  /** The protocol version in force according to this replica's log. `versionNewest` is the newest it supports. */
   readonly versionInForce: number;
   readonly versionNewest: number;
-  /** Microseconds this replica's wall clock is away from what a majority agrees on; null without agreement. */
+  /** The offset of this replica's wall clock from the majority's, in microseconds. Null if no majority agrees. */
   readonly clockOffsetUs: number | null;
   readonly diskUsedBytes: number;
-  /** Why it is quarantined, and how far it has come. Null while its state is believed. */
+  /** Why the replica is quarantined, and its repair progress. Null if it is not quarantined. */
   readonly divergence: DivergenceStatus | null;
-  /** Whether the log's next file can be made; `none`: writes wait for it. */
+  /** Whether there is disk space for the next log file. With `none`, writes are blocked. */
   readonly diskRoom: 'enough' | 'little' | 'none';
-  /** Damaged pieces of the data directory found since the node started, and how many of them were written again. */
+  /** Damaged items found in the data directory since the node started. `damageRepaired` counts the repairs. */
   readonly damageFound: number;
   readonly damageRepaired: number;
   readonly members: readonly MemberAddress[];
@@ -125,11 +125,12 @@ export interface WatchEnded {
   readonly type: 'watch-ended';
   readonly watch: number;
   /**
-   * gone: changes after the place asked for are not kept any more, or cannot be picked any more because the table has other
-   * columns. elsewhere: this replica cannot tell just now, others may. invalid: nobody can watch that.
+   * - `gone`: the requested changes are no longer retained, or the filter no longer fits the table.
+   * - `elsewhere`: this replica cannot serve the watch now; another may.
+   * - `invalid`: the request is invalid on every replica.
    */
   readonly reason: 'gone' | 'elsewhere' | 'invalid';
-  /** Of `gone`: where a watch can begin. Null: the tenant, or a column that it names, is not there. */
+  /** For `gone`, the oldest position to watch from. Null if the tenant or a filtered column does not exist. */
   readonly oldest: number | null;
   readonly message: string;
 }
@@ -137,7 +138,7 @@ export interface WatchEnded {
 export type ServerMessage =
   | {
       readonly type: 'welcome';
-      /** What this connection speaks from now on. */
+      /** The negotiated version for the rest of the connection. */
       readonly protocolVersion: number;
       readonly cluster: ClusterId;
       readonly replica: ReplicaId;
@@ -145,14 +146,14 @@ export type ServerMessage =
       readonly primary: ReplicaId;
       readonly members: readonly MemberAddress[];
     }
-  /** The view changed: requests belong to another primary now. Only ever a durable log view. */
+  /** Announces a new view and its primary. Sent only for a durable log view. */
   | { readonly type: 'view'; readonly view: View; readonly primary: ReplicaId }
   | { readonly type: 'reply'; readonly reply: ClientReply }
-  /** `through`: with this, all changes up to that position have been sent. Null: those of a position go on. */
+  /** All changes up to `through` have now been sent. It is null if a position continues in the next message. */
   | { readonly type: 'changes'; readonly watch: number; readonly through: number | null; readonly body: Uint8Array }
   | WatchEnded
   | { readonly type: 'status'; readonly row: StatusRow }
-  /** Something that the client did not ask for and should know. Told once; one that is lost on the way is not told again. */
+  /** An unsolicited notice, delivered at most once. */
   | { readonly type: 'notice'; readonly position: number; readonly notice: string; readonly message: string }
   /** The last message before the node closes the connection. */
   | { readonly type: 'error'; readonly code: ConnectionErrorCode; readonly message: string };

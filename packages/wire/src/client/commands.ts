@@ -24,12 +24,12 @@ import { type WireError, wireError } from '../wire-error.ts';
 /** Bytes an array header may take in front of the commands of one request. */
 export const batchOverheadBytes = 3;
 
-/** One command of a request's body. Throws on what is no data: functions, symbols, cycles. */
+/** Encodes one command of a request. Throws on functions, symbols and cycles. */
 export function encodeCommand(command: Command | CommandInput): Uint8Array {
   return pack(command);
 }
 
-/** Packed commands as one request's body. None: a body that does nothing, to use up a request number. */
+/** Joins encoded commands into a request body. An empty list is a no-op that consumes a request number. */
 export function joinCommands(packed: readonly Uint8Array[]): Uint8Array {
   const count = packed.length;
   assert(count <= commandsPerRequestMax, 'a request carries no more commands than its bound');
@@ -50,9 +50,8 @@ export interface Body<C> {
 }
 
 /**
- * The commands of a request's body: plain objects, not yet valid commands; the kernel's `validate` says that. Byte
- * strings are views of the body: state copies what it keeps. Never throws, and gives the same result for the same
- * bytes everywhere.
+ * Decodes a request body into unvalidated commands. Byte strings are views of the body; the state copies what it keeps.
+ * Deterministic, and never throws.
  */
 export function decodeCommands(body: Uint8Array): Result<readonly unknown[], WireError> {
   const decoded = decodeBody(body);
@@ -75,21 +74,21 @@ function decodeBody(body: Uint8Array): Result<Body<unknown>, WireError> {
   return ok({ commands, heapBytes });
 }
 
-/** A query's body. */
+/** Encodes a query body. */
 export const encodeQuery = (query: Query): Uint8Array => pack(query);
 
-/** A plain value, not yet a valid query; the kernel's `query` says that. Never throws. */
+/** Decodes a query body without validating it. Never throws. */
 export const decodeQuery = (body: Uint8Array): Result<unknown, WireError> => unpack(body);
 
-/** Why a request is not admitted: its bytes, or the first command that is not valid. */
+/** Why a request was not admitted: a malformed body, or its first invalid command. */
 export interface AdmissionError {
   readonly code: WireError['code'] | KernelError['code'];
   readonly message: string;
 }
 
 /**
- * The only validation between a client and the log: decodes a request's body and has the kernel look at every
- * command. What passes is replicated as it is.
+ * Decodes a request body and validates every command. This is the only validation between a client and the log; an
+ * accepted body is replicated unchanged.
  */
 export function readCommands(body: Uint8Array): Result<Body<Command>, AdmissionError> {
   const decoded = decodeBody(body);

@@ -1,7 +1,7 @@
 import { unreachable } from '@kimberlite/base';
 import type { DivergenceStatus } from '@kimberlite/vsr';
 
-/** What happened to a replica that is quarantined, and what is being done, in one line for people. */
+/** Describes in one line why a replica is quarantined and how its repair is progressing. */
 export function describeDivergence(divergence: DivergenceStatus): string {
   return `${whatHappened(divergence)}; ${whatIsDone(divergence)}`;
 }
@@ -21,9 +21,9 @@ function whatHappened({ cause, op, own, majority }: DivergenceStatus): string {
     case 'memory':
       return `its memory is damaged (found at op ${op}: ${own})`;
     case 'restart':
-      return `its state had diverged at op ${op} before it was started`;
+      return `its state had diverged at op ${op} before the last restart`;
     case 'no-majority':
-      return `the replicas differ at op ${op} (${short(own)} here), and no majority agrees on anything`;
+      return `the replicas differ at op ${op} (${short(own)} here), and no majority agrees`;
     default:
       return unreachable(cause);
   }
@@ -32,15 +32,15 @@ function whatHappened({ cause, op, own, majority }: DivergenceStatus): string {
 function whatIsDone({ progress, untilOp }: DivergenceStatus): string {
   switch (progress) {
     case 'fetching-checkpoint':
-      return 'it fetches a checkpoint from the others by itself; nothing need be done';
+      return 'it is fetching a checkpoint from its peers; no action is needed';
     case 'reading-checkpoint':
-      return 'it reads a good checkpoint by itself; nothing need be done';
+      return 'it is loading a verified checkpoint; no action is needed';
     case 'replaying':
-      return `it replays its log up to op ${untilOp} by itself; nothing need be done`;
+      return `it is replaying its log up to op ${untilOp}; no action is needed`;
     case 'diverged-again':
-      return 'made anew from a good checkpoint and the log it comes out the same: is it the same version as the others? It stays apart until it is started again';
+      return 'it diverged again after a rebuild and stays quarantined; check that it runs the same version as its peers, then restart it';
     case 'standing-still':
-      return 'nothing is committed or answered; start the nodes again, one after the other';
+      return 'reads and writes have stopped; restart the nodes one at a time';
     default:
       return unreachable(progress);
   }

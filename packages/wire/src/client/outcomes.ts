@@ -39,8 +39,8 @@ export function cutOutcome(outcome: Outcome): Outcome {
 }
 
 /**
- * At most `replyBytesMax` bytes; results that would not fit are replaced by errors that say so. `isTooMuch`: it is known
- * already that they do not, and some of them were let go.
+ * Encodes a reply in at most `replyBytesMax` bytes, replacing query results with errors if they do not fit. `isTooMuch`
+ * means that the caller knows they do not fit and has already dropped some.
  */
 export function encodeOutcomes(outcomes: readonly Outcome[], isTooMuch = false): Uint8Array {
   return encodeOrCut(outcomes, isTooMuch, cutOutcome);
@@ -88,7 +88,7 @@ export function unpackedOutcome(value: unknown): Outcome | null {
 
 export { isKernelError };
 
-/** Never throws. */
+/** Decodes the outcomes in a reply. Never throws. */
 export function decodeOutcomes(body: Uint8Array): Result<readonly Outcome[], WireError> {
   const value = unpack(body);
   if (!value.ok) return value;
@@ -96,7 +96,7 @@ export function decodeOutcomes(body: Uint8Array): Result<readonly Outcome[], Wir
   const outcomes: Outcome[] = [];
   for (const item of value.value as readonly unknown[]) {
     const outcome = unpackedOutcome(item);
-    if (outcome === null) return wireError('shape', 'a reply body has something that is no outcome');
+    if (outcome === null) return wireError('shape', 'a reply body contains a malformed outcome');
     outcomes.push(outcome);
   }
   return ok(outcomes);

@@ -22,7 +22,7 @@ export function toBase64(bytes: Uint8Array): string {
 
 const safeMax = BigInt(Number.MAX_SAFE_INTEGER);
 
-/** Rows, outcomes, answers and errors as JSON can carry them. What is `undefined` is left out. */
+/** Converts rows, outcomes, answers and errors to JSON values. Undefined fields are omitted. */
 export function toJson(value: unknown): JsonValue {
   if (value === null || value === undefined) return null;
   if (typeof value === 'bigint') return value >= -safeMax && value <= safeMax ? Number(value) : value.toString();
@@ -49,7 +49,7 @@ function objection(value: unknown, depth: number): string | null {
   return null;
 }
 
-/** JSON text as a command or query may be written. The error is a sentence for the person who wrote it. */
+/** Parses the JSON of a command or query. The error is a message for the user. */
 export function parseJson(text: string): Result<unknown, string> {
   try {
     const value = JSON.parse(text) as unknown;

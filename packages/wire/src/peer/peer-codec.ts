@@ -235,7 +235,7 @@ class MessageReader {
   }
   from(): ReplicaId {
     const from = this.fields.u8();
-    if (from >= replicasMax) this.fail(`sender ${from} is no replica`);
+    if (from >= replicasMax) this.fail(`sender ${from} is not a valid replica id`);
     return from as ReplicaId;
   }
   view(): View {
@@ -261,11 +261,11 @@ class MessageReader {
   reports(): StateReport[] {
     const count = this.fields.u8();
     const reports: StateReport[] = [];
-    if (count > reportsMax) this.fail('more reports than a message has');
+    if (count > reportsMax) this.fail(`${count} state reports exceed the limit of ${reportsMax}`);
     for (let i = 0; i < count && this.failure === null && !this.fields.failed; i++) {
       const report = this.report();
       if (report !== null) reports.push(report);
-      else this.fail('a report that is none');
+      else this.fail('a state report is empty');
     }
     return reports;
   }
@@ -276,7 +276,7 @@ class MessageReader {
   }
   vitals(): Vitals {
     const [set, flag, heapLimitBytes] = [this.fields.u8(), this.fields.u8(), this.fields.u64()];
-    if (set >> replicasMax !== 0) this.fail('a contact is no replica');
+    if (set >> replicasMax !== 0) this.fail('a contact is not a valid replica id');
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
     const contacts = [...Array(replicasMax).keys()].filter((replica) => (set & (1 << replica)) !== 0);
     return { contacts, isCaughtUp: flag === 1, heapLimitBytes };
@@ -285,19 +285,20 @@ class MessageReader {
     const count = this.fields.u8();
     const offers: CheckpointOffer[] = [];
     if (count * offerBytes !== this.fields.remaining)
-      this.fail('the list of checkpoints has another length than it says');
+      this.fail(`the checkpoint list does not match its declared length of ${count}`);
     for (let i = 0; i < count && this.failure === null; i++) {
       const flag = this.fields.u8();
       if (flag > 1) this.fail('a flag is neither 0 nor 1');
       const [contentBytes, checksum, header] = [this.fields.u64(), this.id(), this.header()];
-      if (contentBytes > checkpointPartBytes * checkpointPartsMax) this.fail('a checkpoint beyond its bound');
+      if (contentBytes > checkpointPartBytes * checkpointPartsMax)
+        this.fail(`a checkpoint of ${contentBytes} bytes exceeds the size limit`);
       if (header !== null) offers.push({ ref: { header, contentBytes, checksum }, stable: flag === 1 });
     }
     return offers;
   }
   part(): number {
     const part = this.fields.u32();
-    if (part > checkpointPartsMax) this.fail('a part beyond its bound');
+    if (part > checkpointPartsMax) this.fail(`checkpoint part ${part} exceeds the limit of ${checkpointPartsMax}`);
     return part;
   }
   /** The rest of the message, copied out of the frame; null where it says that there is nothing. */
@@ -329,7 +330,7 @@ class MessageReader {
     const count = this.fields.u16();
     const headers: PrepareHeader[] = [];
     if (count > headersPerMessageMax || count * prepareHeaderBytes !== this.fields.remaining) {
-      this.fail('the list of headers has another length than it says');
+      this.fail(`the header list is too long or does not match its declared length of ${count}`);
       return headers;
     }
     for (let i = 0; i < count; i++) {
@@ -342,14 +343,16 @@ class MessageReader {
   marks(): SuffixMark[] {
     const count = this.fields.u16();
     const marks: SuffixMark[] = [];
-    if (count > headersPerMessageMax) this.fail('the suffix is longer than its bound');
+    if (count > headersPerMessageMax)
+      this.fail(`a suffix of ${count} ops exceeds the limit of ${headersPerMessageMax}`);
     for (let i = 0; i < count && this.failure === null && !this.fields.failed; i++) {
       const op = this.op();
       const flags = this.fields.u8();
       if (flags > 15) this.fail('unknown flags in a suffix mark');
       const id = (flags & 4) === 0 ? null : this.id();
       const header = (flags & 8) === 0 ? null : this.header();
-      if (header !== null && (header.id !== id || header.op !== op)) this.fail('a suffix mark names another header');
+      if (header !== null && (header.id !== id || header.op !== op))
+        this.fail('a suffix mark does not match its header');
       marks.push({ op, id, header, present: (flags & 1) !== 0, nack: (flags & 2) !== 0 });
     }
     return marks;
@@ -452,14 +455,14 @@ export const incarnationOfBody = (body: Uint8Array): number => new FixedReader(b
 export function decodePeerBody(body: Uint8Array, hasher: Hasher): Result<Message, WireError> {
   const reader = new MessageReader(body, hasher);
   const type = typeOfCode.get(reader.fields.u8());
-  if (type === undefined) return wireError('shape', 'a message of an unknown type');
+  if (type === undefined) return wireError('shape', 'unknown message type');
   const from = reader.from();
   // Read by whoever asks `incarnationOfBody`.
   reader.fields.u32();
   const message = decodeFields(type, from, reader);
   if (reader.failure !== null) return wireError('shape', `${type}: ${reader.failure}`);
-  if (reader.fields.failed) return wireError('shape', `${type}: it ends early, or a number is out of range`);
-  if (reader.fields.remaining !== 0) return wireError('shape', `${type}: bytes follow the message`);
-  assert(message !== null, 'a message without a failure is there');
+  if (reader.fields.failed) return wireError('shape', `${type}: the message is truncated, or a number is out of range`);
+  if (reader.fields.remaining !== 0) return wireError('shape', `${type}: unexpected bytes after the message`);
+  assert(message !== null, 'a successful decode returns a message');
   return ok(message);
 }

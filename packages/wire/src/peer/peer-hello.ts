@@ -5,32 +5,32 @@ import { unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 /**
- * What each side of a connection between replicas says first. Everything that must be equal in a cluster is
- * in it, so that a difference is a named error and not a fork.
+ * The handshake message between replicas. It includes every setting that must match across the cluster, so a mismatch
+ * causes an error instead of divergence.
  */
 export interface PeerHello {
   readonly cluster: ClusterId;
   /** The sender. */
   readonly replica: ReplicaId;
-  /** Which of the machines with that identity, and the view its disk has: neither goes back. */
+  /** The sender's incarnation and durable view. Neither ever decreases. */
   readonly incarnation: number;
   readonly view: number;
-  /** The sender's epoch, and who votes in it. */
+  /** The sender's epoch and its voters. */
   readonly epoch: number;
   readonly voters: readonly number[];
-  /** Versions that the sender speaks. */
+  /** The newest and oldest versions that the sender supports. */
   readonly protocolVersion: number;
   readonly protocolVersionOldest: number;
-  /** The version in force, as far as the sender's log says; 0 while it has not been read. */
+  /** The version in force according to the sender's log, or 0 before the log is read. */
   readonly versionInForce: number;
   readonly pipelineMax: number;
   readonly slots: number;
   readonly checkpointInterval: number;
-  /** What the sender's cluster began with: "nothing", or a backup. Missing where it does not know, and in older releases. */
+  /** The origin of the sender's cluster: "nothing", or a backup. Absent if unknown, and in older releases. */
   readonly began?: string | undefined;
-  /** Id of the first op committed after that, which no other cluster has. Missing where there is none yet as well. */
+  /** The id of the cluster's first committed op, which is unique to it. Absent if unknown or not yet committed. */
   readonly firstOp?: string | undefined;
-  /** Where clients reach the sender: `ws://host:port`; null when it does not say. */
+  /** The sender's client endpoint, `ws://host:port`, or null if it advertises none. */
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
 }

@@ -131,9 +131,9 @@ function applyQuery(run: Run, command: QueryCommand, when: When, session: Sessio
   const outcome = run.outcomes[run.outcomes.length - 1];
   assert(outcome !== undefined, 'a query has an outcome');
   if (!outcome.ok) return spend(isCostly(outcome.error, asked) ? rowsExaminedMax + 1 : 1, 0);
-  assert(outcome.result !== undefined && 'rows' in outcome.result, 'a query that went well has an answer');
+  assert(outcome.result !== undefined && 'rows' in outcome.result, 'a successful query has an answer');
   const { plan, ...answer } = outcome.result;
-  assert(plan !== undefined, 'an explained answer says what it looked at');
+  assert(plan !== undefined, 'an explained answer has a plan');
   spend(plan.examined + 1, (hasStableReplies(run) ? packStable : pack)(answer.rows).length);
   run.cursorBytes += answer.cursor?.length ?? 0;
   const answered = asked.explain === true ? outcome : { ...outcome, result: answer };
@@ -257,7 +257,7 @@ function weighed(state: QueryState, asked: Query, present: Present<KernelState>)
     return answered;
   }
   const { plan, ...answer } = answered.value;
-  assert(plan !== undefined, 'an explained answer says what it looked at');
+  assert(plan !== undefined, 'an explained answer has a plan');
   present.examined(plan.examined + 1);
   return asked.explain === true ? answered : ok(answer);
 }
@@ -274,9 +274,9 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
 }
 
 export interface KernelStateMachineOptions {
-  /** The platform's, for reading checkpoints; it has to give what `decodeUtf8` gives. Left out: that. */
+  /** A platform decoder for checkpoints, with the same results as the default. @default decodeUtf8 */
   readonly decodeText?: DecodeText;
-  /** The size of the process's heap, which bounds the cache of admitted commands. */
+  /** The process's heap limit in bytes, which bounds the cache of admitted commands. @default Infinity */
   readonly heapLimitBytes?: number;
 }
 
