@@ -1,12 +1,4 @@
-import {
-  type CheckpointRef,
-  err,
-  ok,
-  pipelineMax,
-  type Prepare,
-  type PrepareHeader,
-  type Result,
-} from '@kimberlite/base';
+import { type CheckpointRef, err, ok, pipelineMax, type Prepare, type Result } from '@kimberlite/base';
 import { decodeCheckpointHeader } from './checkpoint/checkpoint-file.ts';
 import { CheckpointFiles, listCheckpointFiles } from './checkpoint/checkpoint-files.ts';
 import { type Done, eachInTurn } from './completion.ts';
@@ -27,14 +19,13 @@ import { diskFailure, type LogError } from './log-error.ts';
 import { decodeRecord } from './format/record.ts';
 import { scanSegment, type ScanVisitor } from './recovery/segment-scan.ts';
 import type { Superblock } from './format/superblock.ts';
+import { type FoundPrepare, inspectTail, type Tail } from './integrity/torn-tail.ts';
 
 /** A read-only snapshot of a directory's header records, with access to their prepares. */
-export interface LogReader {
+export interface LogReader extends Tail {
   readonly superblock: Superblock;
   /** The header records by op. Ops without a record are absent. */
   readonly headers: ReadonlyMap<number, HeaderRecord>;
-  /** Intact records after a gap in the last write. They were never acknowledged and are not in `headers`. */
-  readonly cutOff: readonly { readonly file: string; readonly offset: number; readonly lengthBytes: number }[];
   /** The prepare of an op, or null when it is not intact where its header record puts it. */
   readonly read: (op: number, done: (prepare: Prepare | null) => void) => void;
   /** Every checkpoint with an intact header block, in op order. */
@@ -69,17 +60,12 @@ export function openLogReader(options: InspectOptions, done: (result: Result<Log
             const checkpoints = refs.value;
             const readCheckpointPart: LogReader['readCheckpointPart'] = (ref, number, found) =>
               files.readPart(ref, number, found);
-            done(ok({ superblock, headers, cutOff: completed.value, read, checkpoints, readCheckpointPart }));
+            done(ok({ superblock, headers, ...completed.value, read, checkpoints, readCheckpointPart }));
           });
         });
       },
     );
   });
-}
-
-interface FoundPrepare {
-  readonly header: PrepareHeader;
-  readonly place: Location;
 }
 
 /**
@@ -91,7 +77,7 @@ function completeHeaders(
   identity: LogIdentity,
   { geometry, trim }: Superblock,
   headers: Map<number, HeaderRecord>,
-  done: (cutOff: Result<LogReader['cutOff'], DiskError>) => void,
+  done: (tail: Result<Tail, DiskError>) => void,
 ): void {
   const last = lastNamed(headers, trim.segment);
   const found: FoundPrepare[] = [];
@@ -106,21 +92,23 @@ function completeHeaders(
       const isGone = !scanned.ok && (scanned.error.code === 'missing' || scanned.error.code === 'short');
       next(isGone ? ok(undefined) : scanned);
     });
+  const finish = (tail: Tail): void => {
+    for (const { header, place } of found.slice(0, found.length - tail.cutOff.length)) {
+      const known = headers.get(header.op);
+      const isNewer = known === undefined || (known.state === 'header' && isBehind(place, known.place));
+      if (header.op >= trim.op && isNewer) headers.set(header.op, { state: 'header', header, place });
+    }
+    done(ok(tail));
+  };
   disk.list((files) => {
     if (!files.ok) return done(files);
     const segments = sequencesOf(files.value, 'segment').filter((s) => s >= Math.max(trim.segment, last.segment - 1));
     eachInTurn(segments, scan, (scanned) => {
       if (!scanned.ok) return done(scanned);
-      const kept = isEndKnown(headers, found, last) ? withoutCutOff(found, last, trim.op) : found;
-      for (const { header, place } of kept) {
-        const known = headers.get(header.op);
-        const isNewer = known === undefined || (known.state === 'header' && isBehind(place, known.place));
-        if (header.op >= trim.op && isNewer) headers.set(header.op, { state: 'header', header, place });
-      }
-      const cutOff = found.slice(kept.length).map(({ place: { segment, offset, lengthBytes } }) => {
-        return { file: fileName('segment', segment), offset, lengthBytes: recordBytes(lengthBytes) };
-      });
-      done(ok(cutOff));
+      if (!isEndKnown(headers, found, last)) return finish({ cutOff: [], damagedGaps: [] });
+      // A trimmed prepare had a header record, which may be gone.
+      const trimmed = found.findLast(({ header }) => header.op < trim.op)?.place;
+      inspectTail({ disk, identity }, found, trimmed !== undefined && isBehind(trimmed, last) ? trimmed : last, finish);
     });
   });
 }
@@ -149,23 +137,6 @@ function lastNamed(headers: ReadonlyMap<number, HeaderRecord>, lowestSegment: nu
     if (record.state === 'header' && isBehind(record.place, last)) last = record.place;
   }
   return last;
-}
-
-/**
- * Behind the last named place there is no gap, but in the write that was under way when the power went. What is whole
- * behind that gap was never acknowledged, and would look like the rest of a log that has lost something.
- */
-function withoutCutOff(found: readonly FoundPrepare[], last: Location, lowest: number): readonly FoundPrepare[] {
-  // What was trimmed had its header record, which may be gone.
-  const trimmed = found.findLast(({ header }) => header.op < lowest)?.place;
-  let end = trimmed !== undefined && isBehind(trimmed, last) ? trimmed : last;
-  const gap = found.findIndex(({ place }) => {
-    if (!isBehind(place, end)) return false;
-    const next = place.segment === end.segment ? end.offset + recordBytes(end.lengthBytes) : blockBytes;
-    end = place;
-    return place.offset !== next;
-  });
-  return gap < 0 ? found : found.slice(0, gap);
 }
 
 function readCheckpointRefs(

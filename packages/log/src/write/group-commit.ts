@@ -17,7 +17,7 @@ import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
 
 /** Bytes of bodies in one write. Holds several of the largest prepares; what is over waits for the next sync. */
-const groupBytesMax = 8_388_608;
+export const groupBytesMax = 8_388_608;
 
 interface Append {
   readonly prepare: Prepare;
