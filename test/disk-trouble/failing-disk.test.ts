@@ -52,7 +52,7 @@ describe.skipIf(skipped !== null)(title, () => {
   test('a write that fails stops the node, primary or not', async () => {
     for (const replica of [await backup(), await trouble.cluster.primary()]) {
       preload.set(replica, [{ what: 'fail', call: 'write', file: 'segment-', error: 'EIO' }]);
-      await stopsFor(replica, ['The disk failed (io, segment-', 'replace a disk that fails']);
+      await stopsFor(replica, ['The disk failed (io, segment-', 'replace the disk if it is failing']);
     }
   }, 180_000);
 
@@ -60,13 +60,13 @@ describe.skipIf(skipped !== null)(title, () => {
     const replica = await backup();
     // The superblock is synced at each checkpoint.
     preload.set(replica, [{ what: 'fail', call: 'sync', file: 'superblock', error: 'EIO' }]);
-    await stopsFor(replica, ['The disk failed (io, superblock', 'rather than try again']);
+    await stopsFor(replica, ['The disk failed (io, superblock', 'instead of retrying']);
   }, 180_000);
 
   test('a file system that takes no writes any more stops the node', async () => {
     const replica = await backup();
     preload.set(replica, [{ what: 'fail', call: 'write', file: '*', error: 'EROFS' }]);
-    await stopsFor(replica, ['The disk failed (read-only', 'mounted read-only after an error']);
+    await stopsFor(replica, ['The disk failed (read-only', 'read-only, which often follows a device error']);
   }, 180_000);
 
   test('prepares that cannot be read are damage: found at the start, and repaired from the others', async () => {

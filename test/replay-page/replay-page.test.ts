@@ -66,7 +66,7 @@ test('replays the directory of a node to the state hash of that node', async () 
 
   // The directory above holds those of all nodes.
   await page.locator('#directory').setInputFiles(directory.path);
-  await page.locator('#verdict.bad', { hasText: 'no data directory of a node' }).waitFor();
+  await page.locator('#verdict.bad', { hasText: 'The directory has no superblock' }).waitFor();
 
   await page.reload();
   await page.locator('#expected').fill('0'.repeat(32));

@@ -365,7 +365,7 @@ describe('damaged bytes', () => {
     expect(push(whole(initialState())).ok).toBe(true);
     const tenant = Uint8Array.of(1, 0, 0, 0, 1, 65, 0xff, 0xff, 0xff, 0xff);
     expect(push(tenant.subarray(0, 9)).ok).toBe(true);
-    const refused = { ok: false, error: expect.stringMatching(/larger than any can be/) };
+    const refused = { ok: false, error: expect.stringMatching(/exceeds the limit of \d+ bytes/) };
     expect(push(tenant.subarray(9))).toEqual(refused);
     expect(push(new Uint8Array(0))).toEqual(refused);
     expect(finish()).toEqual(refused);
@@ -395,5 +395,5 @@ test('a decoder gives its state once, and takes nothing afterwards', () => {
   expect(state.ok && contents(state.value)).toEqual(contents(initialState()));
   expect(push(new Uint8Array(1)).ok).toBe(false);
   expect(finish().ok).toBe(false);
-  expect(decoder().finish()).toEqual({ ok: false, error: 'there is nothing' });
+  expect(decoder().finish()).toEqual({ ok: false, error: 'the encoded state is empty' });
 });

@@ -88,7 +88,7 @@ describe('a query of the past', () => {
     kernel.run(...Array.from({ length: rowsExaminedMax + 1 }, () => change));
     expect(query(kernel.state, asked({ at: 3, where: { id: 1 } }))).toMatchObject({
       ok: false,
-      error: { code: 'QueryTooExpensive', message: expect.stringMatching(/ask for a later moment$/) },
+      error: { code: 'QueryTooExpensive', message: expect.stringMatching(/use a later "at"$/) },
     });
     expect(query(kernel.state, asked({ at: 4, where: { id: 1 } }))).toMatchObject({ ok: true });
   });

@@ -107,14 +107,16 @@ test('names, columns and their types are checked, and what a projection uses sta
   ).toBe('TableAlreadyExists');
   expect(kernel.error(create({ groupBy: ['ghost'] })).code).toBe('ColumnNotFound');
   expect(kernel.error(create({ aggregates: { x: { sum: 'note' } } })).code).toBe('TypeMismatch');
-  expect(() => kernel.run(create({ aggregates: { x: { median: 'amount' } } }))).toThrow('"count" or one of');
+  expect(() => kernel.run(create({ aggregates: { x: { median: 'amount' } } }))).toThrow(
+    '"count" or an object that applies one of',
+  );
   expect(() => kernel.run(create({ aggregates: { shop: 'count' } }))).toThrow('groupBy');
   for (const column of ['shop', 'amount', 'void']) {
     expect(kernel.error({ type: 'AlterTable', ...sales, drop: [column] }).message).toContain('projection "by_shop"');
     expect(kernel.error({ type: 'AlterTable', ...sales, rename: { [column]: 'x' } }).message).toContain('by_shop');
   }
   const write: CommandInput = { type: 'Insert', tenantId: 1, table: 'by_shop', row: { shop: 'a' } };
-  expect(kernel.error(write).message).toContain('write to its table "sales"');
+  expect(kernel.error(write).message).toContain('use its source table "sales"');
   expect(kernel.error({ type: 'DropProjection', tenantId: 1, projection: 'x' }).code).toBe('ProjectionNotFound');
   const used = kernel.state.usedBytes;
   kernel.run(create({}));

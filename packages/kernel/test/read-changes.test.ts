@@ -132,7 +132,10 @@ test('a watch whose where does not fit the table any more ends, behind what it c
   for (const state of [renamed, dropped]) {
     const end = { through: state.position, taken: 0 };
     expect(reading.next(state, beginning)).toMatchObject({ changes: [{ change: 'insert' }], next: end });
-    const ended = { type: 'unfit', message: expect.stringContaining('has no column "text"; it has id, ') };
+    const ended = {
+      type: 'unfit',
+      message: expect.stringContaining('unknown column "text" for table "notes"; available columns: id, '),
+    };
     expect(reading.next(state, end)).toEqual(ended);
     expect(reading.next(state, { through: written.position, taken: 0 })).toEqual(ended);
     // A replica that has not come that far knows the table as it was.

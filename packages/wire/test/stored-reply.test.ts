@@ -165,5 +165,5 @@ test('the stable encoding decodes to the same values as that of msgpackr', () =>
 
 test('the stored form of version 2 is fixed', () => {
   const all = cases.flatMap(({ requests }) => run(requests, () => 2).stored.slice(-2));
-  expect(sha256Hasher(concatBytes(all))).toMatchInlineSnapshot(`"d423c13dcced77e6ad02de5d3d699d9f"`);
+  expect(sha256Hasher(concatBytes(all))).toMatchInlineSnapshot(`"fcbc49431efaf1859d9ced3dfe457ef0"`);
 });

@@ -244,7 +244,7 @@ function* auditWindows(current: () => KernelState, slice: Slice): Audit {
 
 function* auditWindow(window: IdempotencyWindow, slice: Slice): Audit {
   const { tenantId, digest } = window;
-  const where = `an idempotency record of tenant ${tenantId}`;
+  const where = `a remembered outcome of tenant ${tenantId}`;
   const sum = new Digest();
   let usedBytes = 0;
   for (const remembered of outcomesOf(window)) {
