@@ -139,7 +139,7 @@ describe('data directory', () => {
     const before = contents(join(root, 'node-0'));
     const { code, stderr } = await kimberlite(['format', '--config', configFile()]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/formatted already/);
+    expect(stderr).toMatch(/already formatted/);
     expect(contents(join(root, 'node-0'))).toEqual(before);
   });
 

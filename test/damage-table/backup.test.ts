@@ -118,6 +118,19 @@ test.each([
   expect(existsSync(join(directory, 'copy'))).toBe(false);
 });
 
+test('without the last header records, a corrupt prepare is refused and a zeroed one is reported', async () => {
+  const files = load();
+  const { offset } = placeOf(head - 2);
+  files.get(headers)?.fill(0, slotOf(head - 3));
+  const corrupt = await backUp(flip(files, segment, offset + 5));
+  expect(corrupt.made).toMatchObject({ ok: false, error: { code: 'BackupFailed' } });
+  expect(await corrupt.cli('verify', 'data')).toMatchObject({ ok: false });
+  files.get(segment)?.fill(0, offset, offset + 512);
+  const reported = { ok: true, omittedOps: [head - 1, head] };
+  expect(await (await backUp(files)).cli('verify', 'data')).toMatchObject(reported);
+  expect((await backUp(flip(files, headers, -1))).made).toMatchObject(reported);
+});
+
 function imageOf(files: Files): Image {
   const sectorsOf = (bytes: Buffer) =>
     Array.from(

@@ -33,7 +33,7 @@ function provoke({ by }: Provoked): KernelError {
 const provoked = Object.entries(rejections).map(([code, how]) => ({ code, how, error: provoke(how) }));
 
 /** How many bytes things count for changes; the page need not. */
-const example = ({ message }: KernelError): string => message.replace(/\d+ (of|more)\b/g, '… $1');
+const example = ({ message }: KernelError): string => message.replace(/(?<= )\d+ (of|more)\b/g, '… $1');
 
 function written(): string {
   const rows = provoked.map(
@@ -50,7 +50,8 @@ A call that fails rejects with a \`KimberliteError\`; the CLI prints the same as
 
 ## Rejections
 
-A rejected command changes nothing (\`not-applied\`).
+A rejected command changes nothing (\`not-applied\`). Match on \`code\`, because messages can change. While protocol
+version 1 is in force, commands are rejected with that version's older wording.
 
 | Code | Cause | Retryable | Example |
 | --- | --- | --- | --- |

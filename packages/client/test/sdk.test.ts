@@ -403,7 +403,7 @@ describe('the SDK over real sockets', () => {
     for (const id of [2, 3]) await patients.insert({ id, name: 'Grace' });
     expect((await found).rows).toHaveLength(3);
     const later = { timestamp: (server.op + 9) * 1000 };
-    await expect(patients.query({ at: later })).rejects.toThrow(/or again later/);
+    await expect(patients.query({ at: later })).rejects.toThrow(/or retry later/);
   });
 
   // After a restore the old cluster's may still run. It was shown as the new one's, and counted among those that work.

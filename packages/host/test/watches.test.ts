@@ -175,7 +175,7 @@ test('a watch whose where does not fit its table any more ends at the next look,
   run({ type: 'AlterTable', tenantId: 1, table: 't', rename: { text: 'body' } });
   watches.look();
   settle();
-  const message = expect.stringContaining('table "t" has no column "text"; it has id, body');
+  const message = expect.stringContaining('unknown column "text" for table "t"; available columns: id, body');
   expect(told).toEqual([{ to: 1, type: 'watch-ended', watch: 7, reason: 'gone', oldest: null, message }]);
 });
 

@@ -9,6 +9,7 @@ import { repairCopy } from '../offline/repair-copy.ts';
 import { syncPath } from '../offline/sync-path.ts';
 import { line } from '../terminal.ts';
 import { type Verified, verify } from './verify.ts';
+import { warnOfOmittedOps } from '../offline/omitted-ops.ts';
 
 /** A node that lets go of files just when they are opened may leave a copy with a hole; then it is copied again. */
 const attemptsMax = 5;
@@ -73,7 +74,8 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
     );
   }
   const { document, repaired } = copy;
-  const { cluster, replica, committedAtLeast, position, stateHash, stateHashOp } = document;
+  const { cluster, replica, committedAtLeast, position, stateHash, stateHashOp, omittedOps } = document;
+  warnOfOmittedOps(context.terminal, omittedOps);
   if (json)
     return printJson(context, {
       ok: true,
@@ -85,6 +87,7 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
       stateHash,
       stateHashOp,
       repaired,
+      omittedOps,
     });
   line(
     context.terminal.out,
@@ -109,7 +112,10 @@ async function checkCopy(context: Context, path: string): Promise<CheckedCopy> {
     if (error instanceof CliFailure) return { repaired: 0, ...found };
     throw error;
   }
-  return { repaired: found.document.problems.length, ...(await verify(context, path, undefined)) };
+  // The repair has erased the omitted ops from the copy.
+  const { problems, omittedOps } = found.document;
+  const { document, gap } = await verify(context, path, undefined);
+  return { repaired: problems.length, document: { ...document, omittedOps }, gap };
 }
 
 function problemOf(copy: CheckedCopy | null): string | null {

@@ -9,6 +9,7 @@ import { completed, withDirectory } from '../offline/directory.ts';
 import { openWholeLog } from '../offline/whole-log.ts';
 import { stableRead, superblockSequence } from '../offline/stable-read.ts';
 import { line, type Terminal } from '../terminal.ts';
+import { omittedOps, warnOfOmittedOps } from '../offline/omitted-ops.ts';
 
 type Problem = Omit<LogProblem, 'kind'> & {
   readonly kind: LogProblem['kind'] | 'replay' | 'superblock' | 'checkpoint';
@@ -32,6 +33,8 @@ export interface VerifyDocument {
   readonly running: boolean;
   /** Pieces of writes that were cut off and never acknowledged; the next start clears them. */
   readonly unfinished: number;
+  /** Intact ops after an apparently torn write, which were not replayed. */
+  readonly omittedOps: readonly number[];
   readonly problems: readonly Problem[];
 }
 
@@ -53,6 +56,7 @@ export function addVerify(program: Command, context: Context): void {
       const { document } = await verify(context, resolve(context.directory, path), options.op);
       if (options.json === true) printJson(context, document);
       else printVerdict(context.terminal, document);
+      warnOfOmittedOps(context.terminal, document.omittedOps);
       process.exitCode = document.ok ? 0 : 1;
     });
   examples(command, [
@@ -98,6 +102,10 @@ async function verifyOnce(
   // A checkpoint that the superblock does not name is a leftover: no start reads it, and a trim removes it.
   const leftovers = report.checkpoints.filter(({ op }) => !durable.checkpoints.some(({ header }) => header.op === op));
   const problems: Problem[] = report.problems.filter((problem) => !leftovers.some(({ file }) => file === problem.file));
+  for (const { file, offset, nextOp } of reader.damagedGaps) {
+    const message = `the prepare before op ${nextOp} is damaged and has no header record`;
+    problems.push({ file, offset, kind: 'prepare', message });
+  }
   const { stopped } = replayed;
   for (const { op, message } of replayed.checkpoints) {
     if (!problems.some((other) => other.op === op)) {
@@ -120,6 +128,7 @@ async function verifyOnce(
     view: durable.view,
     running,
     unfinished: report.unfinished.length,
+    omittedOps: omittedOps(reader),
     problems,
   };
   const hasGap = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);

@@ -8,6 +8,7 @@ import type { Terminal } from '../terminal.ts';
 import { withDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
 import { stableRead, superblockSequence } from './stable-read.ts';
+import { omittedOps, warnOfOmittedOps } from './omitted-ops.ts';
 
 interface ReplayOptions {
   readonly until?: Until | undefined;
@@ -45,6 +46,7 @@ export async function withReplay<T>(
 async function replayWhole(inspect: InspectOptions, { until, expect, terminal }: ReplayOptions): Promise<ReplayedLog> {
   const { reader, durable, head, certain } = await openWholeLog(inspect);
   expect(reader.superblock.cluster);
+  warnOfOmittedOps(terminal, omittedOps(reader));
   // Its lowest segment is there from the beginning. Without it this is a part of a copy, however well it replays.
   const lowest = fileName('segment', reader.superblock.trim.segment);
   const isThere = await new Promise<boolean>((done) => inspect.disk.size(lowest, ({ ok }) => done(ok)));

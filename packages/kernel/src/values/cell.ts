@@ -1,7 +1,7 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { canonicalJson, isJsonValue, parseCanonicalJson } from './canonical-json.ts';
-import { ownBytes } from './copy-bytes.ts';
-import { sharedText } from './intern-text.ts';
+import { copyBytes } from './copy-bytes.ts';
+import { internText } from './intern-text.ts';
 import { isInt64, normalInt, parseBase64, parseInt64, parseIsoTimestamp, toBase64 } from './text-forms.ts';
 import type { Cell, Column, ColumnType, JsonValue, Row, StoredRow, Value } from './value.ts';
 
@@ -20,11 +20,11 @@ export function toCell(type: ColumnType, value: Value): Cell | undefined {
     case 'float':
       return typeof value === 'number' && Number.isFinite(value) ? value + 0 : undefined;
     case 'text':
-      return typeof value === 'string' ? sharedText(value) : undefined;
+      return typeof value === 'string' ? internText(value) : undefined;
     case 'bool':
       return typeof value === 'boolean' ? value : undefined;
     case 'bytes':
-      if (value instanceof Uint8Array) return ownBytes(value);
+      if (value instanceof Uint8Array) return copyBytes(value);
       return typeof value === 'string' ? parseBase64(value) : undefined;
     case 'json':
       return isJsonValue(value) ? canonicalJson(value) : undefined;
@@ -39,16 +39,16 @@ function toInt(value: Value): number | bigint | undefined {
   return typeof value === 'string' ? parseInt64(value) : undefined;
 }
 
-/** A cell as people see it. */
+/** Converts a stored cell to its public value. */
 export function showCell(type: ColumnType, cell: Cell): Value {
   if (type !== 'json' || cell === null) return cell;
   assert(typeof cell === 'string', 'a json cell is its canonical text');
   return parseCanonicalJson(cell);
 }
 
-/** A stored row as people see it: column name to value. */
+/** Converts a stored row to an object keyed by column name. */
 export function showRow(columns: readonly Column[], row: StoredRow): Row {
-  assert(columns.length >= row.cells.length, 'a row has no more cells than there are places');
+  assert(columns.length >= row.cells.length, 'a row has no more cells than column slots');
   const shown: Record<string, Value> = {};
   for (let i = 0; i < columns.length; i++) {
     const column = columns[i] as Column;
@@ -60,7 +60,7 @@ export function showRow(columns: readonly Column[], row: StoredRow): Row {
   return shown;
 }
 
-/** Names the kind of a value in messages to people. */
+/** The `got` field of a TypeMismatch. It is stored, so changing it needs a protocol version. */
 export function kindOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'list';
@@ -80,8 +80,8 @@ export const typeTakes: Readonly<Record<ColumnType, string>> = {
 };
 
 /**
- * Any outcome, row or answer as JSON can carry it: ints beyond the safe ones as decimal strings, bytes as
- * base64. Undefined members are left out. The input is the kernel's own, so its depth is bounded.
+ * Converts an outcome, row or answer to JSON: bigints become decimal strings, bytes become base64, and undefined fields
+ * are omitted. The input must come from the kernel, which bounds its depth.
  */
 export function toJson(value: unknown): JsonValue {
   if (typeof value === 'bigint') return value.toString();

@@ -5,7 +5,7 @@ import type { MarkPort } from '../coverage.ts';
 import type { Disk } from '../disk.ts';
 import { checkFileHeader, encodeFileHeader, fileSizeBytes } from '../format/file-header.ts';
 import { withDisk } from '../format-log.ts';
-import { FoundSlots, type HeaderRepair } from './slot-scan.ts';
+import { SlotScan, type HeaderRepair } from './slot-scan.ts';
 import {
   blockBytes,
   type FileKind,
@@ -38,7 +38,7 @@ export interface OpenOptions extends LogIdentity, MarkPort {
   readonly disk: Disk;
   /** Called at most once; nothing completes afterwards. */
   readonly onFatal: (error: Error) => void;
-  /** Appends wait for room on the disk (true); or go on again. */
+  /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
 }
 
@@ -46,9 +46,9 @@ export interface OpenedLog {
   /** Payload of the superblock. */
   readonly superblock: Uint8Array;
   readonly log: Log;
-  /** Damaged copies of the superblock, file headers and header records that were written again. */
+  /** The number of superblock copies, file headers and header records repaired while opening. */
   readonly mended: number;
-  /** Table D over what was found. Once, before the first append. */
+  /** Runs log-slot recovery. Call it once, before the first append. */
   readonly recover: (wanted: Wanted) => ReturnType<typeof recoverLog>;
 }
 
@@ -60,7 +60,7 @@ interface Opening {
   /** Left below it by a trim that was cut off. */
   readonly trimmed: readonly string[];
   readonly superblock: Superblock;
-  readonly found: FoundSlots;
+  readonly found: SlotScan;
   /** Header records that are known again, and written last. */
   repairs: readonly HeaderRepair[];
   /** Ops whose header record becomes zeros again. */
@@ -70,8 +70,8 @@ interface Opening {
 }
 
 /**
- * Opens a directory that `formatLog` made. Everything that was only written, by a process that was killed, is synced
- * before it is believed; stale copies of the superblock and cut-off header records are written again (pitfall 62).
+ * Opens a directory created by `formatLog`. Syncs the files before trusting them, because a killed process can leave
+ * writes that are readable but not durable. Rewrites stale superblock copies and missing header records.
  */
 export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, LogError>) => void): void {
   const { disk } = options;
@@ -102,7 +102,7 @@ export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, L
 
 function beginOpening(options: OpenOptions, files: readonly string[], superblock: Superblock): Opening {
   const { geometry, trim } = superblock;
-  const found = new FoundSlots(geometry, options, trim.op, options);
+  const found = new SlotScan(geometry, options, trim.op, options);
   const trimmed = files.filter((file) => isTrimmed(file, geometry, trim));
   const kept = files.filter((file) => !trimmed.includes(file));
   return {
@@ -123,7 +123,7 @@ function notFormatted(files: readonly string[]): LogError {
   const detail = traces.length > 0 ? ' (a format was interrupted, or the superblock was removed)' : '';
   return {
     kind: 'not-formatted',
-    message: `The directory has no ${superblockFile}${detail}. A new node is prepared once with "kimberlite format". If this one had data: is its volume mounted? What is lost comes back with "kimberlite recover", never with format.`,
+    message: `The directory has no ${superblockFile}${detail}. For a new node, run "kimberlite format" once. If this node had data, check that its volume is mounted. If the data is lost, run "kimberlite recover", never format.`,
   };
 }
 
@@ -154,11 +154,11 @@ function openSuperblock(
 
 function checkOwner(superblock: Superblock, cluster: ClusterId, replica: number): LogError | null {
   if (superblock.cluster !== cluster) {
-    const message = `The directory belongs to cluster ${superblock.cluster}, this node to ${cluster}. Check clusterId and dataDir.`;
+    const message = `The directory belongs to cluster ${superblock.cluster}, but this node is configured for ${cluster}. Check clusterId and dataDir.`;
     return { kind: 'foreign-cluster', message, file: superblockFile };
   }
   if (superblock.replica !== replica) {
-    const message = `The directory belongs to replica ${superblock.replica}, this node is replica ${replica}. Check replica and dataDir.`;
+    const message = `The directory belongs to replica ${superblock.replica}, but this node is replica ${replica}. Check replica and dataDir.`;
     return { kind: 'foreign-replica', message, file: superblockFile };
   }
   return null;
@@ -224,12 +224,18 @@ function openNumbered(opening: Opening, kind: FileKind, sequence: number, done: 
           err(
             damaged(
               file,
-              `${file} belongs to another replica, place or cluster. Restore the file of this one, or replace this replica.`,
+              `${file} was renamed or belongs to another replica or cluster. Restore the original file, or replace this replica.`,
             ),
           ),
         );
       if (verdict === 'version') {
-        return done(err({ kind: 'version', message: `${file} was written by another version of this program.`, file }));
+        return done(
+          err({
+            kind: 'version',
+            message: `${file} has an unsupported format version. Run the Kimberlite release that wrote it.`,
+            file,
+          }),
+        );
       }
       options.mark?.('file-header-rewritten');
       opening.mended += 1;
@@ -426,7 +432,7 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
     checkpoints,
     ...options,
   });
-  let source: FoundSlots | null = found;
+  let source: SlotScan | null = found;
   const recover = (wanted: Wanted): ReturnType<typeof recoverLog> => {
     assert(source !== null, 'a log is recovered once');
     const { highest, lowest } = source;

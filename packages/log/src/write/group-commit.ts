@@ -17,7 +17,7 @@ import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
 
 /** Bytes of bodies in one write. Holds several of the largest prepares; what is over waits for the next sync. */
-const groupBytesMax = 8_388_608;
+export const groupBytesMax = 8_388_608;
 
 interface Append {
   readonly prepare: Prepare;
@@ -153,7 +153,7 @@ export class GroupCommit {
 
   private settle(op: number): void {
     const left = (this.pending.get(op) ?? 0) - 1;
-    assert(left >= 0, 'an append is over once');
+    assert(left >= 0, 'an append completes once');
     if (left === 0) this.pending.delete(op);
     else this.pending.set(op, left);
   }
