@@ -15,3 +15,4 @@ export * from './sha256.ts';
 export * from './utf8.ts';
 export { type Quorums, quorumsOf } from './quorums.ts';
 export { type BackoffLimits, backoffMs } from './backoff.ts';
+export * from './caller.ts';

@@ -1,6 +1,6 @@
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kimberlite/base';
 import type { Effect, StateMachine, SessionLimits, Timing } from '@kimberlite/vsr';
-import type { ChangeFeed, Codec, HeapModel, MemberAddress } from '@kimberlite/wire';
+import type { AccessPolicy, ChangeFeed, Codec, HeapModel, MemberAddress, StatusWarning } from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
 import type { DamageStatus } from './monitors/scrub-schedule.ts';
 
@@ -15,7 +15,7 @@ export interface HostOptions<State> {
   readonly codec: Codec;
   readonly stateMachine: StateMachine<State> &
     Admission &
-    ChangeFeed<State> & { readonly heapModel?: HeapModel<State> };
+    ChangeFeed<State> & { readonly heapModel?: HeapModel<State>; readonly access?: AccessPolicy<State> };
   /** Seeds the replica's jitter. Must differ between replicas, so that their timeouts do not fire together. */
   readonly seed: number;
   /** 128 random bits as hex, new for every boot. */
@@ -38,6 +38,8 @@ export interface HostOptions<State> {
   readonly members: () => readonly MemberAddress[];
   /** Whether the connection to each other member is open. Without it, only timeouts reveal a lost member. */
   readonly connections?: () => ReadonlyMap<number, boolean>;
+  /** Returns the process's own warnings, such as those about its certificates. */
+  readonly warnings?: () => readonly StatusWarning[];
   /** Returns the process-level fields of the status row. */
   readonly describe: () => ShellStatus;
 }

@@ -14,6 +14,7 @@ import {
   wantedIds,
 } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
+import { AccessGuard } from './clients/access-guard.ts';
 import { ClientIntake } from './clients/client-intake.ts';
 import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
 import { DivergenceLog } from './monitors/divergence-log.ts';
@@ -41,6 +42,7 @@ const monitorIntervalUs = 250_000;
  */
 export class Host<State> {
   phase: HostPhase = 'new';
+  readonly access: AccessGuard<State>;
   private readonly options: HostOptions<State>;
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
@@ -81,7 +83,9 @@ export class Host<State> {
     const log = (): Log | undefined => this.log;
     this.diskSpace = new DiskSpaceMonitor(options.ports, log);
     const post = (event: Event): void => this.post(event);
+    this.access = new AccessGuard(options, () => this.replica);
     this.clients = new ClientIntake({
+      access: this.access,
       host: options,
       replica: () => this.replica,
       statusRow: () => this.statusRow(),
@@ -260,8 +264,9 @@ export class Host<State> {
 
   /** The conditions that an operator should act on now, at most one for each code. */
   private warnings(): readonly StatusWarning[] {
-    if (this.replica === undefined) return [];
-    return [...(this.heapMeter?.warnings(this.replica) ?? []), ...clockWarnings(this.replica)];
+    const own = this.options.warnings?.() ?? [];
+    if (this.replica === undefined) return own;
+    return [...own, ...(this.heapMeter?.warnings(this.replica) ?? []), ...clockWarnings(this.replica)];
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */

@@ -4,3 +4,4 @@ export type * from './host-options.ts';
 export * from './host.ts';
 export type * from './ports.ts';
 export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
+export { type Credentials, revokedMessage } from './clients/access-guard.ts';

@@ -27,6 +27,7 @@ function run(how: { readonly primary: boolean; readonly isOld: boolean }): unkno
       ['bob' as ClientId, 2],
       ['stranger' as ClientId, 3],
     ],
+    mayReceive: () => true,
     sessionOf: (client) => sessions[client],
     tell: (connection, message) => told.push([connection, message]),
     news: (topics) => told.push([...topics]),
@@ -57,6 +58,7 @@ test('many notices do not look through all clients each', () => {
     {
       messages: createKernelStateMachine().messages,
       clients: () => many((i) => [`${i}` as ClientId, i] as const),
+      mayReceive: () => true,
       sessionOf: (client) => {
         looked += 1;
         return Number(client);

@@ -54,6 +54,8 @@ export interface NotifyClient {
 /** An unsolicited notice to one session, sent by the node that it is connected to. Skipped on replay. */
 export interface SendMessage {
   readonly type: 'SendMessage';
+  /** The tenant that the notice is about. Clients of several tenants can share a session number. */
+  readonly tenantId?: number;
   readonly session: number;
   readonly position: number;
   /** A machine-readable code. */

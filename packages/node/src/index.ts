@@ -23,3 +23,6 @@ export { type RunOptions, runNode } from './run-node.ts';
 export { StartError } from './start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
 export { version } from './version.ts';
+export { decodeTextFile } from './platform/text-file.ts';
+export { clusterUri } from './security/certificates.ts';
+export { checkSecurityFiles } from './security/node-security.ts';

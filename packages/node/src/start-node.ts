@@ -33,6 +33,9 @@ import {
   memberAddresses,
   type NodeUrls,
 } from './network/node-addresses.ts';
+import { type AdminAccess, adminAccess } from './admin/admin-access.ts';
+import { unauthenticatedMax } from './network/socket-limits.ts';
+import { loadSecurityFiles, NodeSecurity, type SecurityFiles } from './security/node-security.ts';
 import { expire } from './platform/expire.ts';
 
 /** Options for {@link startNode}. */
@@ -79,8 +82,9 @@ export interface RunningNode {
  * that names the fix.
  */
 export async function startNode(options: StartOptions): Promise<RunningNode> {
+  const securityFiles = loadSecurityFiles(options.config);
   const directory = await openDataDirectory(options.config.dataDir);
-  const node = new Node(options, directory);
+  const node = new Node(options, directory, securityFiles);
   try {
     await node.listen();
   } catch (error) {
@@ -105,6 +109,8 @@ class Node {
   private readonly descriptors: DescriptorPlan;
   private readonly identity: ClusterIdentity;
   private readonly actions: AdminActions;
+  private readonly security: NodeSecurity;
+  private readonly authorize: AdminAccess;
   private readonly peers: PeerNetwork;
   private readonly clients: ClientNetwork;
   private readonly admin: AdminHttp;
@@ -117,7 +123,7 @@ class Node {
   private fatal: Error | null = null;
   private stopping: Promise<void> | undefined;
 
-  constructor({ config, pages, journal }: StartOptions, directory: DataDirectory) {
+  constructor({ config, pages, journal }: StartOptions, directory: DataDirectory, securityFiles: SecurityFiles) {
     this.config = config;
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
@@ -134,6 +140,8 @@ class Node {
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.wipedPeerCheck = new WipedPeerCheck(config.dataDir, this.journal, config.replicas.length);
     this.descriptors = planDescriptors(config.clientsMax);
+    this.security = new NodeSecurity(config, securityFiles, this.journal, this.metrics);
+    this.authorize = adminAccess(this.security.authenticator, () => this.host);
     this.peers = this.makePeers(random);
     const access = originCheckOf(config, () => this.members());
     this.clients = this.makeClients(access);
@@ -153,6 +161,8 @@ class Node {
     this.metrics.watchHealth(() => this.host.statusRow(), this.heap);
     this.admin = new AdminHttp({
       access,
+      tls: this.security.tls,
+      authorize: this.authorize,
       pages: pages ?? { '/': '<!doctype html><title>Kimberlite</title><p>This node was started without a dashboard.' },
       registry: this.metrics.registry,
       status: () => this.host.statusRow(),
@@ -173,6 +183,7 @@ class Node {
   }
 
   async abandon(): Promise<void> {
+    this.security.close();
     await Promise.all([this.admin.stop(), this.clients.stop(), this.peers.close()]);
     await this.directory.close();
   }
@@ -220,6 +231,7 @@ class Node {
       this.journal.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
     this.timers.close();
     this.heap.close();
+    this.security.close();
     const closed = Promise.all([this.clients.stop(), this.peers.close(), this.admin.stop()]);
     await Promise.race([closed, expire(closeMaxMs)]);
     await this.wipedPeerCheck.close();
@@ -273,6 +285,7 @@ class Node {
         heard: (other, their) => this.wipedPeerCheck.heard(other, their),
       },
       secret: peerSecret,
+      tls: this.security.tls,
       codec: this.codec,
       queueBytesMax: peerQueueBytes,
       budget: new SocketBudget('peer', this.descriptors.sockets.peer, this.journal),
@@ -289,13 +302,18 @@ class Node {
 
   private makeClients(access: OriginCheck): ClientNetwork {
     const { clusterId, replica, clientsMax, clientQueueBytes, clientQueueBytesTotal } = this.config;
+    const { tls, authenticator } = this.security;
+    const handshakingMax = authenticator.isRequired ? unauthenticatedMax : undefined;
     return new ClientNetwork({
       access,
+      tls,
+      authenticator,
+      authorize: this.authorize,
       codec: this.codec,
       replica,
       connectionsMax: clientsMax,
       descriptorsMax: this.descriptors.clients,
-      budget: new SocketBudget('client', this.descriptors.sockets.client, this.journal),
+      budget: new SocketBudget('client', this.descriptors.sockets.client, this.journal, handshakingMax),
       forwarding: this.peers.forwarding,
       isPrimary: () => this.host.status()?.role === 'primary',
       allowsActions: allowsClientPortActions(this.config),
@@ -304,6 +322,7 @@ class Node {
       queueBytesTotalMax: clientQueueBytesTotal,
       congested: () => this.timers.fireIfDue('heartbeat'),
       opened: (connection) => this.host.clientOpened(connection),
+      authenticated: (connection, credentials) => this.host.access.authenticated(connection, credentials),
       receive: (connection, frame) => this.host.receiveClient(connection, frame),
       closed: (connection) => this.host.clientClosed(connection),
       journal: this.journal,
@@ -348,6 +367,7 @@ class Node {
       },
       members: () => this.members(),
       connections: () => this.connections(),
+      warnings: () => this.security.warnings(),
       describe: () => ({ ...this.urls(), dataDir, pid: process.pid, version }),
     };
   }

@@ -59,6 +59,7 @@ async function admin(changes: Partial<AdminOptions> = {}) {
   const metrics = quietMetrics();
   metrics.watchReplica(() => ({ ...row, applied: 8, hasUnfinishedWork: true }));
   const http = new AdminHttp({
+    authorize: async () => null,
     budget: new SocketBudget('admin', 256, new RecordingJournal()),
     access: new OriginCheck({ hosts: ['db-1.example.com'], origins: () => ['http://db-0.example.com:7021'] }),
     pages: { '/': '<!doctype html><title>page</title>' },
@@ -250,6 +251,7 @@ it.each([
 it('a busy port is named with its key and the fix', async () => {
   const port = await admin();
   const second = new AdminHttp({
+    authorize: async () => null,
     budget: new SocketBudget('admin', 256, new RecordingJournal()),
     access: new OriginCheck({ hosts: [], origins: () => [] }),
     pages: {},

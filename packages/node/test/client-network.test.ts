@@ -9,6 +9,7 @@ import { ClientLink } from '../src/network/client/client-link.ts';
 import { requestAction } from '../src/admin/action-socket.ts';
 import { ClientNetwork, type ClientNetworkOptions } from '../src/network/client/client-network.ts';
 import { clientsPerTurn, handshakeTimeoutMs, idleConnectionsMax } from '../src/network/socket-limits.ts';
+import { Authenticator } from '../src/security/authenticator.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal, sample } from './records.ts';
@@ -31,6 +32,7 @@ async function server(bounds: Bounds = {}) {
   const network = new ClientNetwork({
     access: new OriginCheck({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
     codec,
+    authenticator: new Authenticator({ verifier: null, isRequired: false, journal, metrics }),
     replica: replicaId(0),
     connectionsMax: 10,
     descriptorsMax: Number.POSITIVE_INFINITY,

@@ -58,6 +58,8 @@ export type RefusalReason =
   | 'disk-full'
   /** Some commands of the request would exhaust a replica's heap. Since protocol version 2. */
   | 'heap-full'
+  /** The caller's token does not allow it. Since protocol version 2. */
+  | 'denied'
   | 'invalid';
 
 export interface Refusal {
@@ -68,6 +70,8 @@ export interface Refusal {
   readonly primary: ReplicaId;
   /** What was wrong, for reasons `invalid` and `heap-full`. */
   readonly message?: string;
+  /** For reason `denied`: the indexes of the request's commands that `message` applies to. */
+  readonly denied?: readonly number[];
   /** For reason `heap-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
   readonly heap?: {
     readonly commands: readonly number[];

@@ -29,7 +29,7 @@ export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './syste
 export * from './durable-state.ts';
 export type * from './effect.ts';
 export type * from './event.ts';
-export { intakeProblem, isNewRequest, type RequestId, requestStage } from './intake-status.ts';
+export { intakeProblem, isApplyingInherited, isNewRequest, type RequestId, requestStage } from './intake-status.ts';
 export type * from './message.ts';
 export { type Quorums, quorumsOf } from './quorum.ts';
 export { createReplay, type Foundation, type Replay, type ReplayOptions, type Restoring } from './replay.ts';

@@ -23,6 +23,9 @@ export function isNewRequest<S>(r: Replica<S>, request: ClientRequest): boolean 
   return sessionRow(sessionFacts(r, request, { inFlight, queueFull: false })).primary === 'admit';
 }
 
+/** Whether this replica is a new primary whose state may lack ops that an earlier primary acknowledged. */
+export const isApplyingInherited = <S>(r: Replica<S>): boolean => r.serving && r.applied < r.inherited;
+
 /** Why the primary prepares no client request now, for operators; null if it does. */
 export function intakeProblem<S>(r: Replica<S>): string | null {
   const reason = whyNotServing(r);

@@ -35,3 +35,5 @@ export { parseJson, toBase64, toJson } from './encoding/json.ts';
 export { decodeOutcomes, encodeOutcomes } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
 export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
+export type { AccessPolicy, Denial } from './access/access-policy.ts';
+export { clusterDenial, mayReceiveNotice } from './access/rules.ts';

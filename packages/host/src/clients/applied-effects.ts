@@ -9,6 +9,7 @@ export interface AppliedEffectsOptions {
   readonly clients: () => Iterable<readonly [ClientId, ConnectionId]>;
   /** The session that the client has now; undefined: none. */
   readonly sessionOf: (client: ClientId) => number | undefined;
+  readonly mayReceive: (connection: ConnectionId, tenantId: number | undefined) => boolean;
   readonly tell: (connection: ConnectionId, message: ServerMessage) => void;
   readonly news: (topics: ReadonlySet<string>) => void;
   /** What is not about clients. */
@@ -31,8 +32,9 @@ function tellClients(effects: readonly unknown[], options: AppliedEffectsOptions
   if (notices.length === 0) return;
   // Looked up once: an op may have thousands of notices, and there may be thousands of clients.
   const connections = connectionsBySession(options);
-  for (const { session, position, notice, message } of notices) {
+  for (const { session, tenantId, position, notice, message } of notices) {
     for (const connection of connections.get(session) ?? []) {
+      if (!options.mayReceive(connection, tenantId)) continue;
       options.tell(connection, { type: 'notice', position, notice, message });
     }
   }

@@ -1,4 +1,5 @@
 import {
+  type Caller,
   type ClientId,
   commonVersion,
   describeVersions,
@@ -12,6 +13,7 @@ import {
   type ClientReply,
   type ClientRequest,
   type Event,
+  type Refusal,
   type Replica,
   settledView,
   trustedState,
@@ -24,6 +26,7 @@ import type {
   StatusRow,
   WireErrorCode,
 } from '@kimberlite/wire';
+import { type AccessGuard, revokedMessage } from './access-guard.ts';
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
 import { Connections } from './connections.ts';
 import type { HostOptions } from '../host-options.ts';
@@ -47,7 +50,15 @@ function errorCodeOf(code: WireErrorCode): ConnectionErrorCode {
   return code === 'version' ? 'wrong-version' : 'bad-frame';
 }
 
+type RefusalCause = Omit<Refusal, 'view' | 'primary'>;
+
+interface Arrival {
+  readonly request: ClientRequest;
+  readonly caller: Caller | undefined;
+}
+
 export interface ClientIntakeOptions<State> {
+  readonly access: AccessGuard<State>;
   readonly host: HostOptions<State>;
   /** Undefined until it has booted. */
   readonly replica: () => Replica<State> | undefined;
@@ -63,17 +74,19 @@ export class ClientIntake<State> {
   readonly watches: Watches<State>;
   private readonly own: ClientIntakeOptions<State>;
   private readonly options: HostOptions<State>;
+  private readonly access: AccessGuard<State>;
   private readonly ports: Ports;
   private readonly connections: Connections;
   private readonly effects: AppliedEffectsOptions;
   private turnPending = false;
-  private arrived: ClientRequest[] = [];
+  private arrived: Arrival[] = [];
   private asked: ClientQuery[] = [];
 
   constructor(options: ClientIntakeOptions<State>) {
     const { host, replica } = options;
     this.own = options;
     this.options = host;
+    this.access = options.access;
     this.ports = host.ports;
     this.connections = new Connections(host.answerBytesMax);
     this.watches = new Watches({
@@ -92,6 +105,7 @@ export class ClientIntake<State> {
       messages: host.stateMachine.messages,
       clients: () => this.connections.clients(),
       sessionOf: (client) => replica()?.sessions.get(client)?.session,
+      mayReceive: (connection, tenantId) => this.access.mayReceiveNotice(connection, tenantId),
       tell: (connection, message) => this.tell(connection, message),
       news: (topics) => this.watches.news(topics),
       shell: host.ports.applied,
@@ -101,6 +115,7 @@ export class ClientIntake<State> {
   /** An op was applied, with these effects. */
   applied(applied: AppliedOp): void {
     runAppliedEffects(applied, this.effects);
+    if (this.access.hasUncheckedRevocations) this.scheduleTurn();
   }
 
   private get replica(): Replica<State> | undefined {
@@ -114,6 +129,7 @@ export class ClientIntake<State> {
   close(connection: ConnectionId): void {
     this.connections.close(connection);
     this.watches.leave(connection);
+    this.access.close(connection);
   }
 
   receive(connection: ConnectionId, frame: Uint8Array): void {
@@ -135,11 +151,13 @@ export class ClientIntake<State> {
     if (client === null) {
       return this.hangUp(connection, 'not-greeted', 'the first message of a connection must be a hello');
     }
+    const refusal = this.check(connection, message);
+    if (refusal !== null) return this.refuse(connection, message, refusal);
     switch (message.type) {
       case 'request':
-        return this.onRequest(connection, requestOf(client, message.request));
+        this.arrived.push({ request: requestOf(client, message.request), caller: this.access.callerOf(connection) });
+        return this.scheduleTurn();
       case 'query':
-        if (this.replica === undefined) return this.refuseEarly(connection, { query: message.query.query });
         this.asked.push(queryOf(client, message.query));
         return this.scheduleTurn();
       case 'watch':
@@ -149,7 +167,10 @@ export class ClientIntake<State> {
       case 'unwatch':
         return this.watches.close(connection, message.watch);
       case 'status':
-        return this.tell(connection, { type: 'status', row: this.own.statusRow() });
+        return this.tell(connection, {
+          type: 'status',
+          row: this.access.visibleStatus(connection, this.own.statusRow()),
+        });
       default:
         unreachable(message);
     }
@@ -170,7 +191,9 @@ export class ClientIntake<State> {
       const message = `this node belongs to cluster ${cluster}, not ${hello.cluster}; check the endpoints`;
       return this.hangUp(connection, 'wrong-cluster', message);
     }
-    this.connections.greet(connection, hello.client, version);
+    const caller = this.access.callerOf(connection);
+    if (caller && this.access.isRevoked(caller)) return this.hangUp(connection, 'unauthenticated', revokedMessage);
+    this.connections.greet(connection, this.access.ownClientId(connection, hello.client), version);
     this.tell(connection, {
       type: 'welcome',
       protocolVersion: version,
@@ -181,37 +204,54 @@ export class ClientIntake<State> {
     });
   }
 
-  /** The only validation of a command: what passes here is taken as it is by every replica. */
-  private onRequest(connection: ConnectionId, request: ClientRequest): void {
-    const { session, number } = request;
-    if (this.replica === undefined) return this.refuseEarly(connection, { session, number });
-    if (number > 0) {
-      const problem = this.checkRequest(request);
-      if (problem !== null) {
-        const refusal = { reason: 'invalid', retryAfterMs: 0, ...this.whereTo(), message: problem } as const;
-        return this.tell(connection, { type: 'reply', reply: { type: 'refused', session, number, refusal } });
-      }
+  /** Validates and authorizes a message. Every replica takes a command that passes here as it is. */
+  private check(connection: ConnectionId, message: ClientMessage): RefusalCause | null {
+    if (this.replica === undefined && (message.type === 'request' || message.type === 'query')) {
+      return { reason: 'recovering', retryAfterMs: 50 };
     }
-    this.arrived.push(request);
-    this.scheduleTurn();
+    const problem =
+      message.type === 'request' && message.request.number > 0 ? this.checkRequest(message.request) : null;
+    if (problem !== null) return { reason: 'invalid', retryAfterMs: 0, message: problem };
+    const denial = this.access.authorize(connection, message);
+    if (denial === null) return null;
+    const { commands: denied } = denial;
+    return { reason: 'denied', retryAfterMs: 0, message: denial.message, ...(denied && { denied }) };
   }
 
-  private checkRequest(request: ClientRequest): string | null {
+  private checkRequest(request: Omit<ClientRequest, 'client'>): string | null {
     if (this.options.hasher(request.body) !== request.checksum) return 'the checksum does not match the request body';
     const checked = this.options.stateMachine.admit(request.body, request.checksum);
     return checked.ok ? null : checked.error.message;
   }
 
-  private refuseEarly(
-    connection: ConnectionId,
-    what: { query: number } | { session: ClientRequest['session']; number: ClientRequest['number'] },
-  ): void {
-    const refusal = { reason: 'recovering', retryAfterMs: 50, ...this.whereTo() } as const;
-    const reply =
-      'query' in what
-        ? ({ type: 'query-refused', query: what.query, refusal } as const)
-        : ({ type: 'refused', ...what, refusal } as const);
-    this.tell(connection, { type: 'reply', reply });
+  private refuse(connection: ConnectionId, message: ClientMessage, cause: RefusalCause): void {
+    const { reason, retryAfterMs, ...details } = cause;
+    const refusal = { reason, retryAfterMs, ...this.whereTo(), ...details };
+    const { message: text = reason } = details;
+    if (message.type === 'request') {
+      const { session, number } = message.request;
+      this.tell(connection, { type: 'reply', reply: { type: 'refused', session, number, refusal } });
+    } else if (message.type === 'query') {
+      this.tell(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
+    } else if (message.type === 'watch') {
+      this.tell(connection, {
+        type: 'watch-ended',
+        watch: message.watch,
+        reason: 'denied',
+        oldest: null,
+        message: text,
+      });
+    } else this.hangUp(connection, 'bad-frame', text);
+  }
+
+  /** A revocation can commit, or this replica can become the primary, between a request's arrival and the end of the turn. */
+  private isStillAuthorized({ request, caller }: Arrival): boolean {
+    if (caller === undefined) return true;
+    if (!this.access.mayMissRevocations) return !this.access.isRevoked(caller);
+    const { client, session, number } = request;
+    const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.whereTo() } as const;
+    this.reply(client, { type: 'refused', session, number, refusal });
+    return false;
   }
 
   /** Where a client should go, as far as this replica knows: itself, before it has booted. */
@@ -274,7 +314,7 @@ export class ClientIntake<State> {
   endTurn(): void {
     this.turnPending = false;
     if (this.arrived.length > 0) {
-      const requests = this.arrived;
+      const requests = this.arrived.filter((arrival) => this.isStillAuthorized(arrival)).map(({ request }) => request);
       this.arrived = [];
       this.own.post({ type: 'client-requests', requests });
     }
@@ -283,6 +323,8 @@ export class ClientIntake<State> {
       this.asked = [];
       this.own.post({ type: 'client-queries', queries });
     }
+    // Before anything is sent, so that a token never sees data that committed after its revocation.
+    for (const connection of this.access.newlyRevoked()) this.hangUp(connection, 'unauthenticated', revokedMessage);
     this.watches.turn();
     const failed: ConnectionId[] = [];
     this.connections.flush((connection, messages, version) => {

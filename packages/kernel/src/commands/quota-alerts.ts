@@ -61,15 +61,15 @@ export function alertOfWork(draft: Draft, tenantId: number, work: () => void): v
 /** `session`: of the client that is told; 0: none. */
 function compare(draft: Draft, tenant: TenantState, session: number): void {
   const { tenantId, usedBytes, quotaBytes, rows, quotaRows, tables, quotaTables } = tenant;
-  const tell = (use: string): void => emitQuotaAlert(draft, session, `tenant ${tenantId} uses ${use}`);
+  const tell = (use: string): void => emitQuotaAlert(draft, session, tenantId, `tenant ${tenantId} uses ${use}`);
   if (passes(before.usedBytes, usedBytes, quotaBytes)) tell(`${usedBytes} of its ${quotaBytes} bytes`);
   if (passes(before.rows, rows, quotaRows)) tell(`${rows} of its ${quotaRows} rows`);
   if (passes(before.tables, tables, quotaTables)) tell(`${tables} of its ${quotaTables} tables`);
 }
 
 /** Those who run the cluster, and the client that came so far: it can do something about it. */
-export function emitQuotaAlert(draft: Draft, session: number, message: string): void {
+export function emitQuotaAlert(draft: Draft, session: number, tenantId: number, message: string): void {
   const { position } = draft;
   draft.emit({ type: 'TriggerAlert', alert: 'QuotaNearlyUsed', message });
-  if (session > 0) draft.emit({ type: 'SendMessage', session, position, notice: 'QuotaNearlyUsed', message });
+  if (session > 0) draft.emit({ type: 'SendMessage', tenantId, session, position, notice: 'QuotaNearlyUsed', message });
 }

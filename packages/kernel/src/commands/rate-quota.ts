@@ -55,5 +55,10 @@ export function countCommand(draft: Draft, command: LoggedCommand): void {
   assert(bytes === bytesNow, 'updating the rate counter does not change the size of the tenant');
   if (!isNews) return;
   const of = `${commands} of its ${rate.commandsPerSecond} commands per second`;
-  emitQuotaAlert(draft, draft.session, `tenant ${tenant.tenantId} has used ${of} (reported at most once a minute)`);
+  emitQuotaAlert(
+    draft,
+    draft.session,
+    tenant.tenantId,
+    `tenant ${tenant.tenantId} has used ${of} (reported at most once a minute)`,
+  );
 }

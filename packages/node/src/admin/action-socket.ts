@@ -1,7 +1,7 @@
 import { replicaUrl } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
 import { type ActionAnswer, actionHeader } from './admin-actions.ts';
-import { dialOptions } from '../network/socket-limits.ts';
+import { closeGraceMs, dialOptions, handshakeTimeoutMs } from '../network/socket-limits.ts';
 
 // Operator actions over the client port: one text message with the admin route, one JSON answer. A WebSocket passes the
 // same balancers and tunnels as a client, and a dial that fails is known to have changed nothing.
@@ -15,7 +15,12 @@ export type Act = (route: string, cluster: unknown) => Promise<ActionAnswer | nu
 export const actionTimeoutMs = 15_000;
 
 export function serveAction(socket: WebSocket, cluster: unknown, act: Act): void {
-  const deadline = setTimeout(() => socket.terminate(), actionTimeoutMs).unref();
+  let deadline: NodeJS.Timeout | undefined;
+  const endWithin = (ms: number): void => {
+    clearTimeout(deadline);
+    deadline = setTimeout(() => socket.terminate(), ms).unref();
+  };
+  endWithin(2 * handshakeTimeoutMs);
   const reply = (answer: ActionAnswer | null): void => {
     socket.send(
       JSON.stringify(
@@ -27,10 +32,12 @@ export function serveAction(socket: WebSocket, cluster: unknown, act: Act): void
       ),
     );
     socket.close(1000);
+    endWithin(closeGraceMs);
   };
   socket.on('error', () => socket.terminate());
   socket.once('close', () => clearTimeout(deadline));
   socket.once('message', (route: Buffer) => {
+    endWithin(actionTimeoutMs);
     act(route.toString(), cluster).then(reply, (error: unknown) => reply({ ok: false, reason: String(error) }));
   });
 }
@@ -42,6 +49,9 @@ export interface ActionRequest {
   readonly replica: number;
   /** A route of the admin port, such as `/transfer`. */
   readonly route: string;
+  readonly token?: string | undefined;
+  /** The CAs to trust for a `wss://` endpoint, as PEM text. @default Node's own */
+  readonly ca?: string | undefined;
 }
 
 export type ActionResult =
@@ -50,9 +60,10 @@ export type ActionResult =
   | { readonly type: 'not-delivered' | 'unknown'; readonly reason: string };
 
 /** Asks one replica to run an action. Never rejects. */
-export function requestAction({ endpoint, cluster, replica, route }: ActionRequest): Promise<ActionResult> {
+export function requestAction({ endpoint, cluster, replica, route, token, ca }: ActionRequest): Promise<ActionResult> {
   return new Promise((resolve) => {
-    const options = { ...dialOptions, handshakeTimeout: actionTimeoutMs, headers: { [actionHeader]: cluster } };
+    const headers = { [actionHeader]: cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
+    const options = { ...dialOptions, handshakeTimeout: actionTimeoutMs, headers, ca };
     const socket = new WebSocket(replicaUrl(endpoint, replica, actionPath), options);
     let failure: 'not-delivered' | 'unknown' = 'not-delivered';
     let deadline: NodeJS.Timeout | undefined;

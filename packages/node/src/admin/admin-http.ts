@@ -1,8 +1,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Role } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { Address } from '../network/address.ts';
+import type { NodeTls } from '../security/node-tls.ts';
+import { type AdminAccess, httpStatusOf } from './admin-access.ts';
 import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
 import { listenOn } from '../network/listen.ts';
@@ -14,6 +17,8 @@ export type Pages = Readonly<Record<string, string>>;
 
 export interface AdminOptions {
   readonly access: OriginCheck;
+  readonly tls: NodeTls | undefined;
+  readonly authorize: AdminAccess;
   readonly budget: SocketBudget;
   readonly pages: Pages;
   readonly registry: Registry;
@@ -28,6 +33,9 @@ export interface AdminOptions {
   /** How long a connection may move nothing. Default: longer than any action takes. */
   readonly idleMaxMs?: number;
 }
+
+/** Served without a token, like the static pages. They show no tenant's data. Every other path needs one. */
+const openPaths: readonly string[] = ['/livez', '/readyz', '/startupz', '/metrics'];
 
 const requestTimeoutMs = 5000;
 const idleMaxDefaultMs = 30_000;
@@ -46,13 +54,13 @@ export class AdminHttp {
         connectionsCheckingInterval: livenessTickMs,
       },
       (request, response) => {
-        options.budget.established(request.socket);
         this.answer(request, response).catch((error: unknown) => {
           if (!response.headersSent) reply(response, 500, 'text/plain', `${String(error)}\n`);
           else response.destroy();
         });
       },
     );
+    options.tls?.protect(this.server, 'admin', options.budget);
     options.budget.guard(this.server);
     // An answer that nobody reads has no other end, and enough of them would keep the health checks out.
     this.server.setTimeout(options.idleMaxMs ?? idleMaxDefaultMs);
@@ -80,11 +88,16 @@ export class AdminHttp {
     response.setHeader('vary', 'Origin');
     if (origin !== undefined) {
       // Its own page names this very address as its origin where a browser sends one at all.
-      if (!access.originAllowed(origin) && origin !== `http://${host ?? ''}`) {
+      if (!access.originAllowed(origin) && origin.replace(/^https?:\/\//, '') !== host) {
         const why = `origin ${origin} is not allowed; add it to allowedOrigins if you trust it\n`;
         return reply(response, 403, 'text/plain', why);
       }
       response.setHeader('access-control-allow-origin', origin);
+      // A dashboard sends its token to the other nodes. The action header stays forbidden to web pages.
+      if (request.method === 'OPTIONS' && request.headers['access-control-request-headers'] === 'authorization') {
+        const allowed = { 'access-control-allow-headers': 'authorization', 'access-control-max-age': '600' };
+        return void response.writeHead(204, allowed).end();
+      }
     }
     if (request.method === 'POST' && request.headers[actionHeader] !== undefined) return this.act(request, response);
     if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -97,11 +110,26 @@ export class AdminHttp {
       );
     }
     const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
-    return this.route(path, response);
+    const isOpen = openPaths.includes(path) || Object.hasOwn(this.options.pages, path);
+    if (isOpen || (await this.admits(request, response, 'read'))) return this.route(path, response);
+  }
+
+  /** Sends the refusal if not. Only an admitted caller's connection is safe from being displaced by newer ones. */
+  private async admits(request: IncomingMessage, response: ServerResponse, role: Role): Promise<boolean> {
+    const refusal = await this.options.authorize(request, request.url ?? '/', role);
+    if (refusal === null) {
+      this.options.budget.established(request.socket);
+      return true;
+    }
+    if (refusal.code === 'Unauthenticated') response.setHeader('www-authenticate', 'Bearer');
+    response.setHeader('connection', 'close');
+    reply(response, httpStatusOf[refusal.code], 'application/json', `${JSON.stringify(refusal)}\n`);
+    return false;
   }
 
   /** The command line's `member`, `recover` and `transfer`. The body is not read. */
   private async act(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (!(await this.admits(request, response, 'admin'))) return;
     const cluster = { meant: request.headers[actionHeader], own: this.options.status().cluster };
     const answer = await runAction(this.options.actions, request.url ?? '/', cluster);
     if (answer === null) {

@@ -113,6 +113,18 @@ export class NodeMetrics implements Metrics {
     for (const name of Object.keys(replicaHelp)) gauge(name, 0);
   }
 
+  /** Adds a gauge that is read at each scrape. */
+  watchGauge(name: string, read: () => number): void {
+    new Gauge({
+      name: `kimberlite_${name}`,
+      help: explain(name),
+      registers: [this.registry],
+      collect() {
+        this.set(read());
+      },
+    });
+  }
+
   /** Reads quorum contact, lag, warnings and the heap at each scrape. */
   watchHealth(read: () => StatusRow, heap: { readonly limitBytes: number; readonly liveBytes: number }): void {
     const { gauge } = this;
@@ -167,7 +179,14 @@ export class NodeMetrics implements Metrics {
 }
 
 /** There before anything is counted: without the second, a difference to it is nothing, and an alert on that never fires. */
-const fromZero = ['damage_found_total', 'damage_repaired_total', 'divergences_total'] as const;
+const fromZero = [
+  'damage_found_total',
+  'damage_repaired_total',
+  'divergences_total',
+  'access_denied_total',
+  'authentication_failures_total',
+  'anonymous_logins_total',
+] as const;
 
 const replicaHelp: Readonly<Record<string, string>> = {
   replica_up: '1 once the log is open and the replica runs',
@@ -198,6 +217,11 @@ const healthHelp: Readonly<Record<string, string>> = {
 
 const otherHelp: Readonly<Record<string, string>> = {
   ...healthHelp,
+  access_denied_total: 'operations refused because the token does not allow them or is revoked',
+  authentication_failures_total: 'connections and admin requests with a missing, invalid or expired token',
+  anonymous_logins_total: 'connections and admin requests accepted without a token',
+  tls_certificate_expiry_timestamp_seconds:
+    'when the first certificate in use expires, including its CA; absent without TLS',
   heap_refusals_total: 'requests refused because a replica would run out of heap',
   clock_jump_seconds: 'how far an ignored jump has put the wall clock ahead of log time; otherwise 0',
   log_time_ahead_seconds: 'how far log time is ahead of the wall clock, if by more than a minute; otherwise 0',

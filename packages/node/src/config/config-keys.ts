@@ -44,9 +44,34 @@ export const configKeys = [
   {
     key: 'clientPortActions',
     kind: 'text',
-    about: 'allow or deny operator actions on the client port (default allow; deny if only `admin` is on loopback)',
+    about:
+      'allow or deny operator actions on the client port (default allow; without required tokens, deny if only `admin` is on loopback)',
   },
   { key: 'peerSecret', kind: 'text', about: 'shared secret that authenticates replicas to each other' },
+  { key: 'tlsCert', kind: 'text', about: 'PEM file with the certificate of this node; turns TLS on' },
+  { key: 'tlsKey', kind: 'text', about: 'PEM file with the private key of `tlsCert`' },
+  { key: 'tlsCa', kind: 'text', about: 'PEM file with the CAs that issue peer certificates' },
+  { key: 'tlsPeerCert', kind: 'text', about: 'separate certificate for peer connections (default `tlsCert`)' },
+  { key: 'tlsPeerKey', kind: 'text', about: 'PEM file with the private key of `tlsPeerCert`' },
+  {
+    key: 'tlsPeerName',
+    kind: 'text',
+    about: 'DNS or URI name required in peer certificates (default urn:kimberlite:cluster:<clusterId>)',
+  },
+  { key: 'tlsMode', kind: 'text', about: 'require, or allow and then prefer while migrating to TLS (default require)' },
+  { key: 'authKeys', kind: 'text', about: 'PEM file with the public keys that verify tokens; turns authentication on' },
+  {
+    key: 'authJwksUrl',
+    kind: 'text',
+    about: 'https:// URL of the key set of an identity provider; turns authentication on',
+  },
+  { key: 'authIssuer', kind: 'text', about: 'issuer of the tokens that `authJwksUrl` verifies' },
+  { key: 'authAudience', kind: 'text', about: 'audience that tokens must name, unless they name the cluster id' },
+  {
+    key: 'authMode',
+    kind: 'text',
+    about: 'require, or allow while migrating: callers without a token keep full access (default require)',
+  },
   { key: 'logLevel', kind: 'text', about: 'debug, info, warn or error (default info)' },
   { key: 'peerQueueBytes', kind: 'number', about: 'bytes queued for one peer before messages to it are dropped' },
   {
@@ -74,6 +99,17 @@ export const configKeys = [
 ] as const satisfies readonly ConfigKey[];
 
 export type ConfigKeyName = (typeof configKeys)[number]['key'];
+
+/** Keys that hold a path. In a configuration file, a relative one is relative to that file. */
+export const pathKeys: readonly ConfigKeyName[] = [
+  'dataDir',
+  'tlsCert',
+  'tlsKey',
+  'tlsCa',
+  'tlsPeerCert',
+  'tlsPeerKey',
+  'authKeys',
+];
 
 const isUpper = /[A-Z]/g;
 

@@ -2,6 +2,7 @@ import { replicasMax } from '@kimberlite/base';
 import { type Address, formatAddress, isLoopback, isWildcard } from '../network/address.ts';
 import type { NodeConfig } from './config.ts';
 import type { ConfigProblem } from './config-problem.ts';
+import { exposures, securityErrors, tlsModeOf } from './security-config.ts';
 
 // What must hold between keys, each of which is fine by itself.
 
@@ -20,6 +21,8 @@ export function checkRelations(config: NodeConfig): readonly ConfigProblem[] {
     ...checkPorts(config),
     ...checkExposure(config),
     ...checkQueues(config),
+    ...securityErrors(config),
+    ...exposures(config).values(),
   ];
 }
 
@@ -114,7 +117,7 @@ function checkPorts({ client, peer, admin, replicas, replica }: NodeConfig): rea
 function checkExposure(config: NodeConfig): readonly ConfigProblem[] {
   const problems: ConfigProblem[] = [];
   const { peer, peerSecret, client, admin, advertisedClient, advertisedAdmin, replicas } = config;
-  if (!isLoopback(peer.host) && peerSecret === null && replicas.length > 1) {
+  if (!isLoopback(peer.host) && peerSecret === null && tlsModeOf(config) !== 'require' && replicas.length > 1) {
     const fix = 'Set the same `peerSecret` on all nodes, or keep that port inside a private network.';
     problems.push(warning('peerSecret', 'is not set although the peer port is open to the network', fix));
   }

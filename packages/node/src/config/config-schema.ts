@@ -1,9 +1,10 @@
 import { isIPv6 } from 'node:net';
 import { homedir } from 'node:os';
+import { resolve } from 'node:path';
 import { type ClusterId, clusterId, frameBytesMax, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
 import { z } from 'zod';
 import { type Address, parseAddress } from '../network/address.ts';
-import type { LogLevel } from './config.ts';
+import { authModes, tlsModes } from './security-config.ts';
 
 // Values arrive as text from every source, so one schema serves file, environment and flags. Each message is half a
 // sentence that follows the key's name, and each problem carries its fix.
@@ -81,11 +82,11 @@ const address = parsedText<Address>((value, refuse) => {
 const list = <T extends z.ZodType>(item: T, what: string) =>
   z.array(item, { error: (issue) => missing(issue.input, `must be a list of ${what}`) });
 
-const url = (schemes: readonly string[], example: string) =>
+const url = (schemes: readonly string[], example: string, trailingSlash: 'keep' | 'drop' = 'drop') =>
   parsedText<string>((value, refuse) => {
     const parsed = URL.canParse(value) ? new URL(value) : undefined;
     if (parsed !== undefined && schemes.includes(parsed.protocol) && parsed.username === '' && parsed.hash === '')
-      return value.replace(/\/+$/, '');
+      return trailingSlash === 'keep' ? value : value.replace(/\/+$/, '');
     return refuse(`is not a valid ${schemes.join(' or ')} URL (${quote(value)})`, `Use a URL such as ${example}.`);
   });
 
@@ -118,15 +119,20 @@ const secret = parsedText<string>((value, refuse) =>
       ),
 );
 
-const levels: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
-const level = parsedText<LogLevel>(
-  (value, refuse) =>
-    levels.find((known) => known === value) ??
-    refuse(`is unknown (${quote(value)})`, `Use one of ${levels.join(', ')}.`),
-);
+const oneOf = <const T extends string>(choices: readonly T[]) =>
+  parsedText<T>(
+    (value, refuse) =>
+      choices.find((known) => known === value) ??
+      refuse(`is unknown (${quote(value)})`, `Use one of ${choices.join(', ')}.`),
+  );
 
-const permission = parsedText<'allow' | 'deny'>((value, refuse) =>
-  value === 'allow' || value === 'deny' ? value : refuse(`is unknown (${quote(value)})`, 'Use allow or deny.'),
+const name = parsedText<string>((value, refuse) => value || refuse('is empty', 'Give it a value, or remove it.'));
+
+/** The value is never quoted: a private key may have been pasted in place of its path. */
+const file = parsedText<string>((value, refuse) =>
+  /^$|^~\/|-----BEGIN|[\0\n]/.test(value)
+    ? refuse('is not a path', 'Give the path of a PEM file, without a leading ~.')
+    : resolve(value),
 );
 
 const dataDir = parsedText<string>((value, refuse) => {
@@ -160,9 +166,21 @@ export const configSchema = z.strictObject({
   advertisedAdmin: url(['http:', 'https:'], '"http://db-0.example.com:7021"').optional(),
   allowedOrigins: list(origin, 'origins').optional(),
   allowedHosts: list(allowedHost, 'host names').optional(),
-  clientPortActions: permission.optional(),
+  clientPortActions: oneOf(['allow', 'deny']).optional(),
   peerSecret: secret.optional(),
-  logLevel: level.optional(),
+  tlsCert: file.optional(),
+  tlsKey: file.optional(),
+  tlsCa: file.optional(),
+  tlsPeerCert: file.optional(),
+  tlsPeerKey: file.optional(),
+  tlsPeerName: name.optional(),
+  tlsMode: oneOf(tlsModes).optional(),
+  authKeys: file.optional(),
+  authJwksUrl: url(['https:', 'http:'], '"https://id.example.com/.well-known/jwks.json"', 'keep').optional(),
+  authIssuer: name.optional(),
+  authAudience: name.optional(),
+  authMode: oneOf(authModes).optional(),
+  logLevel: oneOf(['debug', 'info', 'warn', 'error']).optional(),
   peerQueueBytes: queueBytes.optional(),
   clientQueueBytes: queueBytes.optional(),
   clientQueueBytesTotal: whole('bytes', frameBytesMax, 16 * gibibyte).optional(),

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
 import { LineCounter, parseDocument } from 'yaml';
-import { configKeys, kindOf, nearestName, variableOf } from './config-keys.ts';
+import { decodeTextFile } from '../platform/text-file.ts';
+import { configKeys, kindOf, nearestName, pathKeys, variableOf } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 
 /** Values as somebody wrote them: text, lists of text, or (a mistake, found later) maps. */
@@ -20,12 +21,12 @@ const blank = (value: unknown): boolean => value === '' || value === 'null' || v
 
 /**
  * Reads YAML or JSON (which is YAML) without YAML's guesses at types: a cluster id of digits alone stays text.
- * A relative `dataDir` in a file is relative to that file, so that the node may be started from anywhere.
+ * A relative path in a file is relative to that file, so that the node may be started from anywhere.
  */
 export function readConfigFile(file: string): Result<RawValues, readonly ConfigProblem[]> {
   let text: string;
   try {
-    text = readFileSync(file, 'utf8');
+    text = decodeTextFile(readFileSync(file));
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? String(error);
     const fix = code === 'ENOENT' ? 'Check the path given to --config.' : 'Make the file readable for this user.';
@@ -33,10 +34,10 @@ export function readConfigFile(file: string): Result<RawValues, readonly ConfigP
   }
   const values = parseConfigText(text, file);
   if (!values.ok) return values;
-  const { dataDir } = values.value;
-  // What begins with a ~ is refused as it was written.
-  if (typeof dataDir === 'string' && dataDir !== '' && !dataDir.startsWith('~/')) {
-    values.value.dataDir = resolve(dirname(file), dataDir);
+  for (const key of pathKeys) {
+    const path = values.value[key];
+    // What begins with a ~ is refused as it was written.
+    if (typeof path === 'string' && !path.startsWith('~/')) values.value[key] = resolve(dirname(file), path);
   }
   return values;
 }
@@ -82,7 +83,13 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
 }
 
 /** Variables that other parts of the product read. */
-const otherVariables = new Set(['KIMBERLITE_ENDPOINTS', 'KIMBERLITE_CONFIG']);
+const otherVariables = new Set([
+  'KIMBERLITE_ENDPOINTS',
+  'KIMBERLITE_CONFIG',
+  'KIMBERLITE_TOKEN',
+  'KIMBERLITE_TOKEN_FILE',
+  'KIMBERLITE_CA',
+]);
 
 /**
  * Variables that look like a mistyped key. Only those near to a key: Kubernetes puts `KIMBERLITE_SERVICE_HOST` and

@@ -7,11 +7,12 @@ import type { ConfigProblem } from './config-problem.ts';
 import { checkRelations } from './config-relations.ts';
 import { configSchema, type ConfigValues, fixOf } from './config-schema.ts';
 import { type RawValues, readConfigFile, readEnvironment, readFlags, strangeVariables } from './config-sources.ts';
+import { authModeOf, type SecurityConfig } from './security-config.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 /** A node's validated configuration, with defaults applied. No key affects the outcome of a command. */
-export interface NodeConfig {
+export interface NodeConfig extends SecurityConfig {
   readonly clusterId: ClusterId;
   /** This node's index in `replicas`. */
   readonly replica: ReplicaId;
@@ -68,7 +69,7 @@ export interface NodeConfig {
   readonly clientsMax: number;
   /**
    * Whether the client port serves `transfer`, `member` and `recover`.
-   * @default 'allow', or 'deny' if `admin` is on loopback and `client` is not
+   * @default 'allow', or 'deny' if tokens are not required, `admin` is on loopback and `client` is not
    */
   readonly clientPortActions?: 'allow' | 'deny' | undefined;
   /**
@@ -166,10 +167,8 @@ const mebibyte = 1_048_576;
 function withDefaults(values: ConfigValues): NodeConfig {
   const own = values.replicas[values.replica];
   return {
-    clusterId: values.clusterId,
-    replica: values.replica,
+    ...values,
     dataDir: resolve(values.dataDir),
-    replicas: values.replicas,
     client: values.client ?? { host: loopback, port: 7001 + values.replica },
     // Without an own entry the relations report the replica as out of range.
     peer: values.peer ?? own ?? { host: loopback, port: 7011 + values.replica },
@@ -197,7 +196,8 @@ function withDefaults(values: ConfigValues): NodeConfig {
 export type { ConfigKeyName };
 
 /** An admin port that is kept on loopback beside a public client port shows that clients are not meant to be operators. */
-export function allowsClientPortActions({ clientPortActions, admin, client }: NodeConfig): boolean {
+export function allowsClientPortActions(config: NodeConfig): boolean {
+  const { clientPortActions, admin, client } = config;
   if (clientPortActions !== undefined) return clientPortActions === 'allow';
-  return !isLoopback(admin.host) || isLoopback(client.host);
+  return authModeOf(config) === 'require' || !isLoopback(admin.host) || isLoopback(client.host);
 }

@@ -5,6 +5,7 @@ import type { MemberAddress, PeerHello } from '@kimberlite/wire';
 import { OriginCheck } from './origin-check.ts';
 import { type Address, formatAddress, isWildcard, reachable } from './address.ts';
 import type { NodeConfig } from '../config/config.ts';
+import { tlsModeOf } from '../config/security-config.ts';
 
 /** Where the node listens, after the system has chosen any port that was 0. */
 export interface BoundAddresses {
@@ -21,9 +22,11 @@ export interface NodeUrls {
 
 export function advertisedUrls(config: NodeConfig, bound: BoundAddresses): NodeUrls {
   const { advertisedClient, advertisedAdmin } = config;
+  // During a migration, plain clients still need plain URLs. A TLS client changes the scheme itself.
+  const s = tlsModeOf(config) === 'require' ? 's' : '';
   return {
-    endpoint: advertisedClient ?? `ws://${formatAddress(reachable(bound.client))}`,
-    adminUrl: advertisedAdmin ?? `http://${formatAddress(reachable(bound.admin))}`,
+    endpoint: advertisedClient ?? `ws${s}://${formatAddress(reachable(bound.client))}`,
+    adminUrl: advertisedAdmin ?? `http${s}://${formatAddress(reachable(bound.admin))}`,
   };
 }
 

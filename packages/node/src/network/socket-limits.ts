@@ -5,6 +5,11 @@ import type { ClientOptions, ServerOptions } from 'ws';
 /** The handshake of a connection, from dialling or accepting to the first frame that counts. */
 export const handshakeTimeoutMs = 2000;
 
+/** What a client may send before its token is accepted: a hello with the longest token, and room to spare. */
+export const unauthenticatedBytesMax = 32_768;
+/** Connections on the client port that have not logged in yet, when tokens are required. */
+export const unauthenticatedMax = 512;
+
 /** New clients let in per turn of the event loop; each takes a fraction of a millisecond. */
 export const clientsPerTurn = 8;
 

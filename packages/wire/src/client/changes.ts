@@ -49,7 +49,7 @@ export interface ChangeReader<State> {
 }
 
 /** A notice for one client session. */
-export type NoticeTo = Pick<SendMessage, 'session' | 'position' | 'notice' | 'message'>;
+export type NoticeTo = Pick<SendMessage, 'session' | 'tenantId' | 'position' | 'notice' | 'message'>;
 
 export interface Messages {
   /** The topics that may have new changes. */

@@ -104,7 +104,7 @@ function serverWeight(message: ServerMessage): number {
   return reply.type === 'refused' || reply.type === 'query-refused'
     ? fieldsBytesMax +
         3 * (reply.refusal.message?.length ?? 0) +
-        valueWeight * (reply.refusal.heap?.commands.length ?? 0)
+        valueWeight * ((reply.refusal.heap?.commands ?? reply.refusal.denied)?.length ?? 0)
     : fieldsBytesMax;
 }
 

@@ -14,6 +14,8 @@ export interface Hello {
   readonly client: ClientId;
   /** The expected cluster, or null for any. The SDK pins the first cluster that it connects to. */
   readonly cluster: ClusterId | null;
+  /** A signed JWT, which holds for the whole connection. A client refreshes it by reconnecting. */
+  readonly token?: string;
 }
 
 export type ClientMessage =
@@ -119,6 +121,11 @@ export type ConnectionErrorCode =
   | 'too-large'
   | 'not-greeted'
   | 'slow-reader'
+  /** The token is missing, invalid, expired or revoked. Retrying needs another token. */
+  | 'unauthenticated'
+  /** The token could not be checked now. */
+  | 'auth-unavailable'
+  | 'too-many'
   | 'stopping';
 
 export interface WatchEnded {
@@ -129,7 +136,7 @@ export interface WatchEnded {
    * - `elsewhere`: this replica cannot serve the watch now; another may.
    * - `invalid`: the request is invalid on every replica.
    */
-  readonly reason: 'gone' | 'elsewhere' | 'invalid';
+  readonly reason: 'gone' | 'elsewhere' | 'invalid' | 'denied';
   /** For `gone`, the oldest position to watch from. Null if the tenant or a filtered column does not exist. */
   readonly oldest: number | null;
   readonly message: string;

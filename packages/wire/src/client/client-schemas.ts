@@ -1,4 +1,11 @@
-import { commandsPerRequestMax, frameBytesMax, isNatural, replicasMax, requestBodyBytesMax } from '@kimberlite/base';
+import {
+  commandsPerRequestMax,
+  frameBytesMax,
+  isNatural,
+  replicasMax,
+  requestBodyBytesMax,
+  tokenLengthMax,
+} from '@kimberlite/base';
 import type { ClientReply, Refusal, RefusalReason } from '@kimberlite/vsr';
 import { z } from 'zod';
 import type { ClientMessage, ConnectionErrorCode, MemberAddress, ServerMessage, StatusRow } from './client-message.ts';
@@ -37,6 +44,7 @@ const hello = z.strictObject({
   protocolVersionOldest: natural<number>().exactOptional(),
   client: hex128<Hello['client']>(),
   cluster: hex128<NonNullable<Hello['cluster']>>().nullable(),
+  token: z.string().max(tokenLengthMax).exactOptional(),
 });
 
 const request = z.strictObject({
@@ -190,6 +198,7 @@ const refusalReasons = [
   'unavailable',
   'disk-full',
   'heap-full',
+  'denied',
   'invalid',
 ] as const satisfies readonly RefusalReason[];
 
@@ -199,6 +208,7 @@ const refusal = z.strictObject({
   view: natural<Refusal['view']>(),
   primary: replica<Refusal['primary']>(),
   message: text.exactOptional(),
+  denied: z.array(natural<number>()).min(1).max(commandsPerRequestMax).readonly().exactOptional(),
   heap: z
     .strictObject({
       commands: z.array(natural<number>()).min(1).max(commandsPerRequestMax).readonly(),
@@ -240,6 +250,9 @@ const connectionErrorCodes = [
   'too-large',
   'not-greeted',
   'slow-reader',
+  'unauthenticated',
+  'auth-unavailable',
+  'too-many',
   'stopping',
 ] as const satisfies readonly ConnectionErrorCode[];
 
@@ -269,7 +282,7 @@ const serverMessages = [
   z.strictObject({
     type: z.literal('watch-ended'),
     watch: natural<number>(),
-    reason: z.enum(['gone', 'elsewhere', 'invalid']),
+    reason: z.enum(['gone', 'elsewhere', 'invalid', 'denied']),
     oldest: natural<number>().nullable(),
     message: text,
   }),

@@ -51,6 +51,7 @@ import {
   type StateMachine,
   systemClient,
 } from '@kimberlite/vsr';
+import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { AdmittedCommands } from './admitted-commands.ts';
 import { encodeQueryAnswer } from '../client/answers.ts';
 import { type ChangeFeed, changeFeed } from '../client/changes.ts';
@@ -271,6 +272,7 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
    */
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, AdmissionError>;
   readonly heapModel: HeapModel<KernelState>;
+  readonly access: AccessPolicy<KernelState>;
 }
 
 export interface KernelStateMachineOptions {
@@ -288,6 +290,7 @@ export function createKernelStateMachine({
   return {
     initial: initialState,
     heapModel: kernelHeapModel(admitted),
+    access: kernelAccessPolicy(admitted),
     admit: (body, checksum) => {
       const read = readCommands(body);
       if (!read.ok) return read;

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { ConnectionId } from '@kimberlite/host';
 import { WebSocket } from 'ws';
+import type { Login } from '../../security/authenticator.ts';
 import { closeReason } from '../close-codes.ts';
 import { cork } from '../cork-socket.ts';
 import { plainBytes } from '../peer/peer-link.ts';
@@ -22,6 +23,8 @@ export class ClientLink {
   readonly id: ConnectionId;
   /** True once its first frame has come. */
   greeted = false;
+  /** Null until the token in its first frame, or the lack of one, is accepted. */
+  login: Login | null = null;
   private readonly socket: WebSocket;
   private readonly raw: Duplex;
   private readonly queueBytesMax: number;
@@ -56,6 +59,10 @@ export class ClientLink {
       this.silentTicks = 0;
     });
     this.raw.on('drain', () => this.readAgain());
+  }
+
+  get isClosing(): boolean {
+    return this.leaving;
   }
 
   get waitingBytes(): number {

@@ -1,7 +1,8 @@
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
-import { type Clients, type ConnectionId, FewATurn, type Journal } from '@kimberlite/host';
+import { type Clients, type ConnectionId, type Credentials, FewATurn, type Journal } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { OriginCheck } from '../origin-check.ts';
@@ -9,6 +10,10 @@ import { type Act, actionPath, serveAction } from '../../admin/action-socket.ts'
 import type { Address } from '../address.ts';
 import { actionHeader } from '../../admin/admin-actions.ts';
 import { ClientLink } from './client-link.ts';
+import type { AdminAccess } from '../../admin/admin-access.ts';
+import type { Authenticator, Login } from '../../security/authenticator.ts';
+import type { NodeTls } from '../../security/node-tls.ts';
+import { ClientLogin, limitUntilLogin } from './client-login.ts';
 import { FramePacer } from './frame-pacer.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
@@ -29,7 +34,10 @@ import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 export interface ClientNetworkOptions {
   readonly replica: ReplicaId;
   readonly access: OriginCheck;
-  readonly codec: Pick<Codec, 'encodeServerFrame'>;
+  readonly codec: Pick<Codec, 'encodeServerFrame' | 'decodeClientFrame'>;
+  readonly tls: NodeTls | undefined;
+  readonly authenticator: Authenticator;
+  readonly authorize: AdminAccess;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
   /** File descriptors that those may hold. The rest of the budget is for handshakes and refusals. */
@@ -44,6 +52,8 @@ export interface ClientNetworkOptions {
   /** Over all connections. */
   readonly queueBytesTotalMax: number;
   readonly opened: (connection: ConnectionId) => void;
+  /** Called before the first `receive` of a connection that has a token. */
+  readonly authenticated: (connection: ConnectionId, credentials: Credentials) => void;
   readonly receive: (connection: ConnectionId, frame: Uint8Array) => void;
   /** Called during a burst of frames, when reading the sockets alone can delay timers. */
   readonly congested?: () => void;
@@ -66,6 +76,8 @@ export class ClientNetwork implements Clients {
   private readonly server: Server;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
   private readonly links = new Map<ConnectionId, ClientLink>();
+  /** The sockets that count towards `connectionsMax`. Where tokens are required, that starts with the login. */
+  private readonly served = new Set<Duplex>();
   /** The client sockets that this node forwards to another replica. */
   private readonly tunnels = new Set<Duplex>();
   private readonly actions = new Set<WebSocket>();
@@ -83,9 +95,11 @@ export class ClientNetwork implements Clients {
   constructor(options: ClientNetworkOptions) {
     this.options = options;
     this.frames = new FramePacer((connection, frame) => {
-      if (this.links.has(connection)) options.receive(connection, frame);
+      const link = this.links.get(connection);
+      if (link !== undefined && this.keepsLogin(link)) options.receive(connection, frame);
     }, options.congested);
     const server = createServer(upgradeServerOptions);
+    options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
     server.on('request', (_request, response) => {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
@@ -108,7 +122,7 @@ export class ClientNetwork implements Clients {
 
   readonly send = (connection: ConnectionId, frame: Uint8Array): void => {
     const link = this.links.get(connection);
-    if (link === undefined) return;
+    if (link === undefined || !this.keepsLogin(link)) return;
     if (!link.send(frame)) return this.dropSlow(link);
     this.options.metrics.count('client_frames_sent_total', 1);
     this.options.metrics.count('client_bytes_sent_total', frame.length);
@@ -189,28 +203,36 @@ export class ClientNetwork implements Clients {
 
   /** Refuses the upgrade and returns false unless it is allowed and there is capacity for it. */
   private admit(upgrade: Upgrade, purpose: 'serve' | 'forward'): boolean {
-    const { connectionsMax, descriptorsMax, isPrimary } = this.options;
-    const served = this.links.size + this.actions.size + (purpose === 'serve' ? 1 : 0);
-    const forwarded = this.tunnels.size + (purpose === 'forward' ? 1 : 0);
-    // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
-    // Without a reserve for that, a full backup would hold clients of which none can write.
-    const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
+    const full = this.capacityProblem(purpose);
     if (this.stopped) this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
     else if (isActionUpgrade(upgrade) && !this.options.allowsActions) {
       const why = 'operator actions are denied on the client port; use the admin port or set clientPortActions: allow';
       this.refuse(upgrade, 403, 'action-denied', why);
-    } else if (Math.max(served, forwarded) > connectionsMax) {
-      this.refuse(
-        upgrade,
-        503,
-        'too-many',
-        `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`,
-      );
-    } else if (served + 2 * forwarded + reserve > descriptorsMax) {
-      const why = `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
-      this.refuse(upgrade, 503, 'too-many', why);
-    } else return true;
+    } else if (full !== null) this.refuse(upgrade, 503, 'too-many', full);
+    else return true;
     return false;
+  }
+
+  /** Why there is no capacity for one more connection, or null. */
+  private capacityProblem(purpose: 'serve' | 'forward'): string | null {
+    const { connectionsMax, descriptorsMax, isPrimary } = this.options;
+    const served = this.served.size + (purpose === 'serve' ? 1 : 0);
+    const forwarded = this.tunnels.size + (purpose === 'forward' ? 1 : 0);
+    // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
+    // Without a reserve for that, a full backup would hold clients of which none can write.
+    const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
+    if (Math.max(served, forwarded) > connectionsMax) {
+      return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
+    }
+    if (served + 2 * forwarded + reserve <= descriptorsMax) return null;
+    return `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
+  }
+
+  private takeSlot(socket: Duplex): void {
+    if (socket.destroyed || this.served.has(socket)) return;
+    this.options.budget.established(socket);
+    this.served.add(socket);
+    socket.once('close', () => this.served.delete(socket));
   }
 
   private forward(to: ReplicaId, upgrade: Upgrade): void {
@@ -243,18 +265,35 @@ export class ClientNetwork implements Clients {
     }
     if (!this.admit(upgrade, 'serve')) return;
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      this.options.budget.established(socket);
-      if (!isAction) return this.addLink(webSocket, socket);
-      this.actions.add(webSocket);
-      webSocket.once('close', () => this.actions.delete(webSocket));
-      serveAction(webSocket, cluster, this.options.act);
+      if (!this.options.authenticator.isRequired) this.takeSlot(socket);
+      if (isAction) this.addAction(webSocket, request);
+      else this.addLink(webSocket, request.socket);
     });
   }
 
-  private addLink(webSocket: WebSocket, socket: Duplex): void {
-    const { metrics } = this.options;
+  private addAction(webSocket: WebSocket, request: IncomingMessage): void {
+    this.actions.add(webSocket);
+    webSocket.once('close', () => this.actions.delete(webSocket));
+    limitUntilLogin(request.socket);
+    serveAction(webSocket, request.headers[actionHeader], async (route, cluster) => {
+      const refusal = await this.options.authorize(request, route, 'admin');
+      if (refusal !== null) return refusal;
+      this.takeSlot(request.socket);
+      return this.options.act(route, cluster);
+    });
+  }
+
+  private addLink(webSocket: WebSocket, socket: Socket): void {
+    const { metrics, authenticator, codec } = this.options;
+    const login = new ClientLogin({
+      authenticator,
+      codec,
+      socket,
+      accepted: (result, frames) => this.onLogin(link, socket, result, frames),
+      refused: (code, message) => this.hangUp(link, code, message),
+    });
     this.lastId += 1;
-    const link = new ClientLink({
+    const link: ClientLink = new ClientLink({
       id: this.lastId,
       socket: webSocket,
       raw: socket,
@@ -262,7 +301,8 @@ export class ClientNetwork implements Clients {
       events: {
         frame: (from, frame) => {
           metrics.count('client_frames_received_total', 1);
-          this.frames.add(from.id, frame);
+          if (from.login === null) login.receive(frame);
+          else this.frames.add(from.id, frame);
         },
         badFrame: (from, what) => this.onBadFrame(from, what),
         ended: (from) => this.onEnded(from),
@@ -273,6 +313,23 @@ export class ClientNetwork implements Clients {
     // After the sockets have been read: a hello that came while this process slept is in time.
     setTimeout(() => setImmediate(() => this.expectGreeting(link)), handshakeTimeoutMs).unref();
     this.options.opened(link.id);
+  }
+
+  private onLogin(link: ClientLink, socket: Duplex, login: Login, frames: readonly Uint8Array[]): void {
+    if (!this.links.has(link.id)) return;
+    const full = this.served.has(socket) ? null : this.capacityProblem('serve');
+    if (full !== null) return this.hangUp(link, 'too-many', full);
+    this.takeSlot(socket);
+    link.login = login;
+    if (login.credentials !== undefined) this.options.authenticated(link.id, login.credentials);
+    for (const frame of frames) this.frames.add(link.id, frame);
+  }
+
+  /** Closes the connection and returns false if its token has expired or its signing key was removed. */
+  private keepsLogin(link: ClientLink): boolean {
+    const reason = link.login?.lapsed?.() ?? null;
+    if (reason !== null && !link.isClosing) this.hangUp(link, 'unauthenticated', reason);
+    return reason === null;
   }
 
   private expectGreeting(link: ClientLink): void {
@@ -294,7 +351,10 @@ export class ClientNetwork implements Clients {
   private hangUp(link: ClientLink, code: ConnectionErrorCode, message: string): void {
     const { metrics, journal, codec } = this.options;
     metrics.countReason('client_refusals_total', code);
-    if (code !== 'stopping') journal.write('warn', 'disconnected a client', { connection: link.id, code, message });
+    // The authenticator logs failed logins. Callers that have not logged in must not be able to fill the log.
+    const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
+    if (!isRoutine && (link.login !== null || this.refusalThrottle.shouldLog(code)))
+      journal.write('warn', 'disconnected a client', { connection: link.id, code, message });
     link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
     link.close(`${code}: ${message}`);
   }
@@ -330,7 +390,7 @@ export class ClientNetwork implements Clients {
     const slice = due.splice(0, pingsPerSlice);
     this.nextPings = due.length === 0 ? undefined : setTimeout(() => this.ping(due), pingSliceMs);
     for (const link of slice) {
-      if (!this.links.has(link.id)) continue;
+      if (!this.links.has(link.id) || !this.keepsLogin(link)) continue;
       if (link.tick()) continue;
       if (link.waitingBytes > worthCountingBytes) this.dropSlow(link);
       else {

@@ -1,12 +1,14 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { connect as connectTls } from 'node:tls';
 import { err, ok, type ReplicaId, type Result } from '@kimberlite/base';
 import type { Journal } from '@kimberlite/host';
 import { forwardingVersion } from '@kimberlite/wire';
 import { type Address, formatAddress } from '../address.ts';
 import { actionHeader } from '../../admin/admin-actions.ts';
+import type { NodeTls } from '../../security/node-tls.ts';
 import type { PeerNames } from './peer-names.ts';
 import { LogThrottle } from '../../logging/log-throttle.ts';
 import { handshakeTimeoutMs } from '../socket-limits.ts';
@@ -33,7 +35,7 @@ interface Route {
 const fromHeader = 'x-kimberlite-forwarded-by';
 const proofHeader = 'x-kimberlite-forwarding-proof';
 /** The client's headers that the target needs. `Host` and `Origin` are checked by the node that the client dialled. */
-const copiedHeaders = ['upgrade', 'sec-websocket-key', 'sec-websocket-version', actionHeader] as const;
+const copiedHeaders = ['upgrade', 'sec-websocket-key', 'sec-websocket-version', 'authorization', actionHeader] as const;
 
 export const isForwarded = (request: IncomingMessage): boolean => request.headers[fromHeader] !== undefined;
 
@@ -51,10 +53,12 @@ export class PeerForwarding {
   private readonly replica: ReplicaId;
   private readonly names: PeerNames;
   private readonly journal: Journal;
+  private readonly tls: NodeTls | undefined;
   private readonly routes = new Map<number, Route>();
   private readonly logged = new LogThrottle();
 
-  constructor(replica: ReplicaId, names: PeerNames, journal: Journal) {
+  constructor(replica: ReplicaId, names: PeerNames, journal: Journal, tls?: NodeTls) {
+    this.tls = tls;
     this.replica = replica;
     this.names = names;
     this.journal = journal;
@@ -83,7 +87,11 @@ export class PeerForwarding {
     const address = addresses[choice % addresses.length];
     if (address === undefined) return err(problem('its peer address is not known yet'));
     if (this.names.isStalled(address.host)) return err(problem(`waiting for the DNS lookup of ${address.host}`));
-    const target = new Socket();
+    const target = this.dial(address, upgrade.socket, () => {
+      target.write(this.requestHead(peer, address, upgrade.request), 'latin1');
+      target.write(upgrade.head);
+      joinSockets(upgrade.socket, target);
+    });
     track(route, target);
     // Assume the address is wrong until it has upgraded a connection.
     let isUpgraded = false;
@@ -94,11 +102,6 @@ export class PeerForwarding {
       if (!isUpgraded && route.choice === choice) route.choice += 1;
     });
     closeTogether(upgrade.socket, target, (cause) => this.warn(problem(`${cause} at ${formatAddress(address)}`)));
-    this.dial(target, address, () => {
-      target.write(this.requestHead(peer, address, upgrade.request), 'latin1');
-      target.write(upgrade.head);
-      joinSockets(upgrade.socket, target);
-    });
     return ok(target);
   }
 
@@ -114,15 +117,27 @@ export class PeerForwarding {
     return true;
   }
 
-  private dial(target: Socket, address: Address, connected: () => void): void {
-    this.names.resolve(address.host, (resolved) => {
-      if (target.destroyed) return;
-      if (!resolved.ok) return void target.destroy(new Error(resolved.error));
-      target.connect({ ...address, ...resolved.value }, connected).setNoDelay();
-      setTimeout(() => {
-        if (target.connecting) target.destroy(new Error(`no answer within ${handshakeTimeoutMs} ms`));
-      }, handshakeTimeoutMs).unref();
-    });
+  /** With TLS, `connected` is called only after the peer's certificate has been verified. */
+  private dial(address: Address, client: Duplex, connected: () => void): Socket {
+    let deadline: NodeJS.Timeout | undefined;
+    const startDeadline = (): void => {
+      const late = (): void => void target.destroy(new Error(`no answer within ${handshakeTimeoutMs} ms`));
+      deadline = setTimeout(late, handshakeTimeoutMs).unref();
+    };
+    const lookup: LookupFunction = (host, options, done) =>
+      this.names.resolve(host, (resolved) => {
+        if (!resolved.ok) return process.nextTick(done, new Error(resolved.error), []);
+        startDeadline();
+        resolved.value.lookup?.(host, options, done);
+      });
+    if (isIP(address.host) !== 0) startDeadline();
+    const ready = (): void => {
+      clearTimeout(deadline);
+      connected();
+    };
+    const tls = this.tls?.dialOptions(client);
+    const target = tls ? connectTls({ ...address, ...tls, lookup }, ready) : connect({ ...address, lookup }, ready);
+    return target.setNoDelay();
   }
 
   /** The HTTP parser has already rejected line breaks in the URL and in header values. */

@@ -14,6 +14,7 @@ import type { HandshakeSide } from './peer-handshake.ts';
 import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
 import { PeerNames } from './peer-names.ts';
 import { LogThrottle } from '../../logging/log-throttle.ts';
+import type { NodeTls } from '../../security/node-tls.ts';
 import type { SocketBudget } from '../socket-budget.ts';
 import { dialOptions, serverSocketOptions, strangersMax, upgradeServerOptions } from '../socket-limits.ts';
 import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
@@ -26,6 +27,7 @@ export interface PeerNetworkOptions {
   readonly hello: () => PeerHello | null;
   readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'heard'>;
   readonly secret: string | null;
+  readonly tls: NodeTls | undefined;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
   readonly queueBytesMax: number;
   readonly budget: SocketBudget;
@@ -92,7 +94,7 @@ export class PeerNetwork implements Network {
   constructor(options: PeerNetworkOptions) {
     this.options = options;
     this.names = new PeerNames(options.journal);
-    this.forwarding = new PeerForwarding(options.replica, this.names, options.journal);
+    this.forwarding = new PeerForwarding(options.replica, this.names, options.journal, options.tls);
     this.peers = Array.from({ length: replicasMax }, (_, index) => ({
       replica: replicaId(index),
       name: String(index),
@@ -107,6 +109,7 @@ export class PeerNetwork implements Network {
       problem: 'not connected yet',
     }));
     const server = createServer(upgradeServerOptions);
+    options.tls?.protect(server, 'peer', options.budget);
     options.budget.guard(server);
     server.on('request', (_request, response) => {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
@@ -201,6 +204,8 @@ export class PeerNetwork implements Network {
       this.options.metrics.countReason('peer_refusals_total', 'stranger');
       refuseUpgrade(socket, status, why);
     };
+    const untrusted = this.options.tls?.peerProblem(socket);
+    if (untrusted) return refuse(403, untrusted);
     if (request.headers.origin !== undefined)
       return refuse(403, 'web pages cannot use the peer port; connect to the client port');
     if (isForwarded(request)) {
@@ -228,8 +233,10 @@ export class PeerNetwork implements Network {
       const own = this.options.hello();
       if (this.closed || own === null) return;
       if (!resolved.ok) return this.onFailed(peer, { refusal: null, byThem: false, met: null, reason: resolved.error });
-      const options = { ...dialOptions, ...resolved.value };
-      this.onDialled(peer, new WebSocket(`ws://${formatAddress(address)}${path}`, options), own);
+      // The types of ws misdeclare `checkServerIdentity`; it passes these options on to `tls.connect`.
+      const tls: object | null | undefined = this.options.tls?.dialOptions();
+      const options = { ...dialOptions, ...resolved.value, ...tls };
+      this.onDialled(peer, new WebSocket(`${tls ? 'wss' : 'ws'}://${formatAddress(address)}${path}`, options), own);
     });
   }
 

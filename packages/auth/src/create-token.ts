@@ -1,0 +1,73 @@
+import { createPrivateKey, type KeyObject, randomUUID } from 'node:crypto';
+import { type Role, tokenLengthMax } from '@kimberlite/base';
+import { SignJWT } from 'jose/jwt/sign';
+import { algorithmsOf, supportedKeys } from './algorithms.ts';
+import { parseClaims } from './claims.ts';
+
+/** Options for {@link createToken}. */
+export interface TokenOptions {
+  /** The contents of `signing-key.pem`. */
+  readonly key: string | Uint8Array;
+  readonly role: Role;
+  /** The tenant that the token is limited to. `'all'` with the admin role administers the cluster. */
+  readonly tenantId: number | 'all';
+  /**
+   * The tables and projections that the token is limited to. Locks need `_locks`.
+   * @default all of them
+   */
+  readonly tables?: readonly string[];
+  /** The user or service that holds the token. It appears in logs, and can be revoked as a whole. */
+  readonly subject?: string;
+  /**
+   * Milliseconds until the token expires, rounded up to a whole second of the clock.
+   * @default one hour
+   */
+  readonly ttlMs?: number;
+  /** Binds the token to one cluster: its id, or its `authAudience`. */
+  readonly audience?: string;
+}
+
+const ttlMsDefault = 3_600_000;
+
+const invalid = (problem: string): TypeError => new TypeError(`createToken: ${problem}.`);
+
+function readSigningKey(pem: string | Uint8Array): KeyObject {
+  try {
+    return createPrivateKey(Buffer.from(pem));
+  } catch {
+    throw invalid('key is not an unencrypted private key in PEM format; pass the contents of signing-key.pem');
+  }
+}
+
+/**
+ * Signs an access token. It needs no connection to the cluster.
+ * @throws TypeError if an option is invalid or unknown.
+ * @example
+ * const token = await createToken({ key, role: 'write', tenantId: 7, subject: user.id, ttlMs: 300_000 });
+ */
+export async function createToken(options: TokenOptions): Promise<string> {
+  const { key: pem, role, tenantId, tables, subject, ttlMs = ttlMsDefault, audience, ...others } = options;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) {
+    throw invalid(`unknown option "${unknown}"; use key, role, tenantId, tables, subject, ttlMs and audience`);
+  }
+  if (!Number.isFinite(ttlMs) || ttlMs <= 0) throw invalid(`ttlMs must be a positive number, not ${String(ttlMs)}`);
+  const key = readSigningKey(pem);
+  const [alg] = algorithmsOf(key);
+  if (alg === undefined) throw invalid(`this ${key.asymmetricKeyType} key is not supported; ${supportedKeys}`);
+  const nowMs = Date.now();
+  const payload = {
+    kimberlite: { role, tenantId, tables },
+    jti: randomUUID(),
+    // With a fraction, so that a token issued just after its subject's revocation is valid.
+    iat: nowMs / 1000,
+    exp: Math.ceil((nowMs + ttlMs) / 1000),
+    ...(subject !== undefined && { sub: subject }),
+    ...(audience !== undefined && { aud: audience }),
+  };
+  const checked = parseClaims(payload);
+  if (!checked.ok) throw invalid(checked.error);
+  const token = await new SignJWT(payload).setProtectedHeader({ alg, typ: 'JWT' }).sign(key);
+  if (token.length <= tokenLengthMax) return token;
+  throw invalid(`the token has ${token.length} characters and the limit is ${tokenLengthMax}; list fewer tables`);
+}

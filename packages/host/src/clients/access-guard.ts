@@ -1,0 +1,166 @@
+import { assert, type Caller, callerFields, type ClientId, clientId, encodeUtf8, type Role } from '@kimberlite/base';
+import { isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
+import {
+  type AccessPolicy,
+  type ClientMessage,
+  clusterDenial,
+  type Denial,
+  mayReceiveNotice,
+  type StatusRow,
+} from '@kimberlite/wire';
+import type { HostOptions } from '../host-options.ts';
+import type { ConnectionId } from '../ports.ts';
+
+/** Who is on a connection. */
+export interface Credentials {
+  readonly caller: Caller;
+  /**
+   * False on a node without authentication, which allows everything. The token then only selects the session, so that a
+   * client keeps it while authentication is being turned on.
+   */
+  readonly isVerified: boolean;
+}
+
+export const revokedMessage = 'the token was revoked; get a new one';
+
+/** Denials logged per identity and second, so that one caller can neither fill the disk nor hide another's denials. */
+const loggedDenialsMax = 20;
+
+/** Stays the same when a token is refreshed. Tokens without a subject are told apart by what they allow. */
+const identityOf = ({ issuer, subject, tenantId, role, tables }: Caller): string =>
+  JSON.stringify([issuer, tenantId, subject ?? [role, tables?.toSorted()]]);
+
+/**
+ * The authorization point: every client message and admin route of an authenticated caller passes through it before
+ * consensus. The node decides whether a connection may stay without a token; such a connection is unrestricted.
+ */
+export class AccessGuard<State> {
+  private readonly options: HostOptions<State>;
+  private readonly replica: () => Replica<State> | undefined;
+  private readonly callers = new Map<ConnectionId, Caller>();
+  private readonly identities = new Map<ConnectionId, string>();
+  private readonly recentDenials = new Map<string, number>();
+  private denialSecond = 0;
+  /** The version of the revocations that all connections were checked against; null if some were not. */
+  private checkedVersion: number | null = null;
+
+  constructor(options: HostOptions<State>, replica: () => Replica<State> | undefined) {
+    this.options = options;
+    this.replica = replica;
+  }
+
+  private get policy(): AccessPolicy<State> {
+    const { access } = this.options.stateMachine;
+    assert(access !== undefined, 'a state machine that serves authenticated callers has an access policy');
+    return access;
+  }
+
+  /** Call it before the connection's first frame. */
+  authenticated(connection: ConnectionId, { caller, isVerified }: Credentials): void {
+    this.identities.set(connection, identityOf(caller));
+    if (isVerified) this.callers.set(connection, caller);
+    if (this.version() !== this.checkedVersion) this.checkedVersion = null;
+  }
+
+  close(connection: ConnectionId): void {
+    this.identities.delete(connection);
+    this.callers.delete(connection);
+  }
+
+  /** Undefined for an unrestricted connection. */
+  callerOf(connection: ConnectionId): Caller | undefined {
+    return this.callers.get(connection);
+  }
+
+  /**
+   * The client id under which the replicas know this connection. It depends on the identity, so naming another client's
+   * id reaches neither that client's session nor its replies.
+   */
+  ownClientId(connection: ConnectionId, claimed: ClientId): ClientId {
+    const identity = this.identities.get(connection);
+    return identity === undefined ? claimed : clientId(this.options.hasher(encodeUtf8(claimed + identity)));
+  }
+
+  authorize(connection: ConnectionId, message: ClientMessage): Denial | null {
+    const caller = this.callers.get(connection);
+    if (caller === undefined) return null;
+    const verdict = this.policy.authorize(caller, message);
+    if (!verdict.allowed) {
+      this.logDenial(caller, verdict.message);
+      return verdict;
+    }
+    if (verdict.audit.length > 0) this.logAction(caller, { commands: verdict.audit });
+    return null;
+  }
+
+  /** Returns why the caller may not use an admin route that needs `role`, or null. */
+  authorizeRoute(caller: Caller, route: string, role: Role): string | null {
+    const denial = clusterDenial(caller, route, role);
+    if (denial !== null) this.logDenial(caller, denial);
+    else if (role === 'admin') this.logAction(caller, { route });
+    return denial;
+  }
+
+  mayReceiveNotice(connection: ConnectionId, tenantId: number | undefined): boolean {
+    const caller = this.callers.get(connection);
+    return caller === undefined || mayReceiveNotice(caller, tenantId);
+  }
+
+  /** Hides details of the machine and of other tenants' data from a limited caller. */
+  visibleStatus(connection: ConnectionId, row: StatusRow): StatusRow {
+    const caller = this.callers.get(connection);
+    if (caller === undefined || clusterDenial(caller, 'status', 'read') === null) return row;
+    return { ...row, dataDir: '', pid: 0, stateHash: '', diskUsedBytes: 0, divergence: null, warnings: [] };
+  }
+
+  /** Logs a denial if so. False while the replica has no state: it then has no data to serve either. */
+  isRevoked(caller: Caller): boolean {
+    const state = this.state();
+    if (state === null || !this.policy.isRevoked(state, caller)) return false;
+    this.logDenial(caller, revokedMessage);
+    return true;
+  }
+
+  get hasUncheckedRevocations(): boolean {
+    return this.callers.size > 0 && this.version() !== this.checkedVersion;
+  }
+
+  /** The connections whose tokens were revoked since the last call. */
+  newlyRevoked(): readonly ConnectionId[] {
+    if (!this.hasUncheckedRevocations) return [];
+    this.checkedVersion = this.version();
+    return [...this.callers].flatMap(([connection, caller]) => (this.isRevoked(caller) ? connection : []));
+  }
+
+  /** True on a new primary that accepts work but has not yet applied every acknowledged revocation. */
+  get mayMissRevocations(): boolean {
+    const replica = this.replica();
+    return replica !== undefined && isApplyingInherited(replica);
+  }
+
+  private state(): State | null {
+    const replica = this.replica();
+    return replica === undefined ? null : trustedState(replica);
+  }
+
+  private version(): number | null {
+    const state = this.state();
+    return state === null ? null : this.policy.revocationsVersion(state);
+  }
+
+  private logAction(caller: Caller, action: object): void {
+    this.options.ports.journal.write('info', 'admin action authorized', { ...callerFields(caller), ...action });
+  }
+
+  private logDenial(caller: Caller, reason: string): void {
+    const { clock, journal, metrics } = this.options.ports;
+    metrics.count('access_denied_total', 1);
+    const second = Math.floor(clock.read().monotonicUs / 1_000_000);
+    if (second !== this.denialSecond) this.recentDenials.clear();
+    this.denialSecond = second;
+    const identity = identityOf(caller);
+    const count = this.recentDenials.get(identity) ?? 0;
+    this.recentDenials.set(identity, count + 1);
+    if (count < loggedDenialsMax) journal.write('warn', 'access denied', { ...callerFields(caller), reason });
+  }
+}

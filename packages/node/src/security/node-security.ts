@@ -1,0 +1,112 @@
+import type { KeyObject } from 'node:crypto';
+import { parsePublicKeys, TokenVerifier } from '@kimberlite/auth/verifier';
+import { err } from '@kimberlite/base';
+import type { Journal } from '@kimberlite/host';
+import type { StatusWarning } from '@kimberlite/wire';
+import type { NodeMetrics } from '../admin/metrics.ts';
+import type { ConfigProblem } from '../config/config-problem.ts';
+import type { NodeConfig } from '../config/config.ts';
+import { authModeOf, exposures, securityErrors } from '../config/security-config.ts';
+import { StartError } from '../start-error.ts';
+import { Authenticator } from './authenticator.ts';
+import { type Certificates, certificateSource, peerNameOf } from './certificates.ts';
+import { NodeTls } from './node-tls.ts';
+import { type FileSource, ReloadingFiles } from './reloading-files.ts';
+
+export interface SecurityFiles {
+  readonly certificates: ReloadingFiles<Certificates> | null;
+  readonly keys: ReloadingFiles<readonly KeyObject[]> | null;
+}
+
+const keySource = (path: string): FileSource<readonly KeyObject[]> => ({
+  name: 'token keys',
+  paths: [path],
+  parse: ([text = '']) => {
+    const keys = parsePublicKeys(text);
+    return keys.ok ? keys : err(`${path} ${keys.error}`);
+  },
+});
+
+/** Throws a `StartError` if a file or the configuration is invalid. */
+export function loadSecurityFiles(config: NodeConfig): SecurityFiles {
+  // A program can build a configuration without `loadConfig`. Half of the TLS keys must not mean no TLS.
+  const [problem] = securityErrors(config);
+  if (problem !== undefined) throw new StartError(`${problem.key} ${problem.message}. ${problem.fix}`);
+  const source = certificateSource(config);
+  return {
+    certificates: source && new ReloadingFiles(source),
+    keys: config.authKeys === undefined ? null : new ReloadingFiles(keySource(config.authKeys)),
+  };
+}
+
+/** Checks the certificates and keys that a configuration names, as a starting node would. */
+export function checkSecurityFiles(config: NodeConfig): readonly ConfigProblem[] {
+  try {
+    const { certificates } = loadSecurityFiles(config);
+    return certificates === null ? [] : [...certificateWarnings(certificates.value).values()];
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    return [{ severity: 'error', key: 'configuration', message: error.message, fix: 'The node would not start.' }];
+  }
+}
+
+/** A certificate draws a warning for this long before it expires, or for the last quarter of a shorter life. */
+const expiryWarningMs = 30 * 86_400_000;
+
+/** By status warning code. */
+function certificateWarnings({ validity, uncoveredHosts }: Certificates): ReadonlyMap<string, ConfigProblem> {
+  const warnings = new Map<string, ConfigProblem>();
+  const warn = (code: string, message: string, fix: string): void =>
+    void warnings.set(code, { severity: 'warning', key: 'tlsCert', message, fix });
+  const { fromMs, toMs } = validity;
+  if (toMs - Date.now() < Math.min(expiryWarningMs, (toMs - fromMs) / 4)) {
+    const message = `(or the peer certificate, or their CA) is valid only until ${new Date(toMs).toISOString()}`;
+    warn('certificate-expiring', message, 'Replace the files; the node reloads them.');
+  }
+  if (uncoveredHosts.length > 0) {
+    const message = `is not valid for ${uncoveredHosts.join(' or ')}, which this node advertises`;
+    warn('certificate-host', message, 'Add the name to the certificate, or set advertisedClient and advertisedAdmin.');
+  }
+  return warnings;
+}
+
+/** A node's TLS and authentication, kept current as their files change. */
+export class NodeSecurity {
+  readonly tls: NodeTls | undefined;
+  readonly authenticator: Authenticator;
+  private readonly files: SecurityFiles;
+  private readonly exposures: ReadonlyMap<string, ConfigProblem>;
+
+  constructor(config: NodeConfig, files: SecurityFiles, journal: Journal, metrics: NodeMetrics) {
+    const { certificates, keys } = files;
+    const { tlsMode: mode = 'require', clusterId: cluster } = config;
+    const { authJwksUrl: jwksUrl, authIssuer: issuer, authAudience: audience } = config;
+    this.files = files;
+    this.exposures = exposures(config);
+    if (certificates !== null) {
+      this.tls = new NodeTls({ mode, peerName: peerNameOf(config), certificates: () => certificates.value, journal });
+      metrics.watchGauge('tls_certificate_expiry_timestamp_seconds', () => certificates.value.validity.toMs / 1000);
+    }
+    const provider = jwksUrl === undefined || issuer === undefined ? undefined : { jwksUrl, issuer };
+    const authMode = authModeOf(config);
+    const verifier = authMode && new TokenVerifier({ cluster, audience, provider, keys: () => keys?.value ?? [] });
+    this.authenticator = new Authenticator({ verifier, isRequired: authMode === 'require', journal, metrics });
+    certificates?.watch(journal);
+    keys?.watch(journal);
+  }
+
+  warnings(): readonly StatusWarning[] {
+    const { certificates, keys } = this.files;
+    const problems = [...this.exposures, ...(certificates === null ? [] : certificateWarnings(certificates.value))];
+    const warnings = problems.map(([code, { key, message, fix }]) => ({ code, message: `${key} ${message}. ${fix}` }));
+    if (certificates?.problem) warnings.push({ code: 'certificate-reload-failed', message: certificates.problem });
+    if (keys?.problem) warnings.push({ code: 'token-keys-reload-failed', message: keys.problem });
+    return warnings;
+  }
+
+  close(): void {
+    this.files.certificates?.close();
+    this.files.keys?.close();
+    this.tls?.close();
+  }
+}

@@ -1,0 +1,154 @@
+import { constants } from 'node:crypto';
+import type { Server } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { type ConnectionOptions, createServer, type SecureContextOptions, TLSSocket } from 'node:tls';
+import type { Journal } from '@kimberlite/host';
+import type { TlsMode } from '../config/security-config.ts';
+import { LogThrottle } from '../logging/log-throttle.ts';
+import type { PortKey } from '../network/listen.ts';
+import type { SocketBudget } from '../network/socket-budget.ts';
+import { refuseUpgrade } from '../network/websocket-upgrade.ts';
+import { type Certificates, hasName } from './certificates.ts';
+
+export interface NodeTlsOptions {
+  readonly mode: TlsMode;
+  /** The subject alternative name that a peer's certificate must have. */
+  readonly peerName: string;
+  /** Read for each connection, so that reloaded certificates take effect. */
+  readonly certificates: () => Certificates;
+  readonly journal: Journal;
+}
+
+/** The first byte of a TLS handshake. No HTTP request starts with it. */
+const handshakeRecord = 0x16;
+/** From accepting a connection to the end of its TLS handshake. Allows for a retransmission on a slow link. */
+const tlsHandshakeTimeoutMs = 5000;
+
+const plainTextAdvice: Readonly<Record<PortKey, string>> = {
+  client: 'use a wss:// endpoint',
+  admin: 'use an https:// URL',
+  peer: 'give the connecting node a certificate, and tlsMode prefer or require',
+};
+
+/** The same for a TCP socket and the TLS socket around it, which Node does not publicly link. */
+const connectionKey = (socket: Socket): string => `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
+
+/** TLS for a node's three ports and its connections to peers. */
+export class NodeTls {
+  private readonly options: NodeTlsOptions;
+  private readonly throttle = new LogThrottle();
+  private readonly handshaking = new Map<string, { readonly socket: Socket; readonly done: () => void }>();
+
+  constructor(options: NodeTlsOptions) {
+    this.options = options;
+  }
+
+  /**
+   * Puts TLS in front of an HTTP server. The first byte of a connection selects the protocol, so that a port can serve
+   * both during a migration, and can explain a refusal in plain text afterwards. Call it before `budget.guard`.
+   */
+  protect(server: Server, port: PortKey, budget: SocketBudget): void {
+    const httpListeners = server.listeners('connection');
+    const serveHttp = (socket: Socket): void => {
+      for (const listener of httpListeners) listener.call(server, socket);
+    };
+    const startTls = this.acceptor(port, (secured) => {
+      const pending = this.handshaking.get(`${port} ${connectionKey(secured)}`);
+      if (pending === undefined) return void secured.destroy();
+      pending.done();
+      budget.replace(pending.socket, secured);
+      serveHttp(secured);
+    });
+    server.removeAllListeners('connection').on('connection', (socket: Socket) => {
+      const done = this.limitHandshake(port, socket);
+      socket.once('data', (first: Buffer) => {
+        socket.pause().unshift(first);
+        if (first[0] === handshakeRecord) return startTls(socket);
+        done();
+        if (this.options.mode === 'require') this.refusePlainText(port, socket);
+        else serveHttp(socket);
+        socket.resume();
+      });
+    });
+  }
+
+  /** Options for dialling a peer; null to dial in plain text. A client that came over TLS is never forwarded without. */
+  dialOptions(forwardedClient?: Duplex): ConnectionOptions | null {
+    if (this.options.mode === 'allow' && !(forwardedClient instanceof TLSSocket)) return null;
+    return {
+      secureContext: this.options.certificates().dialContext,
+      rejectUnauthorized: true,
+      // Peers are identified by cluster, not by host name: their addresses change.
+      checkServerIdentity: (_host, { subjectaltname }) => {
+        const problem = this.nameProblem(subjectaltname);
+        return problem === null ? undefined : new Error(problem);
+      },
+    };
+  }
+
+  /** Why a connection on the peer port is not from a peer, or null. */
+  peerProblem(socket: Duplex): string | null {
+    if (!(socket instanceof TLSSocket)) return this.options.mode === 'require' ? 'TLS is required' : null;
+    if (socket.authorized) return this.nameProblem(socket.getPeerCertificate()?.subjectaltname);
+    return `the peer's certificate is missing or not trusted (${socket.authorizationError}); check tlsCa on both nodes`;
+  }
+
+  close(): void {
+    for (const { socket } of this.handshaking.values()) socket.destroy();
+  }
+
+  private nameProblem(names: string | undefined): string | null {
+    const { peerName } = this.options;
+    return hasName(names, peerName)
+      ? null
+      : `the peer's certificate lacks the name ${peerName}; issue it for this cluster`;
+  }
+
+  /** Returns a function that runs the server side of a handshake. */
+  private acceptor(port: PortKey, secured: (socket: TLSSocket) => void): (socket: Socket) => void {
+    const isPeer = port === 'peer';
+    // `peerProblem` refuses an untrusted peer, so that both nodes can log the reason.
+    const server = createServer({ requestCert: isPeer, rejectUnauthorized: false }, secured);
+    server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
+      socket.destroy();
+      if (error.code !== 'ECONNRESET') this.warn(`a TLS handshake failed on the ${port} port: ${error.code}`);
+    });
+    // Without tickets, every peer connection presents its certificate again.
+    const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (isPeer ? constants.SSL_OP_NO_TICKET : 0);
+    let inUse: SecureContextOptions | undefined;
+    return (socket) => {
+      const current = this.options.certificates()[isPeer ? 'peer' : 'server'];
+      if (current !== inUse) server.setSecureContext({ ...current, secureOptions });
+      inUse = current;
+      // The HTTP server asks for half-open sockets, which would outlive a client that abandons the handshake.
+      socket.allowHalfOpen = false;
+      server.emit('connection', socket);
+    };
+  }
+
+  /** Destroys the socket unless the returned function is called in time. */
+  private limitHandshake(port: PortKey, socket: Socket): () => void {
+    const key = `${port} ${connectionKey(socket)}`;
+    const destroy = (): void => void socket.destroy();
+    const deadline = setTimeout(destroy, tlsHandshakeTimeoutMs).unref();
+    const done = (): void => {
+      clearTimeout(deadline);
+      socket.off('end', destroy).off('close', done);
+      this.handshaking.delete(key);
+    };
+    socket.on('error', destroy).once('end', destroy).once('close', done);
+    this.handshaking.set(key, { socket, done });
+    return done;
+  }
+
+  private refusePlainText(port: PortKey, socket: Socket): void {
+    const why = `the ${port} port requires TLS; ${plainTextAdvice[port]}`;
+    this.warn(`refused a plain-text connection from ${socket.remoteAddress}: ${why}`, why);
+    refuseUpgrade(socket, 400, why);
+  }
+
+  private warn(message: string, kind = message): void {
+    if (this.throttle.shouldLog(kind)) this.options.journal.write('warn', message, {});
+  }
+}

@@ -1,0 +1,80 @@
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { decodeTextFile } from '../platform/text-file.ts';
+import { err, type Result } from '@kimberlite/base';
+import type { Journal } from '@kimberlite/host';
+import { StartError } from '../start-error.ts';
+
+/** Some files that make up one value. */
+export interface FileSource<T> {
+  /** For messages, such as "TLS certificates". */
+  readonly name: string;
+  readonly paths: readonly string[];
+  /** `texts` are in the order of `paths`. `previous` is the value in use, if any. */
+  readonly parse: (texts: readonly string[], previous?: T) => Result<T, string>;
+}
+
+/** Files are polled, because change notifications miss the symlink swaps with which Kubernetes updates a secret. */
+const pollMs = 1000;
+
+function unreadable(error: unknown): string {
+  const { path = 'a file', code } = error as NodeJS.ErrnoException;
+  return `${path} cannot be read (${code}); check the path and its permissions`;
+}
+
+/** Keeps the last valid contents of some files. */
+export class ReloadingFiles<T> {
+  value: T;
+  /** Why the files on disk are not in use; null if they are. */
+  problem: string | null = null;
+  private readonly source: FileSource<T>;
+  private texts: readonly string[];
+  private timer: NodeJS.Timeout | undefined;
+
+  /** Throws a `StartError` if the files are invalid. */
+  constructor(source: FileSource<T>) {
+    this.source = source;
+    const fail = (problem: string): StartError => new StartError(`cannot load the ${source.name}: ${problem}`);
+    try {
+      this.texts = source.paths.map((path) => decodeTextFile(readFileSync(path)));
+    } catch (error) {
+      throw fail(unreadable(error));
+    }
+    const parsed = source.parse(this.texts);
+    if (!parsed.ok) throw fail(parsed.error);
+    this.value = parsed.value;
+  }
+
+  watch(journal: Journal): void {
+    this.timer = setTimeout(async () => {
+      const { name } = this.source;
+      const read = await this.readChanged();
+      this.problem = read?.ok === false ? `still using the previous ${name}: ${read.error}` : null;
+      if (read?.ok) {
+        this.value = read.value;
+        journal.write('info', `reloaded the ${name}`, {});
+      }
+      this.timer?.refresh();
+    }, pollMs).unref();
+  }
+
+  close(): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
+  }
+
+  /** Null if the files hold what is in use. Invalid files are parsed each time: a certificate can become valid. */
+  private async readChanged(): Promise<Result<T, string> | null> {
+    const texts: string[] = [];
+    try {
+      // One at a time, because the log's writes share the thread pool.
+      for (const path of this.source.paths) texts.push(decodeTextFile(await readFile(path)));
+    } catch (error) {
+      return err(unreadable(error));
+    }
+    if (texts.every((text, index) => text === this.texts[index])) return null;
+    const parsed = this.source.parse(texts, this.value);
+    if (parsed.ok) this.texts = texts;
+    return parsed;
+  }
+}

@@ -1,0 +1,78 @@
+import { type Caller, type Grant, unreachable } from '@kimberlite/base';
+import type { Command, KernelState } from '@kimberlite/kernel';
+import type { ClientMessage } from '../client/client-message.ts';
+import { decodeQuery, readCommands } from '../client/commands.ts';
+import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
+import { commandDenial, needsAdmin, queryDenial, watchDenial } from './rules.ts';
+
+export interface Denial {
+  readonly allowed: false;
+  readonly message: string;
+  /** Of a request: the indexes of the commands to which the message applies. The client resends the others. */
+  readonly commands?: readonly number[];
+}
+
+/** The type and target of an administrative command, without user data. */
+export type AuditEntry = Readonly<Record<string, unknown>>;
+
+export type Verdict = Denial | { readonly allowed: true; readonly audit: readonly AuditEntry[] };
+
+/** The part of access control that must understand a state machine's commands and state. */
+export interface AccessPolicy<State> {
+  /** A request must have passed `admit`, with its checksum verified. */
+  readonly authorize: (grant: Grant, message: ClientMessage) => Verdict;
+  readonly isRevoked: (state: State, caller: Caller) => boolean;
+  /** Changes whenever `isRevoked` may have become true for a caller. */
+  readonly revocationsVersion: (state: State) => number;
+}
+
+const allowed: Verdict = { allowed: true, audit: [] };
+const verdictOf = (message: string | null): Verdict => (message === null ? allowed : { allowed: false, message });
+
+const auditedFields = /^(type|tenantId|table|index|projection|tokenId|subject|budgetBytes|quota.*|retain.*)$/;
+const auditEntry = (command: Command): AuditEntry =>
+  Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
+
+function authorizeCommands(grant: Grant, commands: readonly Command[]): Verdict {
+  for (const command of commands) {
+    const message = commandDenial(grant, command);
+    if (message === null) continue;
+    const denied = commands.flatMap((other, index) => (commandDenial(grant, other) === message ? index : []));
+    return { allowed: false, message, commands: denied };
+  }
+  return grant.role === 'admin' ? { allowed: true, audit: commands.filter(needsAdmin).map(auditEntry) } : allowed;
+}
+
+/** An unreadable body names no tenant, so only an unlimited grant gets as far as the validation error. */
+function decoded(body: Uint8Array): unknown {
+  const value = decodeQuery(body);
+  return value.ok ? value.value : null;
+}
+
+export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<KernelState> {
+  const authorize = (grant: Grant, message: ClientMessage): Verdict => {
+    switch (message.type) {
+      case 'request': {
+        const { number, checksum, body } = message.request;
+        if (number === 0) return verdictOf(body.length === 0 ? null : 'a registration must not carry commands');
+        const cached = admitted.peek(checksum);
+        if (cached !== undefined) return authorizeCommands(grant, cached);
+        const read = readCommands(body);
+        return read.ok ? authorizeCommands(grant, read.value.commands) : verdictOf(read.error.message);
+      }
+      case 'query':
+        return verdictOf(queryDenial(grant, decoded(message.query.body)));
+      case 'watch':
+        return verdictOf(watchDenial(grant, decoded(message.body)));
+      // These concern only the caller's own connection. Every client needs the member list that `status` carries.
+      case 'hello':
+      case 'watch-more':
+      case 'unwatch':
+      case 'status':
+        return allowed;
+      default:
+        return unreachable(message);
+    }
+  };
+  return { authorize, isRevoked: () => false, revocationsVersion: () => 0 };
+}

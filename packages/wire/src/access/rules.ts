@@ -1,0 +1,120 @@
+import { type Grant, type Role, roles } from '@kimberlite/base';
+import type { Command, CommandType, CreateTable } from '@kimberlite/kernel';
+
+// Every authorization rule. Each function returns why the grant is not enough, or null. Whatever has no rule is denied.
+
+/** The operation reaches every tenant, or every table of its tenant. */
+const all = Symbol('all');
+
+/** Characters of an unvalidated table name that a denial repeats. */
+const shownLengthMax = 128;
+
+/** `tenantId` and `table` may be unvalidated: anything but an exact match needs an unlimited grant. */
+function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: unknown): string | null {
+  if (roles.indexOf(grant.role) < roles.indexOf(role)) {
+    return `${what} needs a token with the ${role} role, but this one has the ${grant.role} role`;
+  }
+  if (grant.tenantId !== 'all' && grant.tenantId !== tenantId) {
+    const wanted = typeof tenantId === 'number' && tenantId > 0 ? `tenant ${tenantId}` : 'all tenants';
+    return `${what} needs a token for ${wanted}, but this one is limited to tenant ${grant.tenantId}`;
+  }
+  if (grant.tables === null || (typeof table === 'string' && grant.tables.includes(table))) return null;
+  const wanted = typeof table === 'string' ? JSON.stringify(table.slice(0, shownLengthMax)) : 'all tables';
+  return `${what} needs a token for ${wanted}, but this one is limited to other tables`;
+}
+
+/** Status, membership and the like. */
+export const clusterDenial = (grant: Grant, what: string, role: Role): string | null =>
+  need(grant, what, role, all, all);
+
+type Rule<C> = (grant: Grant, command: C) => string | null;
+type OnTenant = Extract<Command, { readonly tenantId: number }>;
+type OnTable = Extract<Command, { readonly table: string }>;
+
+const clusterAdmin: Rule<Command> = (grant, { type }) => clusterDenial(grant, type, 'admin');
+const tenantAdmin: Rule<OnTenant> = (grant, { type, tenantId }) => need(grant, type, 'admin', tenantId, all);
+const tableAdmin: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'admin', tenantId, table);
+const tableWriter: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'write', tenantId, table);
+
+/** The SDK creates exactly this table on a tenant's first lock, which a writer may take. */
+const isLockTable = ({ table, columns, primaryKey }: CreateTable): boolean =>
+  table === '_locks' &&
+  primaryKey.join() === 'name' &&
+  columns.map(({ name }) => name).join() === 'name,holder' &&
+  columns.every((column) => column.type === 'text' && !column.nullable && column.default === undefined);
+
+const commandRules: { readonly [Type in CommandType]: Rule<Extract<Command, { readonly type: Type }>> } = {
+  Query: (grant, { query }) => queryDenial(grant, query),
+  Insert: tableWriter,
+  Update: tableWriter,
+  Upsert: tableWriter,
+  Delete: tableWriter,
+  Transaction: (grant, { tenantId, if: preconditions, commands }) =>
+    firstDenial([...preconditions, ...commands], ({ table }) => need(grant, 'Transaction', 'write', tenantId, table)) ??
+    firstDenial(commands, (command) => commandDenial(grant, command)),
+  CreateTable: (grant, command) => (isLockTable(command) ? tableWriter : tableAdmin)(grant, command),
+  AlterTable: tableAdmin,
+  DropTable: tableAdmin,
+  // Index names belong to the tenant, and a drop does not say which table it affects.
+  CreateIndex: tenantAdmin,
+  DropIndex: tenantAdmin,
+  CreateProjection: (grant, command) =>
+    tableAdmin(grant, command) ?? need(grant, command.type, 'admin', command.tenantId, command.projection),
+  DropProjection: (grant, { type, tenantId, projection }) => need(grant, type, 'admin', tenantId, projection),
+  SetRetention: tenantAdmin,
+  // A tenant's admin must not change its own quota, directly or by creating the tenant again.
+  CreateTenant: clusterAdmin,
+  DeleteTenant: clusterAdmin,
+  SetQuota: clusterAdmin,
+  SetBudget: clusterAdmin,
+  Checkpoint: clusterAdmin,
+  Compact: clusterAdmin,
+};
+
+function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null): string | null {
+  for (const part of parts) {
+    const denial = check(part);
+    if (denial !== null) return denial;
+  }
+  return null;
+}
+
+export function commandDenial(grant: Grant, command: Command): string | null {
+  const rule = commandRules[command.type] as Rule<Command> | undefined;
+  return rule === undefined ? `${command.type} has no authorization rule` : rule(grant, command);
+}
+
+const anyWriter: Grant = { role: 'write', tenantId: 'all', tables: null };
+
+export const needsAdmin = (command: Command): boolean => commandDenial(anyWriter, command) !== null;
+
+const member = (value: unknown, name: string): unknown =>
+  typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined;
+
+/** `query` is decoded but need not be valid. */
+export function queryDenial(grant: Grant, query: unknown): string | null {
+  const tenantId = member(query, 'tenantId');
+  const table = member(query, 'table');
+  if (typeof table !== 'string' || !table.startsWith('$')) return need(grant, 'the query', 'read', tenantId, table);
+  switch (table) {
+    case '$tenants':
+      return need(grant, table, 'read', tenantId, all);
+    case '$tables':
+    case '$indexes':
+    case '$projections': {
+      // A token for some tables may read their definitions, by asking for one of them by name.
+      const condition = member(member(query, 'where'), table === '$projections' ? 'projection' : 'table');
+      return need(grant, table, 'read', tenantId, member(condition, 'eq') ?? condition);
+    }
+    default:
+      return clusterDenial(grant, 'this system table', 'admin');
+  }
+}
+
+/** `filter` is decoded but need not be valid. Without a table it watches all of them. */
+export const watchDenial = (grant: Grant, filter: unknown): string | null =>
+  need(grant, 'the watch', 'read', member(filter, 'tenantId'), member(filter, 'table'));
+
+/** A notice reports a tenant's use of its quota. */
+export const mayReceiveNotice = (grant: Grant, tenantId: number | undefined): boolean =>
+  grant.tenantId === 'all' || grant.tenantId === tenantId;
