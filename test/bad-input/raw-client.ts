@@ -25,8 +25,8 @@ export class RawClient {
   }
 
   /** Resolves once connected. `headers` as a browser would send them. */
-  static open(endpoint: string, headers: Record<string, string> = {}): Promise<RawClient> {
-    const socket = new WebSocket(endpoint, { perMessageDeflate: false, headers });
+  static open(endpoint: string, headers: Record<string, string> = {}, tls = {}): Promise<RawClient> {
+    const socket = new WebSocket(endpoint, { perMessageDeflate: false, headers, ...tls });
     return new Promise((resolve, reject) => {
       socket.once('open', () => resolve(new RawClient(socket)));
       socket.once('error', reject);

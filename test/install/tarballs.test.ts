@@ -83,6 +83,16 @@ describe.each(packages)('$specifier', ({ project, file, specifier }) => {
   });
 });
 
+test('kimberlite/auth signs a token', async () => {
+  full.write(
+    'sign.cjs',
+    `const { createToken, generateSigningKey, readUnverifiedToken } = require('kimberlite/auth');
+     createToken({ key: generateSigningKey().privateKey, role: 'read', tenantId: 7 })
+       .then((token) => console.log(readUnverifiedToken(token).role));`,
+  );
+  expect(await full.run(process.execPath, 'sign.cjs')).toBe('read\n');
+});
+
 describe('the installed CLI', () => {
   test('reports the version of its package', async () => {
     expect(await full.run(bin, '--version')).toBe(`${version}\n`);

@@ -46,14 +46,14 @@ export class Browser {
   private context: BrowserContext | null = null;
 
   /** Does nothing if no browser is installed; `requireBrowser` reports that for each test. */
-  async start(colorScheme: 'light' | 'dark' = 'light'): Promise<void> {
+  async start(colorScheme: 'light' | 'dark' = 'light', moreFlags: readonly string[] = []): Promise<void> {
     if (program.path === null) return;
     this.context = await chromium.launchPersistentContext(this.profile, {
       executablePath: program.path,
       headless: true,
       colorScheme,
       viewport: { width: 1400, height: 900 },
-      args: flags,
+      args: [...flags, ...moreFlags],
     });
   }
 

@@ -7,7 +7,7 @@ import { vendor } from './vendor.ts';
 /** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
 export function writeClientPackage(repository: string, destination: string): void {
   const source = join(repository, 'packages/client');
-  writeEntryPoints(join(destination, 'dist'));
+  writeEntryPoints(join(destination, 'dist'), ['client']);
   vendor(source, join(destination, 'dist'));
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });

@@ -26,7 +26,7 @@ function packClient(npmFlags: readonly string[]): number {
 const [step, ...flags] = process.argv.slice(2);
 switch (step) {
   case 'entry-points':
-    writeEntryPoints(join(repository, 'dist'));
+    writeEntryPoints(join(repository, 'dist'), ['client', 'auth']);
     break;
   case 'prepare':
     vendor(join(repository, 'packages/cli'), join(repository, 'dist'));
