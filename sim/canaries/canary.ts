@@ -59,6 +59,9 @@ export const host: ReturnType<typeof patchOf> = patchOf('packages/host');
 export const client: ReturnType<typeof patchOf> = patchOf('packages/client');
 export const sim: ReturnType<typeof patchOf> = patchOf('sim');
 
+/** Makes `names` available in the module that the patch changes. */
+export const importing = (names: readonly string[], patch: Patch): Patch => ({ ...patch, imports: names });
+
 /** Broken invariants are not noticed by the code itself. */
 export const silence: Patch = base('if (!condition)', 'if (false)');
 

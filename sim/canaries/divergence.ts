@@ -1,4 +1,4 @@
-import { type Canary, faults, plain, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, vsr } from './canary.ts';
 import { slowDiskOf } from './scenarios-storage.ts';
 
 // Divergence (pitfall 65): who is wrong, and what that one may not do. Memory changes at one replica at a time.
@@ -12,16 +12,14 @@ export const divergence: readonly Canary[] = [
     id: '65.1',
     name: 'whoever differs from the primary has diverged, and the primary never has',
     patches: [
-      vsr(
-        'const verdict = verdictOn(said, text(own), r.quorums.majority);',
-        `const leader = said[r.group.voters.indexOf(primaryOf(r, r.view))] ?? null;
+      importing(
+        ['primaryOf'],
+        vsr(
+          'const verdict = verdictOn(said, text(own), r.quorums.majority);',
+          `const leader = said[r.group.voters.indexOf(primaryOf(r, r.view))] ?? null;
             const verdict = leader === null ? { type: 'open' }
                 : leader === text(own) ? { type: 'agreed' } : { type: 'against', majority: leader };`,
-      ),
-      vsr(
-        'import { isNormalPrimary, isSoleVoter }',
-        'import { isNormalPrimary, isSoleVoter, primaryOf }',
-        'function reportState(',
+        ),
       ),
       // What the primary would find out by itself.
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
@@ -34,7 +32,7 @@ export const divergence: readonly Canary[] = [
     ...plain,
     id: '65.2',
     name: 'a replica that has diverged acknowledges',
-    patches: [vsr('if (isSuspect(r))', 'if (false)', 'function acknowledge(')],
+    patches: [vsr('if (mayHaveDiverged(r))', 'if (false)', 'function acknowledge(')],
     caughtBy: { kind: 'divergence', message: 'sends prepare-ok' },
     // On a fast disk its state is made anew before the next prepare comes.
     world: { ...faults('flip-state'), plan: { weak: [0], broken: [] }, ploy: slowDiskOf(0) },
@@ -45,7 +43,7 @@ export const divergence: readonly Canary[] = [
     name: 'nobody looks through the memory, and reports are not compared',
     patches: [
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
-      vsr('!r.divergence.isFresh || !r.stateLoaded', 'true || !r.stateLoaded'),
+      vsr('!r.divergence.isFresh || !r.execution.stateLoaded', 'true || !r.execution.stateLoaded'),
     ],
     caughtBy: { kind: 'divergence', message: 'it should know by now' },
     world: flips,

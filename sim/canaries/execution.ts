@@ -1,4 +1,4 @@
-import { base, type Canary, client, faults, kernel, plain, ploy, sim, vsr } from './canary.ts';
+import { base, type Canary, client, faults, importing, kernel, plain, ploy, sim, vsr } from './canary.ts';
 import { readAtOldPrimary, readReturns } from './scenarios.ts';
 import { crowdedOut, writeReturns, youngSession } from './scenarios-clients.ts';
 import { askedAgain, readBeforeInherited } from './scenarios-views.ts';
@@ -8,7 +8,7 @@ import type { Patch } from './patched-copy.ts';
 
 /** A query is answered as soon as its round has started, whoever has confirmed it (pitfall 41). */
 export const readsWithoutRound: readonly Patch[] = [
-  vsr('descending[r.quorums.replication - 1] ?? 0', 'r.startedRound'),
+  vsr('descending[r.quorums.replication - 1] ?? 0', 'r.reading.startedRound'),
 ];
 
 /** Nobody remembers what was admitted or executed, so a request sent again runs again (pitfalls 42, 56). */
@@ -53,15 +53,13 @@ export const execution: readonly Canary[] = [
     id: '6',
     name: 'the session table has a request once it is prepared',
     patches: [
-      vsr(
-        '    broadcast(r, prepareMessage(r, prepare));',
-        '    for (const { client, number } of decodeBatch(prepareBody(prepare)).value) {\n        const entry = r.sessions.get(client);\n        if (entry === undefined) continue;\n        entry.executed = Math.max(entry.executed, number);\n        seal(entry);\n    }\n    broadcast(r, prepareMessage(r, prepare));',
-      ),
-      // As code that means to change it would: unsealed, it would be taken for damaged memory.
-      vsr(
-        'import { sessionFacts, sessionRow }',
-        'import { seal, sessionFacts, sessionRow }',
-        'function whyNotServing(',
+      // The patch reseals the entry. Otherwise the audit would report the change as memory corruption.
+      importing(
+        ['decodeBatch', 'prepareBody', 'seal'],
+        vsr(
+          '    broadcast(r, prepareMessage(r, prepare));',
+          '    for (const { client, number } of decodeBatch(prepareBody(prepare)).value) {\n        const entry = r.clientTable.sessions.get(client);\n        if (entry === undefined) continue;\n        entry.executed = Math.max(entry.executed, number);\n        seal(entry);\n    }\n    broadcast(r, prepareMessage(r, prepare));',
+        ),
       ),
     ],
     // Witness: the replicas compare what their tables say, and differ before a client waits in vain for its answer.
@@ -161,7 +159,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '40a.1',
     name: 'what was applied before the boot is handed on as new when it is applied again',
-    patches: [vsr('const replay = header.op <= r.replayUntil;', 'const replay = false;')],
+    patches: [vsr('const replay = header.op <= r.execution.replayUntil;', 'const replay = false;')],
     caughtBy: { kind: 'effects' },
     world: faults('crash'),
     fast: true,
@@ -171,7 +169,10 @@ export const execution: readonly Canary[] = [
     id: '40a.2',
     name: 'every replica answers the client whose command it applies',
     patches: [
-      vsr('const answers = isNormalPrimary(r) && op > r.replayUntil && !isSuspect(r);', 'const answers = true;'),
+      vsr(
+        'const answers = isNormalPrimary(r) && op > r.execution.replayUntil && !mayHaveDiverged(r);',
+        'const answers = true;',
+      ),
     ],
     caughtBy: { kind: 'effects' },
     world: faults('isolate', 'crash'),
@@ -199,7 +200,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '41b',
     name: 'a new primary answers before its inherited ops have committed',
-    patches: [vsr('const needed = Math.max(r.commit, r.inherited);', 'const needed = r.commit;')],
+    patches: [vsr('const needed = Math.max(r.commit, r.replication.inherited);', 'const needed = r.commit;')],
     caughtBy: { kind: 'stale-read' },
     world: ploy(readBeforeInherited, { keys: 1, readRate: 0.6 }),
   },
@@ -209,8 +210,8 @@ export const execution: readonly Canary[] = [
     name: 'a query joins the confirmation round that is under way',
     patches: [
       vsr(
-        '{ query, needed, round: r.nextRound,',
-        '{ query, needed, round: r.confirmedRound < r.startedRound ? r.startedRound : r.nextRound,',
+        '{ query, needed, round: r.reading.nextRound,',
+        '{ query, needed, round: r.reading.confirmedRound < r.reading.startedRound ? r.reading.startedRound : r.reading.nextRound,',
       ),
     ],
     // Witness: the round began before the query arrived, and that is what the rule forbids.

@@ -1,4 +1,4 @@
-import { type Canary, faults, plain, ploy, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, ploy, vsr } from './canary.ts';
 import { deafBackup, deafPrimary, echoes, partlyIsolatedPrimary } from './scenarios.ts';
 import { twoHiccups, viewsApart, votesOfBefore } from './scenarios-clients.ts';
 import { slowPeer } from './scenarios-views.ts';
@@ -15,7 +15,10 @@ export const liveness: readonly Canary[] = [
         'export function onStartViewChange(r, m) {\n    if (m.view < r.view)',
         'export function onStartViewChange(r, m) {\n    if (m.view < r.view - 1)',
       ),
-      vsr('    r.votes.clear();\n    r.dvcs.clear();\n    r.stash', '    r.dvcs.clear();\n    r.stash'),
+      vsr(
+        '    r.viewChange.votes.clear();\n    r.viewChange.dvcs.clear();\n    r.replication.stash',
+        '    r.viewChange.dvcs.clear();\n    r.replication.stash',
+      ),
       vsr('if (live && vote.view === r.view)', 'if (live)'),
     ],
     caughtBy: { kind: 'orderly-views' },
@@ -35,8 +38,8 @@ export const liveness: readonly Canary[] = [
     id: '29',
     name: 'the timer of a view change is never set',
     patches: [
-      vsr("    setTimer(r, 'view-change', r.viewChangeDelayMs);\n}", '}'),
-      vsr("            setTimer(r, 'view-change', r.viewChangeDelayMs);\n", ''),
+      vsr("    setTimer(r, 'view-change', r.viewChange.delayMs);\n}", '}'),
+      vsr("            setTimer(r, 'view-change', r.viewChange.delayMs);\n", ''),
     ],
     caughtBy: { kind: 'liveness' },
     world: {
@@ -55,7 +58,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '31a',
     name: 'a primary that hears nobody goes on heartbeating',
-    patches: [vsr('r.silent = true;', 'r.silent = false;')],
+    patches: [vsr('r.detector.silent = true;', 'r.detector.silent = false;')],
     caughtBy: { kind: 'liveness' },
     world: ploy(deafPrimary),
     fast: true,
@@ -88,7 +91,10 @@ export const liveness: readonly Canary[] = [
     id: '32a',
     name: 'whoever misses heartbeats goes on to the next view by itself',
     patches: [
-      vsr("setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));", 'return enterView(r, r.view + 1);'),
+      importing(
+        ['enterView'],
+        vsr("setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));", 'return enterView(r, r.view + 1);'),
+      ),
       vsr("setTimer(r, 'view-change', jittered(r, r.timing.viewChangeMs / 2));", 'return enterView(r, r.view + 1);'),
     ],
     caughtBy: { kind: 'orderly-views' },
@@ -119,12 +125,15 @@ export const liveness: readonly Canary[] = [
     name: 'a commit waits for every replica, up to 50 ms',
     patches: [
       vsr(
-        'sizeOf(r.acks.get(commit + 1) ?? 0) >= r.quorums.replication)',
-        'sizeOf(r.acks.get(commit + 1) ?? 0) >= (r.now - (r.sent.get(commit + 1)?.atUs ?? 0) > 50_000 ? r.quorums.replication : r.group.voters.length))',
+        'sizeOf(r.replication.acks.get(commit + 1) ?? 0) >= r.quorums.replication)',
+        'sizeOf(r.replication.acks.get(commit + 1) ?? 0) >= (r.now - (r.replication.sent.get(commit + 1)?.atUs ?? 0) > 50_000 ? r.quorums.replication : r.group.voters.length))',
       ),
-      vsr(
-        '    startRound(r);\n    startPrepares(r);',
-        '    commitByAcks(r);\n    startRound(r);\n    startPrepares(r);',
+      importing(
+        ['commitByAcks'],
+        vsr(
+          '    startRound(r);\n    startPrepares(r);',
+          '    commitByAcks(r);\n    startRound(r);\n    startPrepares(r);',
+        ),
       ),
     ],
     caughtBy: { kind: 'performance' },
@@ -139,7 +148,7 @@ export const liveness: readonly Canary[] = [
         'if (same && !isOverdue(r, pending.peer, pending.sentUs))\n        return true;\n    const attempts = same ? pending.attempts + 1 : 0;\n    const asked = same ? pending.asked : [];\n    const holders',
         'if (same)\n        return true;\n    const attempts = 0;\n    const asked = [];\n    const holders',
       ),
-      vsr('all.filter((peer) => owedBy(r, peer) < ', 'all.filter(() => r.fetches.size < '),
+      vsr('all.filter((peer) => pendingRepairs(r, peer) < ', 'all.filter(() => r.repair.fetches.size < '),
     ],
     caughtBy: { kind: 'liveness' },
     world: ploy(slowPeer),
@@ -158,7 +167,7 @@ export const liveness: readonly Canary[] = [
     name: 'prepares are sent again at every tick',
     patches: [
       vsr('prepare === null || r.now - sent.atUs < pauseMs * 1000', 'prepare === null'),
-      vsr(' && isThroughTo(r, peer, sent)', ''),
+      vsr(' && mayResendTo(r, peer, sent)', ''),
       vsr("armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));\n}", "armTimer(r, 'prepare', 0.1);\n}"),
       vsr(
         "armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));",
@@ -173,7 +182,9 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '55',
     name: 'the bound on undecided ops leaves inherited ones out',
-    patches: [vsr('r.head - r.commit < pipelineMax', 'r.head - Math.max(r.commit, r.inherited) < pipelineMax')],
+    patches: [
+      vsr('r.head - r.commit < pipelineMax', 'r.head - Math.max(r.commit, r.replication.inherited) < pipelineMax'),
+    ],
     caughtBy: { kind: 'pipeline-bound' },
     world: {
       ...faults('isolate', 'crash', 'loss'),
@@ -186,8 +197,8 @@ export const liveness: readonly Canary[] = [
     name: 'a vote from a higher view is not followed',
     patches: [
       vsr(
-        '    if (m.view > r.view)\n        enterView(r, m.view);\n    hearBackup',
-        '    if (m.view > r.view)\n        return;\n    hearBackup',
+        '    if (m.view > r.view)\n        enterView(r, m.view);\n    noteBackupContact',
+        '    if (m.view > r.view)\n        return;\n    noteBackupContact',
       ),
     ],
     caughtBy: { kind: 'liveness' },
@@ -205,7 +216,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '60b.1',
     name: 'a start_view_change that is sent again counts as another replica',
-    patches: [vsr('r.votes.set(m.from, {', 'r.votes.set(r.votes.size, {')],
+    patches: [vsr('r.viewChange.votes.set(m.from, {', 'r.viewChange.votes.set(r.viewChange.votes.size, {')],
     caughtBy: { kind: 'liveness' },
     world: ploy(deafBackup),
   },
@@ -215,8 +226,8 @@ export const liveness: readonly Canary[] = [
     name: 'a prepare_ok that arrives twice counts as two replicas',
     patches: [
       vsr(
-        'r.acks.set(op, withReplica(r.acks.get(op) ?? 0, replica));',
-        'r.acks.set(op, ((r.acks.get(op) ?? 0) << 1) | 1);',
+        'r.replication.acks.set(op, withReplica(r.replication.acks.get(op) ?? 0, replica));',
+        'r.replication.acks.set(op, ((r.replication.acks.get(op) ?? 0) << 1) | 1);',
       ),
     ],
     // Witness: a commit with one backup's ack only, where the rule asks for a set of replicas.
@@ -227,7 +238,7 @@ export const liveness: readonly Canary[] = [
     ...plain,
     id: '60c',
     name: 'a heartbeat said before counts as a live primary',
-    patches: [vsr('if (m.number > r.heartbeatSeen) {', 'if (m.number >= 0) {')],
+    patches: [vsr('if (m.number > r.detector.heartbeatSeen) {', 'if (m.number >= 0) {')],
     caughtBy: { kind: 'liveness' },
     world: ploy(echoes),
     fast: true,
@@ -238,11 +249,14 @@ export const liveness: readonly Canary[] = [
     name: 'a primary listens for prepare_ok only, and asks to be replaced when it hears none',
     patches: [
       vsr(
-        'if (!hearBackup(r, m.from, m.view))\n        return;\n    commitByBackup',
+        'if (!noteBackupContact(r, m.from, m.view))\n        return;\n    commitByBackup',
         'if (!isNormalPrimary(r) || m.view !== r.view)\n        return;\n    commitByBackup',
       ),
-      vsr('const waits = (r) => r.head > r.commit || r.confirmedRound < r.startedRound;', 'const waits = () => true;'),
-      vsr('r.silent = true;', 'r.silent = true;\n    voteToLeave(r);'),
+      vsr(
+        'const waits = (r) => r.head > r.commit || r.reading.confirmedRound < r.reading.startedRound;',
+        'const waits = () => true;',
+      ),
+      importing(['voteToLeave'], vsr('r.detector.silent = true;', 'r.detector.silent = true;\n    voteToLeave(r);')),
     ],
     caughtBy: { kind: 'liveness' },
     world: { ...faults('loss'), plan: { broken: [], simulatedSecondsMin: 9 } },
@@ -253,14 +267,20 @@ export const liveness: readonly Canary[] = [
     id: '61b',
     name: 'a primary that gave up goes on retransmitting, at the same pace, and its backups take that for life',
     patches: [
-      vsr('    if (r.silent)\n        return;\n    for (let op', '    for (let op'),
-      vsr(' && isThroughTo(r, peer, sent)', ''),
+      vsr('    if (r.detector.silent)\n        return;\n    for (let op', '    for (let op'),
+      vsr(' && mayResendTo(r, peer, sent)', ''),
       // One that gave up asks to be replaced, which alone would make up for it.
-      vsr("    if (r.silent) {\n        r.mark('silent-primary-votes');", '    if (r.silent) {\n        return;'),
-      vsr('prepareResendCeilingMs, sent.attempts) * 0.8', 'prepareResendCeilingMs, 0) * 0.8'),
       vsr(
-        '    commitByMessage(r, m.commit);\n    const { header } = m.prepare;',
-        '    r.voted = false;\n    setHeartbeatTimeout(r, heartbeatTimeoutMs(r));\n    commitByMessage(r, m.commit);\n    const { header } = m.prepare;',
+        "    if (r.detector.silent) {\n        r.mark('silent-primary-votes');",
+        '    if (r.detector.silent) {\n        return;',
+      ),
+      vsr('prepareResendCeilingMs, sent.attempts) * 0.8', 'prepareResendCeilingMs, 0) * 0.8'),
+      importing(
+        ['setHeartbeatTimeout', 'heartbeatTimeoutMs'],
+        vsr(
+          '    commitByMessage(r, m.commit);\n    const { header } = m.prepare;',
+          '    r.viewChange.voted = false;\n    setHeartbeatTimeout(r, heartbeatTimeoutMs(r));\n    commitByMessage(r, m.commit);\n    const { header } = m.prepare;',
+        ),
       ),
     ],
     caughtBy: { kind: 'liveness' },

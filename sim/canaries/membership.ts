@@ -1,5 +1,5 @@
 import type { FaultKind } from '@kimberlite/sim';
-import { type Canary, faults, plain, ploy, sim, vsr, type World } from './canary.ts';
+import { type Canary, faults, importing, plain, ploy, sim, vsr, type World } from './canary.ts';
 import { leavesTooSoon, missesTheEpoch } from './scenarios-membership.ts';
 
 // Changing the group (pitfall 68), and machines that take the place of others (64).
@@ -33,7 +33,7 @@ export const membership: readonly Canary[] = [
     id: '68a',
     name: 'a standby acknowledges, and its acks count',
     patches: [
-      vsr('if (!isVoter(r) || !isWhole(r))\n', 'if (!isWhole(r))\n'),
+      vsr('if (!isVoter(r) || !hasEpochPrefix(r))\n', 'if (!hasEpochPrefix(r))\n'),
       vsr('from === r.self || !isVoter(r, from))', 'from === r.self)'),
     ],
     // Witness: the ack itself; whether it is one of those that make a quorum is chance.
@@ -45,9 +45,12 @@ export const membership: readonly Canary[] = [
     id: '68b',
     name: 'the first primary of an epoch serves at once, without a view-change quorum of its group',
     patches: [
-      vsr(
-        '    const { quorums, mark } = r;\n    const replicaCount',
-        '    const { mark } = r;\n    const isFirst = r.group.epoch > 0 && r.logView === firstViewOf(r.group.epoch);\n    const quorums = isFirst ? { ...r.quorums, viewChange: 1 } : r.quorums;\n    const replicaCount',
+      importing(
+        ['firstViewOf'],
+        vsr(
+          '    const { quorums, mark } = r;\n    const replicaCount',
+          '    const { mark } = r;\n    const isFirst = r.group.epoch > 0 && r.logView === firstViewOf(r.group.epoch);\n    const quorums = isFirst ? { ...r.quorums, viewChange: 1 } : r.quorums;\n    const replicaCount',
+        ),
       ),
     ],
     caughtBy: { kind: 'epochs', message: 'have come to it' },
@@ -97,7 +100,7 @@ export const membership: readonly Canary[] = [
     patches: [
       vsr('r.durable.view !== r.view || !isVoter(r))\n', 'r.durable.view !== r.view)\n'),
       vsr(
-        '    if (isVoter(r))\n        voteToLeave(r);\n    else\n        askEverybody(r);\n}',
+        '    if (isVoter(r))\n        voteToLeave(r);\n    else\n        askAllMembers(r);\n}',
         '    voteToLeave(r);\n}',
       ),
       vsr('    if (!isVoter(r, m.from))\n        return;\n', ''),

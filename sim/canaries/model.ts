@@ -1,4 +1,4 @@
-import { busy, type Canary, log, plain, ploy, vsr } from './canary.ts';
+import { busy, type Canary, importing, log, plain, ploy, vsr } from './canary.ts';
 import { hole, inMemoryOnly, oldTailHeals } from './scenarios.ts';
 import { ghostTail, lateStartView, prepareComesTwice } from './scenarios-storage.ts';
 import { sentAgainInNextView } from './scenarios-views.ts';
@@ -26,8 +26,8 @@ export const model: readonly Canary[] = [
     name: 'recovery stops at the first hole',
     patches: [
       vsr(
-        'const { slots, head } = r.recovered;',
-        "const found = r.recovered;\n    const hole = found.slots.find((slot) => slot.state !== 'durable' && slot.op > r.durable.commit);\n    const head = hole === undefined ? found.head : hole.op - 1;\n    const slots = found.slots.slice(0, head);",
+        'const { slots, head } = r.recovery.recovered;',
+        "const found = r.recovery.recovered;\n    const hole = found.slots.find((slot) => slot.state !== 'durable' && slot.op > r.durable.commit);\n    const head = hole === undefined ? found.head : hole.op - 1;\n    const slots = found.slots.slice(0, head);",
       ),
     ],
     // Witness: what lies above the hole was acknowledged, and the next do_view_change disowns it.
@@ -39,10 +39,12 @@ export const model: readonly Canary[] = [
     id: '48',
     name: 'a start_view clears the fault marks of the slots it names',
     patches: [
-      vsr('{ dropEntry, idAt, setEntry }', '{ dropEntry, idAt, setEntry, slotAt }'),
-      vsr(
-        'for (const { op, id, header } of suffix) {\n        if (op <= r.commit)',
-        'for (const { op, id, header } of suffix) {\n        r.slots.set(op, { ...slotAt(r, op), faulty: false });\n        if (op <= r.commit)',
+      importing(
+        ['slotAt'],
+        vsr(
+          'for (const { op, id, header } of suffix) {\n        if (op <= r.commit)',
+          'for (const { op, id, header } of suffix) {\n        r.wal.slots.set(op, { ...slotAt(r, op), faulty: false });\n        if (op <= r.commit)',
+        ),
       ),
     ],
     caughtBy: { kind: 'agreement' },
@@ -111,9 +113,12 @@ export const model: readonly Canary[] = [
     id: '66b',
     name: 'a prepare that is sent again in a later view is encoded anew, with that view in it',
     patches: [
-      vsr(
-        '    round: r.startedRound,\n    prepare,',
-        '    round: r.startedRound,\n    prepare: prepare.header.view === r.view ? prepare : makePrepare({ ...prepare.header, view: r.view, body: prepareBody(prepare) }, r.hasher),',
+      importing(
+        ['makePrepare', 'prepareBody'],
+        vsr(
+          '    round: r.reading.startedRound,\n    prepare,',
+          '    round: r.reading.startedRound,\n    prepare: prepare.header.view === r.view ? prepare : makePrepare({ ...prepare.header, view: r.view, body: prepareBody(prepare) }, r.hasher),',
+        ),
       ),
     ],
     // Witness: its id is a right checksum of its new header; what is wrong is that the view has another prepare there.

@@ -1,5 +1,6 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { addImport } from './add-import.ts';
 import { repositoryRoot } from './repository.ts';
 
 /** A change to built code. It is located by its text, not by a path, so it survives a file move. */
@@ -10,6 +11,8 @@ export interface Patch {
   readonly replace: string;
   /** Other text in the same file, for when `find` occurs in several files of the package. */
   readonly inFileWith?: string;
+  /** Names that `replace` needs. Each is imported from wherever the package defines or imports it. */
+  readonly imports?: readonly string[];
 }
 
 const bin = 'packages/cli/bin/kimberlite.js';
@@ -38,13 +41,16 @@ function builtModules(directory: string): ReadonlyMap<string, string> {
  * code has changed, and the patch may no longer inject the bug it describes.
  */
 export function applyPatch(modules: ReadonlyMap<string, string>, patch: Patch): readonly [file: string, text: string] {
-  const { directory, find, replace, inFileWith = '' } = patch;
+  const { directory, find, replace, inFileWith = '', imports = [] } = patch;
   const matches = [...modules]
     .filter(([, text]) => text.includes(find) && text.includes(inFileWith))
     .map(([file, text]) => ({ file, parts: text.split(find) }));
   const count = matches.reduce((sum, { parts }) => sum + parts.length - 1, 0);
   const [match] = matches;
-  if (match !== undefined && count === 1) return [match.file, match.parts.join(replace)];
+  if (match !== undefined && count === 1) {
+    const { file, parts } = match;
+    return [file, imports.reduce((text, name) => addImport(modules, file, text, name), parts.join(replace))];
+  }
   const where = matches.map(({ file }) => file).join(', ') || directory;
   throw new Error(`the patch applies ${count} times in ${where}: ${find}`);
 }

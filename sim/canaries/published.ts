@@ -1,4 +1,4 @@
-import { type Canary, faults, plain, ploy, sim, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, ploy, sim, vsr } from './canary.ts';
 import { inMemoryOnly } from './scenarios.ts';
 import { viewWithoutLog } from './scenarios-views.ts';
 
@@ -10,13 +10,12 @@ export const published: readonly Canary[] = [
     id: '1a',
     name: 'a replica that asks for the log of a newer view first cuts its own back to its commit number',
     patches: [
-      vsr(
-        "import { isMember, primaryOf } from './role.js';",
-        "import { dropEntry } from './log-entries.js';\nimport { isMember, primaryOf } from './role.js';",
-      ),
-      vsr(
-        '    r.askingView = view;',
-        '    for (let op = r.commit + 1; op <= r.head; op++) {\n        dropEntry(r, op);\n        r.slots.delete(op);\n    }\n    r.head = Math.min(r.head, r.commit);\n    r.suffix = r.suffix.filter(({ op }) => op <= r.commit);\n    r.askingView = view;',
+      importing(
+        ['dropEntry'],
+        vsr(
+          '    r.viewChange.askingView = view;',
+          '    for (let op = r.commit + 1; op <= r.head; op++) {\n        dropEntry(r, op);\n        r.wal.slots.delete(op);\n    }\n    r.head = Math.min(r.head, r.commit);\n    r.viewChange.suffix = r.viewChange.suffix.filter(({ op }) => op <= r.commit);\n    r.viewChange.askingView = view;',
+        ),
       ),
     ],
     caughtBy: { kind: 'agreement' },
@@ -59,9 +58,12 @@ export const published: readonly Canary[] = [
     id: '4',
     name: 'the view is kept in memory alone: superblock writes end without having been made',
     patches: [
-      vsr(
-        "r.out.push({ type: 'flush-to-disk', sequence: r.flushSequence, state });",
-        'onSuperblockWritten(r, r.flushSequence);',
+      importing(
+        ['onSuperblockWritten'],
+        vsr(
+          "r.out.push({ type: 'flush-to-disk', sequence: r.superblock.flushSequence, state });",
+          'onSuperblockWritten(r, r.superblock.flushSequence);',
+        ),
       ),
     ],
     caughtBy: { kind: 'persistence' },
@@ -72,7 +74,9 @@ export const published: readonly Canary[] = [
     ...plain,
     id: '5',
     name: 'whoever restarts waits for a running primary to tell it the log',
-    patches: [vsr("if (action === 'recovering-head')", 'if (r.group.voters.length > 1 && r.recovered.head > 0)')],
+    patches: [
+      vsr("if (action === 'recovering-head')", 'if (r.group.voters.length > 1 && r.recovery.recovered.head > 0)'),
+    ],
     caughtBy: { kind: 'liveness' },
     world: faults('crash-all'),
     fast: true,

@@ -35,8 +35,8 @@ export function* powerCutAfterAnswer(stage: Stage): Steps {
 /** All lose their power while at least two are writing one op. */
 export function* powerCutInWrite(stage: Stage): Steps {
   const writing = (): boolean => {
-    const ops = stage.cluster.states.flatMap(({ slots }) =>
-      [...slots].flatMap(([op, slot]) => (slot.writing === null ? [] : [op])),
+    const ops = stage.cluster.states.flatMap(({ wal }) =>
+      [...wal.slots].flatMap(([op, slot]) => (slot.writing === null ? [] : [op])),
     );
     return new Set(ops).size < ops.length;
   };
@@ -99,7 +99,7 @@ export function* newOpWhileWriting(stage: Stage): Steps {
     yield () => seen() !== null;
     const x = seen();
     if (x === null) return;
-    yield () => stage.state(c)?.slots.get(x.op)?.writing != null;
+    yield () => stage.state(c)?.wal.slots.get(x.op)?.writing != null;
     stage.powerCut(a);
     stage.slowFiles(a, 'segment', 1);
     // Restarted at once, it ends its view itself.
@@ -129,7 +129,7 @@ export function* writeOutlivesView(stage: Stage): Steps {
     stage.slowFiles(c, 'segment', 30);
     stage.slowFiles(c, 'superblock', 300);
     const writing = (replica: number): boolean =>
-      [...(stage.state(replica)?.slots ?? [])].some(([, slot]) => slot.writing !== null);
+      [...(stage.state(replica)?.wal.slots ?? [])].some(([, slot]) => slot.writing !== null);
     yield () => writing(c);
     // Restarted at once, it ends its view itself.
     stage.crash(a);
@@ -309,7 +309,7 @@ export function* toldOfNewLog(stage: Stage): Steps {
   const x = seen();
   if (x === null) return;
   stage.powerCut(a);
-  yield () => stage.state(c)?.slots.get(x.op)?.durable != null;
+  yield () => stage.state(c)?.wal.slots.get(x.op)?.durable != null;
   stage.part(c);
   stage.judge(null);
   stage.boot(a);
@@ -318,7 +318,7 @@ export function* toldOfNewLog(stage: Stage): Steps {
   yield () => commitOf(stage, q) > x.op + 1;
   stage.slowFiles(c, 'superblock', 200);
   stage.heal();
-  yield () => stage.state(c)?.phase === 'installing';
+  yield () => stage.state(c)?.viewChange.phase === 'installing';
   yield stage.after(15_000);
   stage.powerCut(c);
   stage.slowFiles(c, 'superblock', 1);
@@ -341,7 +341,7 @@ export function* killedInFlush(stage: Stage): Steps {
   stage.slowFiles(c, 'superblock', 40);
   stage.crash(a);
   stage.boot(a);
-  yield () => stage.state(c)?.flushing !== null;
+  yield () => stage.state(c)?.superblock.flushing !== null;
   yield stage.after(stage.chance(40_000));
   stage.kill(c);
   stage.boot(c);

@@ -71,7 +71,7 @@ export function* askedAgain(stage: Stage): Steps {
   yield () => seen() !== null;
   const x = seen();
   if (x === null) return;
-  yield () => stage.state(b)?.slots.get(x.op)?.durable != null;
+  yield () => stage.state(b)?.wal.slots.get(x.op)?.durable != null;
   stage.crash(a);
   stage.judge((from, to, message) => (from === c && to === b && message.type === 'prepare-ok' ? 'hold' : 'pass'));
   yield () => isPrimary(stage, b, x.view);

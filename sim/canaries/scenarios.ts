@@ -224,7 +224,7 @@ export const inMemoryOnly = (how: 'rot' | 'young'): Ploy =>
     yield () =>
       how === 'rot'
         ? stage.state(c)?.status === 'normal' && viewOf(stage, c) === view
-        : stage.state(c)?.askingView === view;
+        : stage.state(c)?.viewChange.askingView === view;
     stage.crash(a, b, d);
     stage.slowDisk(b, 1);
     stage.boot(b);
@@ -284,7 +284,7 @@ export const hole = (how: 'split' | 'above'): Ploy =>
     yield () => seen() !== null;
     const x = seen();
     if (x === null) return;
-    yield () => stage.state(c)?.slots.get(x.op + 1)?.durable != null;
+    yield () => stage.state(c)?.wal.slots.get(x.op + 1)?.durable != null;
     // Whoever knows that it is committed would not let go of it.
     stage.judge((from) => (from === a ? 'lose' : 'pass'));
     if (how === 'split') yield () => commitOf(stage, a) > x.op;
@@ -387,7 +387,7 @@ export function* readReturns(stage: Stage): Steps {
   // It has to be asked after that, or an old answer is a true one.
   yield () => calls.some(({ client, end, invokedUs }) => client === reader && end === null && invokedUs > nowUs);
   links.cut(reader, a, false);
-  yield () => (stage.state(a)?.queries.size ?? 0) > 0;
+  yield () => (stage.state(a)?.reading.queries.size ?? 0) > 0;
   stage.crash(b);
   stage.boot(b);
   yield () => isPrimary(stage, c, view) && commitOf(stage, c) > commitOf(stage, a) + 6;
@@ -431,7 +431,7 @@ export function* readAtOldPrimary(stage: Stage): Steps {
     const echoes = to === a && (message.type === 'heartbeat-ok' || message.type === 'prepare-ok');
     return echoes && message.round > 0 && message.round >= round ? 'hold' : 'pass';
   });
-  round = (stage.state(a)?.startedRound ?? 0) + 1;
+  round = (stage.state(a)?.reading.startedRound ?? 0) + 1;
   yield () => stage.heldCount > 0;
   stage.judge((from, to) => (from === a || to === a ? 'lose' : 'pass'));
   for (const client of [0, 1, 3, 4]) links.cut(client, a, true);

@@ -1,4 +1,4 @@
-import { type Canary, faults, host, log, lostForGood, plain, ploy, vsr } from './canary.ts';
+import { type Canary, faults, host, importing, log, lostForGood, plain, ploy, vsr } from './canary.ts';
 import { lastCopy, misplaced, rots, wiped } from './scenarios.ts';
 import {
   killedInFlush,
@@ -21,10 +21,13 @@ export const storage: readonly Canary[] = [
     id: '20a',
     name: 'prepare_ok leaves when the write is handed over, not when it is synced',
     patches: [
-      vsr(
-        "r.out.push({ type: 'write-to-log', prepare });",
-        "r.out.push({ type: 'write-to-log', prepare });\n    onLogWritten(r, op, prepare.header.id);",
-        'function writeBody(',
+      importing(
+        ['onLogWritten'],
+        vsr(
+          "r.out.push({ type: 'write-to-log', prepare });",
+          "r.out.push({ type: 'write-to-log', prepare });\n    onLogWritten(r, op, prepare.header.id);",
+          'function writeBody(',
+        ),
       ),
     ],
     // Witness: an ack is out and its prepare is not synced: that is the bug in its own words. Only a crash makes it a
@@ -66,10 +69,13 @@ export const storage: readonly Canary[] = [
     id: '21.1',
     name: 'do_view_change leaves before the view is in the superblock',
     patches: [
-      vsr("r.phase !== 'collecting' || r.durable.view !== r.view)", "r.phase !== 'collecting')"),
-      vsr(
-        '    flush(r);\n    armViewChangeTimer(r);\n    r.viewChangeAttempts++;',
-        '    flush(r);\n    armViewChangeTimer(r);\n    sendDoViewChange(r);\n    r.viewChangeAttempts++;',
+      vsr("r.viewChange.phase !== 'collecting' || r.durable.view !== r.view)", "r.viewChange.phase !== 'collecting')"),
+      importing(
+        ['sendDoViewChange'],
+        vsr(
+          '    flush(r);\n    armViewChangeTimer(r);\n    r.viewChange.attempts++;',
+          '    flush(r);\n    armViewChangeTimer(r);\n    sendDoViewChange(r);\n    r.viewChange.attempts++;',
+        ),
       ),
     ],
     caughtBy: { kind: 'persistence' },
@@ -82,8 +88,8 @@ export const storage: readonly Canary[] = [
     name: 'start_view leaves before the log view is in the superblock',
     patches: [
       vsr(
-        '    r.timestamp = Math.max(r.timestamp, selection.timestamp);',
-        '    r.timestamp = Math.max(r.timestamp, selection.timestamp);\n    beginFetching(r);',
+        '    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);',
+        '    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);\n    beginFetching(r);',
       ),
     ],
     caughtBy: { kind: 'persistence' },
@@ -193,7 +199,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '50a',
     name: 'the superblock has the new log view before it has its suffix',
-    patches: [vsr('suffix: r.suffix,', 'suffix: r.durable.suffix,')],
+    patches: [vsr('suffix: r.viewChange.suffix,', 'suffix: r.durable.suffix,')],
     // Witness: the superblock of the new log view has not the suffix that its owner tells of in that log view.
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash', 'crash-all'),
@@ -204,8 +210,8 @@ export const storage: readonly Canary[] = [
     name: 'slots change before the superblock has the log view that wants it',
     patches: [
       vsr('r.durable.logView === r.logView', 'true'),
-      vsr("(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
-      vsr("    r.phase = 'installing';", "    r.phase = 'installing';\n    startRepair(r);"),
+      vsr("(r.status === 'view-change' && r.viewChange.phase === 'fetching')", "r.status === 'view-change'"),
+      vsr("    r.viewChange.phase = 'installing';", "    r.viewChange.phase = 'installing';\n    startRepair(r);"),
     ],
     caughtBy: { kind: 'nacks' },
     world: ploy(toldOfNewLog),

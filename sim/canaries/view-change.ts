@@ -1,4 +1,4 @@
-import { base, busy, type Canary, faults, plain, ploy, vsr } from './canary.ts';
+import { base, busy, type Canary, faults, importing, plain, ploy, vsr } from './canary.ts';
 import { backInTurn, loneLogView, oldTailReturns, lastCopy, rots } from './scenarios.ts';
 import { lateRepair, primaryBlinks, writeOutlivesView } from './scenarios-storage.ts';
 import { slowClockLeads } from './scenarios-views.ts';
@@ -75,7 +75,7 @@ export const viewChange: readonly Canary[] = [
     name: 'a prepare_ok counts whatever view it was sent in',
     patches: [
       vsr(
-        'if (!hearBackup(r, m.from, m.view))\n        return;\n    if (idAt',
+        'if (!noteBackupContact(r, m.from, m.view))\n        return;\n    if (idAt',
         'if (!isNormalPrimary(r))\n        return;\n    if (idAt',
       ),
     ],
@@ -89,8 +89,8 @@ export const viewChange: readonly Canary[] = [
     id: '12c',
     name: 'do_view_changes of an older view count in this one',
     patches: [
-      vsr('    r.dvcs.clear();\n    r.stash', '    r.stash'),
-      vsr('    r.viewChangeAttempts = 0;\n    r.dvcs.clear();', '    r.viewChangeAttempts = 0;'),
+      vsr('    r.viewChange.dvcs.clear();\n    r.replication.stash', '    r.replication.stash'),
+      vsr('    r.viewChange.attempts = 0;\n    r.viewChange.dvcs.clear();', '    r.viewChange.attempts = 0;'),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(backInTurn),
@@ -99,7 +99,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '13b',
     name: 'the end of a write is acknowledged in whatever view and status it finds',
-    patches: [vsr("r.status !== 'normal' || r.syncing", 'r.syncing')],
+    patches: [vsr("r.status !== 'normal' || r.stateSync.syncing", 'r.stateSync.syncing')],
     caughtBy: { kind: 'persistence' },
     world: ploy(writeOutlivesView),
   },
@@ -108,10 +108,10 @@ export const viewChange: readonly Canary[] = [
     id: '14',
     name: 'prepare_ok goes to the primary that made the prepare, in its view',
     patches: [
-      vsr('send(r, primaryOf(r, r.view), {', 'send(r, primaryOf(r, r.log.get(op)?.header?.view ?? r.view), {'),
+      vsr('send(r, primaryOf(r, r.view), {', 'send(r, primaryOf(r, r.wal.entries.get(op)?.header?.view ?? r.view), {'),
       vsr(
         'view: toView(r.view),\n        op: toOp(op)',
-        'view: toView(r.log.get(op)?.header?.view ?? r.view),\n        op: toOp(op)',
+        'view: toView(r.wal.entries.get(op)?.header?.view ?? r.view),\n        op: toOp(op)',
       ),
     ],
     // Witness: the ack that lets an old primary commit speaks for a view its sender has left, so its view goes back in
@@ -123,7 +123,9 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '15',
     name: 'a new primary takes the tail it inherits for committed',
-    patches: [vsr('    r.inherited = r.head;', '    r.inherited = r.head;\n    r.commit = r.head;')],
+    patches: [
+      vsr('    r.replication.inherited = r.head;', '    r.replication.inherited = r.head;\n    r.commit = r.head;'),
+    ],
     // Witness: the new primary claims a commit that no acks and disks of its view bear out.
     caughtBy: { kind: 'commit-quorum' },
     world: ploy(loneLogView('unheard')),
@@ -133,14 +135,12 @@ export const viewChange: readonly Canary[] = [
     id: '16',
     name: 'a primary that restarts goes on in its view',
     patches: [
-      vsr(
-        "import { extendLinks } from './repair.js';",
-        "import { extendLinks, startRepair } from './repair.js';\nimport { setTimer } from './send.js';",
-        'function onStart(',
-      ),
-      vsr(
-        "r.mark('restarted-as-primary');",
-        "r.mark('restarted-as-primary');\n            becomeNormal(r);\n            for (let op = r.commit + 1; op <= r.head; op++) r.acks.set(op, 1 << r.self);\n            setTimer(r, 'heartbeat', r.timing.heartbeatMs);\n            return startRepair(r);",
+      importing(
+        ['setTimer', 'startRepair'],
+        vsr(
+          "r.mark('restarted-as-primary');",
+          "r.mark('restarted-as-primary');\n            becomeNormal(r);\n            for (let op = r.commit + 1; op <= r.head; op++) r.replication.acks.set(op, 1 << r.self);\n            setTimer(r, 'heartbeat', r.timing.heartbeatMs);\n            return startRepair(r);",
+        ),
       ),
       vsr(
         'assert(prepare !== undefined, () => `the primary serves without op ${op}`);',
@@ -155,7 +155,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '17a',
     name: 'a new primary looks at the timestamps of its own log only, not at those it was told of',
-    patches: [vsr('    r.timestamp = Math.max(r.timestamp, selection.timestamp);\n', '')],
+    patches: [vsr('    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);\n', '')],
     caughtBy: { kind: 'timestamps' },
     world: ploy(slowClockLeads, busy),
   },
@@ -163,7 +163,7 @@ export const viewChange: readonly Canary[] = [
     ...plain,
     id: '17b',
     name: 'a timestamp is what the clock says, not more than the one before',
-    patches: [vsr('Math.max(clockUs, extrapolatedUs(r), r.timestamp + 1)', 'clockUs')],
+    patches: [vsr('Math.max(clockUs, extrapolatedUs(r), r.clock.timestamp + 1)', 'clockUs')],
     caughtBy: { kind: 'timestamps' },
     world: faults('skew', 'crash', 'isolate'),
     fast: true,
@@ -174,7 +174,7 @@ export const viewChange: readonly Canary[] = [
     name: 'repair takes any prepare for the op it wants, during view changes too',
     patches: [
       vsr('header.op > r.head || idAt(r, header.op) !== header.id)', 'header.op > r.head)'),
-      vsr("(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
+      vsr("(r.status === 'view-change' && r.viewChange.phase === 'fetching')", "r.status === 'view-change'"),
     ],
     caughtBy: { kind: 'agreement' },
     world: ploy(lateRepair),

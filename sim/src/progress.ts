@@ -32,7 +32,7 @@ export class Progress {
     if (this.changingView.delete(replica)) this.fellInViewChange.add(replica);
   }
 
-  turned(replica: number, { status, view, commit, log }: Replica<KernelState>): void {
+  turned(replica: number, { status, view, commit, wal }: Replica<KernelState>): void {
     if (status === 'view-change') this.changingView.add(replica);
     else this.changingView.delete(replica);
     if (status === 'normal' && view > this.highestNormalView) {
@@ -40,7 +40,7 @@ export class Progress {
       this.counts.viewChanges += 1;
     }
     for (let op = this.counts.commits + 1; op <= commit; op++) {
-      const id = log.get(op)?.id;
+      const id = wal.entries.get(op)?.id;
       if (id !== undefined) this.committedIds.set(op, id);
     }
     this.counts.commits = Math.max(this.counts.commits, commit);

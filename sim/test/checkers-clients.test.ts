@@ -1,4 +1,4 @@
-import { seal, sealedOutcome } from '../../packages/vsr/src/sessions.ts';
+import { seal, sealedOutcome } from '../../packages/vsr/src/sessions/seals.ts';
 import { encodeOutcomes } from '@kimberlite/wire';
 import { describe, expect, test } from 'vitest';
 import {
@@ -36,7 +36,7 @@ const replies: Record<string, Rejected> = {
     says: /it is another one/,
     make: after((scene) => {
       write(scene, 'a');
-      const session = scene.node(0).replica.sessions.get(client(1));
+      const session = scene.node(0).replica.clientTable.sessions.get(client(1));
       const first = session?.outcomes.get(1);
       if (session === undefined || first === undefined) throw new Error('it was executed');
       session.outcomes.set(2, first);
@@ -49,7 +49,7 @@ const replies: Record<string, Rejected> = {
     make: after((scene) => {
       const made = request(2, [upsert('a')]);
       const body = encodeOutcomes([{ ok: true, position: 3, op: 3, timestamp: 3000, isReplay: false }]);
-      const session = scene.node(0).replica.sessions.get(client(1));
+      const session = scene.node(0).replica.clientTable.sessions.get(client(1));
       session?.outcomes.set(2, sealedOutcome({ checksum: made.checksum, op: 3, timestamp: 3000, body }));
       if (session !== undefined) seal(session);
       scene.replyOutcome(0, 1, made);
@@ -61,9 +61,9 @@ const replies: Record<string, Rejected> = {
     make: after((scene) => {
       const made = request(2, [upsert('a')]);
       replicate(scene, [made], [0]);
-      const outcome = scene.node(0).replica.sessions.get(client(1))?.outcomes.get(2);
+      const outcome = scene.node(0).replica.clientTable.sessions.get(client(1))?.outcomes.get(2);
       if (outcome === undefined) throw new Error('it was executed');
-      scene.node(1).replica.sessions.get(client(1))?.outcomes.set(2, outcome);
+      scene.node(1).replica.clientTable.sessions.get(client(1))?.outcomes.set(2, outcome);
       hello(scene, 1, 2, 1);
       scene.replyOutcome(1, 2, made);
     }),

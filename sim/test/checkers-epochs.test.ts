@@ -1,7 +1,7 @@
 import { type Prepare, sha256Hasher } from '@kimberlite/base';
 import { foundingGroup, type Group, viewsPerEpoch } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { systemRequest } from '../../packages/vsr/src/system-op.ts';
+import { systemRequest } from '../../packages/vsr/src/protocol/system-op.ts';
 import { after, expectRejected, type Rejected, replicate, request, type Scene, settled, upsert } from './scene.ts';
 
 // From one group to the next, by hand: replica 2 loses its vote.

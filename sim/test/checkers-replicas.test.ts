@@ -1,4 +1,4 @@
-import { seal, sealedOutcome } from '../../packages/vsr/src/sessions.ts';
+import { seal, sealedOutcome } from '../../packages/vsr/src/sessions/seals.ts';
 import type { Prepare } from '@kimberlite/base';
 import { encodeOutcomes } from '@kimberlite/wire';
 import { describe, expect, test } from 'vitest';
@@ -259,9 +259,9 @@ const execution: Record<string, Rejected> = {
       const prepare = third(scene);
       const { replica } = scene.node(0);
       replica.applied = 2;
-      replica.appliedId = prepare.header.parent;
-      replica.appliedTimestamp = 2000;
-      replica.sessions.get(request(2, []).client)?.outcomes.clear();
+      replica.execution.appliedId = prepare.header.parent;
+      replica.execution.appliedTimestamp = 2000;
+      replica.clientTable.sessions.get(request(2, []).client)?.outcomes.clear();
       scene.execute(0, prepare, false);
     }),
   },
@@ -332,7 +332,7 @@ const requests: Record<string, Rejected> = {
     make: after((scene) => {
       const twice = request(2, [upsert('a')]);
       replicate(scene, [twice]);
-      for (const { replica } of scene.nodes) replica.sessions.get(twice.client)?.outcomes.clear();
+      for (const { replica } of scene.nodes) replica.clientTable.sessions.get(twice.client)?.outcomes.clear();
       replicate(scene, [twice], [0]);
     }),
   },
@@ -340,7 +340,7 @@ const requests: Record<string, Rejected> = {
     kinds: ['exactly-once'],
     says: /it is the turn of request 2/,
     make: after((scene) => {
-      const entry = scene.node(0).replica.sessions.get(request(2, []).client);
+      const entry = scene.node(0).replica.clientTable.sessions.get(request(2, []).client);
       if (entry === undefined) throw new Error('the client has a session');
       const [first, second] = [request(2, [upsert('a')]), request(3, [upsert('b')])];
       const outcome = { checksum: first.checksum, op: 1, timestamp: 1000, body: new Uint8Array(0) };
@@ -356,7 +356,7 @@ const requests: Record<string, Rejected> = {
       const twice = request(2, [upsert('a')]);
       for (const { replica } of scene.nodes) {
         const outcome = { checksum: twice.checksum, op: 1, timestamp: 1000, body: new Uint8Array(0) };
-        const entry = replica.sessions.get(twice.client);
+        const entry = replica.clientTable.sessions.get(twice.client);
         entry?.outcomes.set(2, sealedOutcome(outcome));
         if (entry !== undefined) seal(entry);
       }
@@ -375,9 +375,9 @@ const requests: Record<string, Rejected> = {
     make: after((scene) => {
       const foreign = request(2, [upsert('a')], { client: 2 });
       const { replica } = scene.node(0);
-      const entry = replica.sessions.get(request(1, []).client);
+      const entry = replica.clientTable.sessions.get(request(1, []).client);
       if (entry === undefined) throw new Error('the client has a session');
-      replica.sessions.set(foreign.client, { ...entry, outcomes: new Map() });
+      replica.clientTable.sessions.set(foreign.client, { ...entry, outcomes: new Map() });
       replicate(scene, [foreign], [0]);
     }),
   },
@@ -386,7 +386,7 @@ const requests: Record<string, Rejected> = {
     says: /replica 2 ends with session 1 at floor 2/,
     make: after((scene) => {
       third(scene);
-      const entry = scene.node(2).replica.sessions.get(request(1, []).client);
+      const entry = scene.node(2).replica.clientTable.sessions.get(request(1, []).client);
       if (entry === undefined) throw new Error('the client has a session');
       entry.floor = 2;
       scene.end();
@@ -397,7 +397,7 @@ const requests: Record<string, Rejected> = {
     says: /and 1 outcomes, not 2/,
     make: after((scene) => {
       third(scene);
-      scene.node(2).replica.sessions.get(request(1, []).client)?.outcomes.delete(2);
+      scene.node(2).replica.clientTable.sessions.get(request(1, []).client)?.outcomes.delete(2);
       scene.end();
     }),
   },
@@ -514,7 +514,7 @@ const effects: Record<string, Rejected> = {
     kinds: ['effects'],
     says: /replica 1 calls op 3 replayed; op 0 was the last before its boot/,
     make: after((scene) => {
-      scene.node(1).replica.replayUntil = 3;
+      scene.node(1).replica.execution.replayUntil = 3;
       third(scene);
     }),
   },

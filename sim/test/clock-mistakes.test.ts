@@ -12,7 +12,7 @@ const workload = { keys: 4, window: 1, thinkUs: 60_000, plenty: 100, readRate: 0
 function recorder() {
   const errorsUs: number[] = [];
   let newest = 0;
-  const turned: Plants['turned'] = ({ timestamp, realtime, logTime }) => {
+  const turned: Plants['turned'] = ({ clock: { timestamp, realtime, logTime } }) => {
     if (timestamp <= newest) return;
     newest = timestamp;
     errorsUs.push(timestamp - epochUs - ((realtime + logTime.ignoredUs) % hourUs));

@@ -1,7 +1,8 @@
+import { cloneReplica } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { CanonicalText } from '../src/explorer/canonical-text.ts';
 import { type Local, localText } from '../src/explorer/local.ts';
-import { type FieldRule, fieldRules, standStill, type Subject } from '../src/explorer/replica-fields.ts';
+import { replicaFields, standStill, type Subject } from '../src/explorer/replica-fields.ts';
 import { EventRunner } from '../src/explorer/run-event.ts';
 import { StateSpace } from '../src/explorer/state-space.ts';
 import type { World } from '../src/explorer/world.ts';
@@ -10,7 +11,14 @@ import { explored, smallWorld } from './explorer-worlds.ts';
 
 const world: World = { ...smallWorld, crashes: 1, slowLog: true, slowSuperblock: true };
 const space = new StateSpace({ world, hasher: platformHasher });
-const rules = Object.entries(fieldRules) as [keyof Subject, FieldRule][];
+const rules = replicaFields.map(({ path, rule }) => [path, rule]);
+const fields = Object.fromEntries(replicaFields.map((field) => [field.path, field]));
+
+function withFields(original: Subject, values: Record<string, unknown>): Subject {
+  const replica = cloneReplica(original);
+  for (const [path, value] of Object.entries(values)) fields[path].set(replica, value);
+  return replica;
+}
 
 /** Another value of the same kind. */
 function changed(value: unknown): unknown {
@@ -28,13 +36,13 @@ const root = space.locals.at(space.root[0] ?? 0);
 const textOf = (local: Local): string => localText(local, new CanonicalText());
 const withField = (field: string, value: unknown): Local => ({
   ...root,
-  replica: Object.assign({ ...root.replica }, { [field]: value }),
+  replica: withFields(root.replica, { [field]: value }),
 });
 
 test.each(rules.filter(([, rule]) => rule.kind !== 'same' && rule.kind !== 'reset').map(([field]) => field))(
   'a change of %s changes the encoding and the hash',
   (field) => {
-    const other = field === 'state' ? { applied: ['05'], digest: 'other' } : changed(root.replica[field]);
+    const other = field === 'state' ? { applied: ['05'], digest: 'other' } : changed(fields[field].get(root.replica));
     const text = textOf(withField(field, other));
     expect(text).not.toBe(textOf(root));
     expect(space.locals.of(withField(field, other))).not.toBe(space.root[0]);
@@ -63,22 +71,22 @@ test('every field that is not encoded says why, and a field that is set back is'
     if (rule.kind !== 'reset') continue;
     const { replica } = withField(field, changedWithin(field));
     standStill(replica, world);
-    expect(replica[field], field).toEqual(root.replica[field]);
+    expect(fields[field].get(replica), field).toEqual(fields[field].get(root.replica));
   }
 });
 
 /** Another value that the field may really have. */
-function changedWithin(field: keyof Subject): unknown {
-  const { samples } = root.replica;
+function changedWithin(field: string): unknown {
+  const { samples } = root.replica.clock;
   switch (field) {
-    case 'heardUs':
+    case 'detector.heardUs':
       return [3, 4, 5, 3, 4, 5];
-    case 'progress':
+    case 'detector.progress':
       return { applied: 0, atUs: 5 };
-    case 'samples':
+    case 'clock.samples':
       return new Map([...samples].map(([peer, sample]) => [peer, { ...sample, takenUs: 5 }]));
     default:
-      return changed(root.replica[field]);
+      return changed(fields[field].get(root.replica));
   }
 }
 
@@ -91,7 +99,7 @@ test('what is set back makes no difference to what a replica does', () => {
     const local = seen.locals.at(number);
     for (const event of events.of(number)) {
       const plain = runner.run(local, event);
-      const replica: Subject = Object.assign({ ...local.replica }, disturbance);
+      const replica: Subject = withFields(local.replica, disturbance);
       const disturbed = runner.run({ ...local, replica }, event);
       expect(localText(disturbed.local, write)).toBe(localText(plain.local, write));
       expect(disturbed.sent).toEqual(plain.sent);
@@ -102,18 +110,18 @@ test('what is set back makes no difference to what a replica does', () => {
 });
 
 /** Values that the fields might have had, where time runs and jitter is drawn. */
-const disturbance: Partial<Subject> = {
+const disturbance = {
   random: { a: 1, b: 2, c: 3, d: 5 },
-  heardUs: [3, 4, 5],
-  waitingSinceUs: 17,
-  primaryHeardUs: 18,
-  caughtUpUs: 18,
-  heartbeatGapUs: 77_000,
-  askingAttempts: 2,
-  viewChangeAttempts: 3,
-  viewChangeDelayMs: 444,
-  replayUntil: 1,
-  recovered: { slots: [], head: 3 as never, headCertain: false },
+  'detector.heardUs': [3, 4, 5],
+  'detector.waitingSinceUs': 17,
+  'detector.primaryHeardUs': 18,
+  'detector.caughtUpUs': 18,
+  'detector.heartbeatGapUs': 77_000,
+  'viewChange.askingAttempts': 2,
+  'viewChange.attempts': 3,
+  'viewChange.delayMs': 444,
+  'execution.replayUntil': 1,
+  'recovery.recovered': { slots: [], head: 3 as never, headCertain: false },
 };
 
 test('remembered texts are those that would be written again', () => {

@@ -14,6 +14,8 @@ const ackBeforeDurable: readonly Patch[] = [
     directory: 'packages/vsr',
     find: "r.out.push({ type: 'write-to-log', prepare });",
     replace: "r.out.push({ type: 'write-to-log', prepare }); onLogWritten(r, op, prepare.header.id);",
+    inFileWith: 'function writeBody(',
+    imports: ['onLogWritten'],
   },
 ];
 
@@ -32,7 +34,7 @@ const inheritedForEver: readonly Patch[] = [
   {
     directory: 'packages/vsr',
     find: 'if (op <= r.commit || op > r.head)',
-    replace: 'if (op <= r.commit || op > r.head || op <= r.inherited)',
+    replace: 'if (op <= r.commit || op > r.head || op <= r.replication.inherited)',
   },
 ];
 

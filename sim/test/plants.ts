@@ -1,4 +1,4 @@
-import { seal } from '../../packages/vsr/src/sessions.ts';
+import { seal } from '../../packages/vsr/src/sessions/seals.ts';
 import { ok } from '@kimberlite/base';
 import type { CrashableDisk } from '../src/environment/machine.ts';
 import type { Plants } from '../src/options.ts';
@@ -48,24 +48,24 @@ export const ackBeforeDurable: Plants = {
 export const viewBeforeDurable: Plants = { disk: (disk) => lyingDisk(disk, (file) => file === 'superblock') };
 
 /** Pitfall 41: a query is answered without a round that starts after it; the replicas count as heard for ever. */
-export const readsWithoutRound: Plants = { turned: (state) => void state.rounds.fill(state.nextRound) };
+export const readsWithoutRound: Plants = { turned: (state) => void state.reading.rounds.fill(state.reading.nextRound) };
 
 /** Pitfall 41: a new primary answers before the ops it inherited have committed, confirmed as it should be. */
-export const readsBeforeInherited: Plants = { turned: (state) => void (state.inherited = 0) };
+export const readsBeforeInherited: Plants = { turned: (state) => void (state.replication.inherited = 0) };
 
 /** Pitfalls 42 and 56: outcomes and what was admitted are forgotten, so a retry is a new request. */
 export const executedTwice: Plants = {
   turned: (state) => {
-    for (const [client, entry] of state.sessions) {
+    for (const [client, entry] of state.clientTable.sessions) {
       const { session, floor, outcomes } = entry;
       if (outcomes.size > 0) {
         outcomes.clear();
-        state.outcomeBytes -= entry.outcomeBytes;
+        state.clientTable.outcomeBytes -= entry.outcomeBytes;
         entry.outcomeBytes = 0;
         // A bug, and not memory that fails: nothing is found by looking through it.
         seal(entry);
       }
-      const admission = state.admissions.get(`${client}/${session}`);
+      const admission = state.intake.admissions.get(`${client}/${session}`);
       if (admission !== undefined && admission.inFlight.size === 0 && admission.waiting.size === 0)
         admission.next = floor;
     }

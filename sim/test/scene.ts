@@ -43,7 +43,7 @@ import {
 import { encodeHeaderRecord } from '../../packages/log/src/format/header-record.ts';
 import { alignToBlock, blockBytes, frameBytes, headerPlace } from '../../packages/log/src/format/layout.ts';
 import { encodeRecordInto } from '../../packages/log/src/format/record.ts';
-import { applyOp } from '../../packages/vsr/src/apply.ts';
+import { applyOp } from '../../packages/vsr/src/execution/apply.ts';
 import { expect } from 'vitest';
 import type { FailureKind } from '../src/checkers/checker.ts';
 import { createCheckers } from '../src/checkers/index.ts';
@@ -358,7 +358,7 @@ export class Scene {
 
   /** The outcome that the replica keeps for a request, told to its client. */
   replyOutcome(index: number, connection: number, request: ClientRequest): void {
-    const outcome = this.node(index).replica.sessions.get(request.client)?.outcomes.get(request.number);
+    const outcome = this.node(index).replica.clientTable.sessions.get(request.client)?.outcomes.get(request.number);
     assert(outcome !== undefined, 'the request was executed here');
     const { op, timestamp, body } = outcome;
     const { session, number } = request;

@@ -8,7 +8,7 @@ import { decodeDurableState, encodeDurableState } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { ContentDecoder, encodeContent } from '../../packages/vsr/src/checkpoint-content.ts';
+import { ContentDecoder, encodeContent } from '../../packages/vsr/src/checkpoint/content.ts';
 import { clientMessage, peerMessage, serverMessage } from '../../packages/wire/test/arbitraries.ts';
 import { bin, cli, temporaryDirectory } from '../support/dev-cluster.ts';
 import { type Entry, readEntries, readFiles, show } from './golden-text.ts';

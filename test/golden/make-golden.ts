@@ -22,8 +22,10 @@ import {
 } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine, encodeCommands } from '@kimberlite/wire';
 import fc from 'fast-check';
-import { type CheckpointContent, encodeContent } from '../../packages/vsr/src/checkpoint-content.ts';
-import { seal, sealedOutcome, type SessionEntry, sizeOfOutcome } from '../../packages/vsr/src/sessions.ts';
+import { type CheckpointContent, encodeContent } from '../../packages/vsr/src/checkpoint/content.ts';
+import { seal, sealedOutcome } from '../../packages/vsr/src/sessions/seals.ts';
+import type { SessionEntry } from '../../packages/vsr/src/sessions/state.ts';
+import { sizeOfOutcome } from '../../packages/vsr/src/sessions/table.ts';
 import { clientMessage, peerHello, peerMessage, serverMessage } from '../../packages/wire/test/arbitraries.ts';
 import { bin, cli, temporaryDirectory } from '../support/dev-cluster.ts';
 import { type Entry, show, sparseFile, writeEntries, writeFiles } from './golden-text.ts';

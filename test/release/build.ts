@@ -15,7 +15,7 @@ interface Modules {
   'node/index': typeof import('@kimberlite/node');
   'node/admin/metrics': typeof import('../../packages/node/src/admin/metrics.ts');
   'vsr/index': typeof import('@kimberlite/vsr');
-  'vsr/apply': { applyOp: (replica: unknown, prepare: unknown) => void };
+  'vsr/execution/apply': { applyOp: (replica: unknown, prepare: unknown) => void };
   'wire/index': typeof import('@kimberlite/wire');
 }
 
@@ -63,7 +63,7 @@ export function buildRelease(scratch: string): Build {
 }
 
 /** Where the release keeps internal modules that have moved since. */
-const releasedPaths = { 'node/admin/metrics': 'node/metrics' };
+const releasedPaths = { 'node/admin/metrics': 'node/metrics', 'vsr/execution/apply': 'vsr/apply' };
 
 function moduleIn(root, name) {
   return existsSync(join(root, 'packages', `${name.replace('/', '/src/')}.ts`)) ? name : releasedPaths[name];

@@ -33,7 +33,7 @@ export function traceReplay(build: Build, path: string): Promise<Trace> {
     for (let op = 1; op <= head; op++) {
       const prepare = await new Promise<Prepare | null>((resolve) => reader.read(op, resolve));
       expect(prepare && replay.apply(prepare), `op ${op}`).toMatchObject({ ok: true });
-      build.load('vsr/apply').applyOp(replica, prepare);
+      build.load('vsr/execution/apply').applyOp(replica, prepare);
       hashes.push(`${op} state ${replay.stateHash()} checkpoint ${hasher(concatBytes([...replay.content()]))}`);
       if (replica.report?.op === op) hashes.push(`${op} sessions ${replica.report.sessions}`);
       for (const { outcomes } of replica.sessions.values()) {

@@ -1,6 +1,7 @@
 import {
   assert,
   type ClusterId,
+  epochOf,
   type Hasher,
   ownVersions,
   type RecoveredLog,
@@ -11,22 +12,33 @@ import {
   seedRandom,
   type VersionRange,
 } from '@kimberlite/base';
-import { nothingToAnswer } from './answers.ts';
-import { createCheckpointing } from './checkpoint.ts';
-import type { ReplicaMark } from './coverage.ts';
-import { createDivergence } from './divergence.ts';
-import { lookAgain } from './due.ts';
-import type { DurableState } from './durable-state.ts';
-import { epochOf, foundingGroup, quorumsOfGroup } from './group.ts';
-import { nothingAnswered } from './lines.ts';
-import { createLogTime } from './log-time.ts';
-import { createMembers } from './members.ts';
-import { nothingMended } from './mend.ts';
+import { createCheckpointing } from './checkpoint/state.ts';
+import { createClockState } from './clock/state.ts';
+import { createAuditState, createDivergence } from './divergence/state.ts';
+import { createExecutionState } from './execution/state.ts';
+import { createFailureDetector } from './failure-detection/state.ts';
+import { createLogState } from './log/state.ts';
+import { createMembers } from './membership/state.ts';
+import type { ReplicaMark } from './protocol/coverage.ts';
+import type { DurableState } from './protocol/durable-state.ts';
+import { foundingGroup, quorumsOfGroup } from './protocol/group.ts';
+import type { StateMachine } from './protocol/state-machine.ts';
+import { defaultTiming, type Timing } from './protocol/timing.ts';
+import { whyNotSpoken } from './protocol/version.ts';
+import { createReadState } from './reads/state.ts';
+import { createRecoveryState } from './recovery/state.ts';
+import { createRepairState } from './repair/state.ts';
 import type { Replica } from './replica.ts';
-import { largeSessionTable, type SessionLimits } from './session-eviction.ts';
-import type { StateMachine } from './state-machine.ts';
-import { defaultTiming, type Timing } from './timeouts.ts';
-import { createVersions, whyNotSpoken } from './version.ts';
+import { createReplicationState } from './replication/state.ts';
+import { createIntakeState } from './requests/state.ts';
+import { createRetransmissionState } from './retransmission/state.ts';
+import { largeSessionTable, type SessionLimits } from './sessions/eviction.ts';
+import { createClientTable } from './sessions/state.ts';
+import { createShutdownState } from './shutdown/state.ts';
+import { createStateSyncState } from './state-sync/state.ts';
+import { createSuperblockState } from './superblock/state.ts';
+import { createVersions } from './upgrade/state.ts';
+import { createViewChangeState } from './view-change/state.ts';
 
 export interface ReplicaOptions<S> {
   readonly cluster: ClusterId;
@@ -52,7 +64,7 @@ export interface ReplicaOptions<S> {
   readonly mark?: (name: ReplicaMark) => void;
 }
 
-const unheard = (): void => {};
+const ignoreMark = (): void => {};
 
 /** A replica that has just booted. Its first event is `start`. */
 export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
@@ -76,111 +88,44 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     hasher,
     machine: options.stateMachine,
     timing: { ...defaultTiming, ...options.timing },
-    sessionLimits: options.sessionLimits ?? largeSessionTable,
     root,
     nonce: options.nonce,
-    mark: options.mark ?? unheard,
+    mark: options.mark ?? ignoreMark,
     status: 'recovering-head',
     view: durable.view,
-    group,
-    boundary: durable.membership?.boundary ?? null,
-    quorums: quorumsOfGroup(group),
     logView: durable.logView,
     head: base.op,
     commit: base.op,
     applied: from.op,
-    appliedId: from.id,
-    appliedTimestamp: from.timestamp,
     checkpoint: durable.checkpoint,
-    checkpointing: createCheckpointing({ interval, refs: checkpoints, stable, recovered }),
-    suffix: durable.suffix,
+    group,
+    boundary: durable.membership?.boundary ?? null,
+    quorums: quorumsOfGroup(group),
     durable,
-    flushing: null,
-    flushSequence: 0,
-    flushWanted: false,
-    log: new Map([[base.op as number, { id: base.id, header: base }]]),
-    logLow: base.op,
-    linkedLow: base.op,
-    slots: new Map([[base.op as number, { durable: base.id, writing: null, faulty: false }]]),
-    bodies: new Map(),
-    unwritten: new Set(),
-    stash: new Map(),
-    timestamp: from.timestamp,
-    acks: new Map(),
-    sent: new Map(),
-    inherited: 0,
-    serving: false,
-    queue: [],
-    queuedCount: 0,
-    queuedBytes: 0,
-    admissions: new Map(),
-    due: lookAgain(),
-    heartbeatNumber: 0,
-    heardUs: Array.from({ length: replicasMax }, () => 0),
-    waitingSinceUs: null,
-    silent: false,
-    progress: { applied: 0, atUs: 0 },
-    mending: nothingMended(),
-    diskLag: null,
-    diskFull: false,
-    armed: new Set(),
-    nextRound: 1,
-    startedRound: 0,
-    wantedRound: 0,
-    confirmedRound: 0,
-    rounds: Array.from({ length: replicasMax }, () => 0),
-    queries: new Map(),
-    querySequence: 0,
-    queriesAfter: new Map(),
-    queriesBehind: new Set(),
-    positionQueries: new Map(),
-    answering: nothingToAnswer(),
-    heartbeatSeen: 0,
-    roundSeen: 0,
-    primaryHeardUs: null,
-    caughtUpUs: null,
-    heartbeatDueUs: 0,
-    heartbeatGapUs: 0,
-    askingView: null,
-    askingAttempts: 0,
-    voted: false,
-    votes: new Map(),
-    dvcs: new Map(),
-    phase: 'collecting',
-    viewChangeAttempts: 0,
-    viewChangeDelayMs: 0,
-    viewChangeProgress: false,
-    damaged: new Set(),
-    fetches: new Map(),
-    headerFetch: null,
-    answered: nothingAnswered,
-    owed: [],
-    misses: Array.from({ length: replicasMax }, () => 0),
-    reads: new Map(),
-    walks: new Map(),
+    state: options.stateMachine.initial(),
+    wal: createLogState(base),
+    superblock: createSuperblockState(),
+    replication: createReplicationState(),
+    intake: createIntakeState(),
+    execution: createExecutionState(from, durable),
+    clientTable: createClientTable(options.sessionLimits ?? largeSessionTable),
+    reading: createReadState(),
+    detector: createFailureDetector(),
+    viewChange: createViewChangeState(durable.suffix),
+    repair: createRepairState(),
+    retransmission: createRetransmissionState(),
+    stateSync: createStateSyncState(),
+    audit: createAuditState(options.stateMachine),
+    clock: createClockState(from.timestamp),
+    recovery: createRecoveryState(recovered),
+    shutdown: createShutdownState(),
+    checkpointing: createCheckpointing({ interval, refs: checkpoints, stable, recovered }),
     members: createMembers(durable.incarnation, group.epoch),
     versions: createVersions(options.versions ?? ownVersions, durable.foundedIn),
-    stateLoaded: checkpoints.length === 0 && !durable.replaced && durable.quarantined === 0,
-    loading: null,
-    syncing: null,
-    state: options.stateMachine.initial(),
-    sessions: new Map(),
-    outcomeBytes: 0,
-    replayUntil: 0,
-    report: null,
     divergence: createDivergence(durable.quarantined),
-    auditor: options.stateMachine.auditor?.() ?? null,
-    auditCursor: 0,
     now: 0,
-    realtime: 0,
-    logTime: createLogTime(),
-    samples: new Map(),
+    armed: new Set(),
     random: seedRandom(options.seed),
-    recovered,
-    foundHead: recovered.head,
-    stopping: false,
-    stopped: false,
-    stopDeadlineUs: 0,
     out: [],
     last: { view: durable.view, logView: durable.logView, commit: 0, checkpoint: durable.checkpoint },
   };

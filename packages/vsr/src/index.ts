@@ -1,7 +1,15 @@
-export { decodeBatch, encodeBatch } from './batch.ts';
-export type * from './client.ts';
-export { type ReplicaMark, replicaMarks } from './coverage.ts';
-export { cloneReplica, encodeReplica, hashReplica } from './clone.ts';
+export { epochOf, type Quorums, quorumsOf, viewsPerEpoch } from '@kimberlite/base';
+export { clockProblem, type ClockProblem } from './clock/log-time.ts';
+export { clockStepUsMax } from './clock/read-clock.ts';
+export { settledView } from './core/send.ts';
+export type { ReplicaOptions } from './create-replica.ts';
+export { reportsMax } from './divergence/reports.ts';
+export { type Divergence, type QuarantineCause, trustedState } from './divergence/state.ts';
+export { encodeReplica, hashReplica } from './encode-replica.ts';
+export { hearsOthers, isCaughtUp } from './failure-detection/reachability.ts';
+export { decodeBatch, encodeBatch } from './protocol/batch.ts';
+export type * from './protocol/client-messages.ts';
+export { type ReplicaMark, replicaMarks } from './protocol/coverage.ts';
 export {
   decodeDurableState,
   encodeDurableState,
@@ -9,39 +17,31 @@ export {
   joiningDurableState,
   replacedDurableState,
   restoredDurableState,
-} from './durable-codec.ts';
-export { type Divergence, type QuarantineCause, reportsMax, trustedState } from './divergence.ts';
+} from './protocol/durable-codec.ts';
+export * from './protocol/durable-state.ts';
+export type * from './protocol/effect.ts';
+export type * from './protocol/event.ts';
 export {
   addressBytesMax,
   encodeMembership,
-  epochOf,
   foundingGroup,
   type Group,
+  type MemberChange,
   type Membership,
   membersOf,
   primaryIn,
   quorumsOfGroup,
   readMembership,
-  viewsPerEpoch,
-} from './group.ts';
-export type { MemberChange } from './reconfiguration.ts';
-export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './system-op.ts';
-export * from './durable-state.ts';
-export type * from './effect.ts';
-export type * from './event.ts';
-export { intakeProblem, isNewRequest, type RequestId, requestStage } from './intake-status.ts';
-export type * from './message.ts';
-export { type Quorums, quorumsOf } from './quorum.ts';
+} from './protocol/group.ts';
+export type * from './protocol/message.ts';
+export type * from './protocol/state-machine.ts';
+export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './protocol/system-op.ts';
+export { defaultTiming, type Timing } from './protocol/timing.ts';
+export { type Feature, features, firstVersion, foundingVersion, isInForce, whyNotSpoken } from './protocol/version.ts';
+export { cloneReplica, createReplica, type Replica } from './released-fields.ts';
 export { createReplay, type Foundation, type Replay, type ReplayOptions, type Restoring } from './replay.ts';
-export { createReplica, type ReplicaOptions } from './create-replica.ts';
-export type { Replica } from './replica.ts';
-export { hearsOthers, isCaughtUp } from './normal.ts';
-export { settledView } from './send.ts';
-export type * from './state-machine.ts';
-export { type DivergenceStatus, type ReplicaStatus, replicaStatus } from './status.ts';
+export type { Replica as ReplicaState } from './replica.ts';
+export { intakeProblem, isNewRequest, type RequestId, requestStage } from './requests/intake-status.ts';
+export { type SessionLimits, smallSessionTable } from './sessions/eviction.ts';
+export { type DivergenceStatus, replicaStatus, type ReplicaStatus } from './status.ts';
 export { step } from './step.ts';
-export { features, type Feature, firstVersion, foundingVersion, isInForce, whyNotSpoken } from './version.ts';
-export { defaultTiming, type Timing } from './timeouts.ts';
-export { type SessionLimits, smallSessionTable } from './session-eviction.ts';
-export { type ClockProblem, clockProblem } from './log-time.ts';
-export { clockStepUsMax } from './read-clock.ts';

@@ -1,6 +1,6 @@
 import { assert, pipelineMax } from '@kimberlite/base';
+import { isNormalPrimary } from './core/role.ts';
 import type { Replica } from './replica.ts';
-import { isNormalPrimary } from './role.ts';
 
 /** Checked on every exit of `step`: cheap, and always on. The fields say the same in words. */
 export function checkInvariants<S>(r: Replica<S>): void {
@@ -19,10 +19,13 @@ export function checkInvariants<S>(r: Replica<S>): void {
     assert(settled, 'a normal replica has its view and log view durable (pitfall 21)');
   }
   if (!isNormalPrimary(r)) {
-    assert(r.acks.size === 0 && r.queue.length === 0 && r.queries.size === 0, 'only a primary collects');
+    assert(
+      r.replication.acks.size === 0 && r.intake.queue.length === 0 && r.reading.queries.size === 0,
+      'only a primary collects',
+    );
   }
   assert(
-    !r.serving || (isNormalPrimary(r) && r.applied === r.commit),
+    !r.intake.serving || (isNormalPrimary(r) && r.applied === r.commit),
     'a serving primary has applied what is committed',
   );
   last.view = r.view;

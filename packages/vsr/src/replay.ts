@@ -8,22 +8,22 @@ import {
   ok,
   op as toOp,
   type Prepare,
-  type PrepareHeader,
   prepareBody,
+  type PrepareHeader,
   replicaId,
   type Result,
   type VersionRange,
 } from '@kimberlite/base';
-import { applyOp } from './apply.ts';
-import { decodeBatch } from './batch.ts';
-import { ContentDecoder, encodeContent } from './checkpoint-content.ts';
-import { initialDurableState } from './durable-codec.ts';
+import { ContentDecoder, encodeContent } from './checkpoint/content.ts';
 import { createReplica } from './create-replica.ts';
-import type { SessionLimits } from './session-eviction.ts';
-import { adopt } from './state-load.ts';
-import type { StateMachine } from './state-machine.ts';
-import { systemOpIn } from './system-op.ts';
-import { features, foundingVersion, whyNotSpoken } from './version.ts';
+import { applyOp } from './execution/apply.ts';
+import { adoptCheckpoint } from './execution/replace-state.ts';
+import { decodeBatch } from './protocol/batch.ts';
+import { initialDurableState } from './protocol/durable-codec.ts';
+import type { StateMachine } from './protocol/state-machine.ts';
+import { systemOpIn } from './protocol/system-op.ts';
+import { features, foundingVersion, whyNotSpoken } from './protocol/version.ts';
+import type { SessionLimits } from './sessions/eviction.ts';
 
 export interface ReplayOptions<S> {
   readonly cluster: ClusterId;
@@ -107,8 +107,9 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
   const apply = (prepare: Prepare): Result<void, string> => {
     const { header } = prepare;
     if (header.op !== r.applied + 1) return err(`op ${header.op} does not come after op ${r.applied}`);
-    if (header.parent !== r.appliedId) return err(`op ${header.op} does not name op ${r.applied} as the one before it`);
-    if (header.timestamp <= r.appliedTimestamp) return err(`the timestamp of op ${header.op} goes back`);
+    if (header.parent !== r.execution.appliedId)
+      return err(`op ${header.op} does not name op ${r.applied} as the one before it`);
+    if (header.timestamp <= r.execution.appliedTimestamp) return err(`the timestamp of op ${header.op} goes back`);
     if (!decodeBatch(prepareBody(prepare)).ok) return err(`op ${header.op} holds no batch of requests`);
     const system = systemOpIn(prepare);
     const unspoken = system?.type === 'upgrade' ? whyNotSpoken(r.versions.range, system.version) : null;
@@ -124,13 +125,14 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
       if (!content.ok) return content;
       const unspoken = whyNotSpoken(r.versions.range, content.value.inForce);
       if (unspoken !== null) return err(unspoken);
-      adopt(r, ref, content.value);
+      adoptCheckpoint(r, ref, content.value);
       return ok(undefined);
     };
     return { push: (bytes) => decoder.push(bytes), finish };
   };
   const content = (): Iterable<Uint8Array> => {
-    const { state, sessions, members, checkpointing, versions } = r;
+    const { state, members, checkpointing, versions } = r;
+    const { sessions } = r.clientTable;
     const { inForce } = versions;
     const { living, applied: membership } = members;
     const { schedule } = checkpointing;
@@ -138,7 +140,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
   };
   const foundation: Replay['foundation'] = (other, positions) => {
     const parent = '0'.repeat(32);
-    const fields = { cluster: other, op: r.applied, view: 0, parent, timestamp: r.appliedTimestamp };
+    const fields = { cluster: other, op: r.applied, view: 0, parent, timestamp: r.execution.appliedTimestamp };
     const { header } = makePrepare({ ...fields, body: new Uint8Array(0) }, hasher);
     const schedule = { op: r.applied, bytes: 0 };
     const living = r.members.living.map(() => 0);
@@ -154,9 +156,9 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     content,
     foundation,
     op: () => r.applied,
-    id: () => r.appliedId,
+    id: () => r.execution.appliedId,
     position: () => r.machine.position(r.state),
-    timestamp: () => r.appliedTimestamp,
+    timestamp: () => r.execution.appliedTimestamp,
     stateHash: () => r.machine.stateHash(r.state),
     apply,
   };

@@ -1,7 +1,7 @@
-import { clockOffsetUs } from './clock.ts';
-import type { Quarantine, QuarantineCause } from './divergence.ts';
+import { clockOffsetUs } from './clock/agreement.ts';
+import { isPrimary, isVoter, primaryOf } from './core/role.ts';
+import type { Quarantine, QuarantineCause } from './divergence/state.ts';
 import type { Replica } from './replica.ts';
-import { isPrimary, isVoter, primaryOf } from './role.ts';
 
 export interface ReplicaStatus {
   readonly status: 'normal' | 'view-change' | 'recovering' | 'recovering-head' | 'quarantined';
@@ -51,8 +51,8 @@ export interface DivergenceStatus {
 
 function progressOf<S>(r: Replica<S>, { isLasting }: Quarantine): DivergenceStatus['progress'] {
   if (isLasting) return 'diverged-again';
-  if (r.syncing !== null) return 'fetching-checkpoint';
-  return r.stateLoaded ? 'replaying' : 'reading-checkpoint';
+  if (r.stateSync.syncing !== null) return 'fetching-checkpoint';
+  return r.execution.stateLoaded ? 'replaying' : 'reading-checkpoint';
 }
 
 function divergenceStatus<S>(r: Replica<S>): DivergenceStatus | null {
@@ -68,7 +68,7 @@ function divergenceStatus<S>(r: Replica<S>): DivergenceStatus | null {
 
 /** What `status` prints. `quarantined`: whatever else it is, its state is not believed. `recovering`: normal, but still replaying what its log held at the boot. */
 export function replicaStatus<S>(r: Replica<S>): ReplicaStatus {
-  const behind = !r.stateLoaded || r.syncing !== null || r.applied < r.replayUntil;
+  const behind = !r.execution.stateLoaded || r.stateSync.syncing !== null || r.applied < r.execution.replayUntil;
   const replaying = r.status === 'normal' && behind;
   const divergence = divergenceStatus(r);
   return {
@@ -83,7 +83,7 @@ export function replicaStatus<S>(r: Replica<S>): ReplicaStatus {
     position: r.machine.position(r.state),
     stateHash: r.machine.stateHash(r.state),
     // While its checkpoint is read the state is still the first one.
-    stateHashOp: r.stateLoaded ? r.applied : 0,
+    stateHashOp: r.execution.stateLoaded ? r.applied : 0,
     // After a boot the superblock knows before the log has been replayed.
     versionInForce: Math.max(r.versions.inForce, r.durable.versionInForce),
     versionNewest: r.versions.range.newest,

@@ -1,35 +1,29 @@
-import { replicasMax, unreachable } from '@kimberlite/base';
-import { onAnswerTimer } from './answers.ts';
-import { onAuditTimer } from './audit.ts';
-import { onCheckpointTimer, onCheckpointWritten } from './checkpoint.ts';
-import { onPing, onPingTimer, onPong } from './clock.ts';
-import { onDiskFull } from './disk-trouble.ts';
-import { judgeDivergence } from './divergence.ts';
-import { onDueTimer } from './due.ts';
-import type { Effect } from './effect.ts';
-import { answerForerunner, answerOldEpoch, askForEpoch, enterNextEpoch, onNewEpoch } from './epoch.ts';
-import type { ClockReading, Event, TimerName } from './event.ts';
-import { epochOf } from './group.ts';
-import { checkInvariants } from './invariants.ts';
-import { onLogWritten } from './log-writes.ts';
-import { isDead, onReplaceMember } from './members.ts';
-import { onCheckpointDamaged, onDamageFound } from './mend.ts';
-import type { Message } from './message.ts';
+import { epochOf, replicasMax, unreachable } from '@kimberlite/base';
+import { onCheckpointTimer, onCheckpointWritten } from './checkpoint/handlers.ts';
+import { onPing, onPong, sendPings } from './clock/handlers.ts';
+import { readClock } from './clock/read-clock.ts';
+import { onAuditTimer } from './divergence/audit-handlers.ts';
+import { checkDivergence } from './divergence/quarantine.ts';
+import { watchWaiting } from './failure-detection/abdication.ts';
 import {
   onAbdicateTimer,
   onHeartbeat,
   onHeartbeatOk,
+  onHeartbeatTimeout,
   onHeartbeatTimer,
-  onPrepare,
-  onPrepareOk,
-  onPrepareTimer,
-  watchWaiting,
-} from './normal.ts';
-import { onClientRequests } from './pipeline.ts';
-import { readClock } from './read-clock.ts';
-import { onClientQueries, onReadRoundTimer } from './reads.ts';
-import { onChangeMembers } from './reconfiguration.ts';
-import { onStart } from './recovery.ts';
+} from './failure-detection/handlers.ts';
+import { checkInvariants } from './invariants.ts';
+import { onDiskFull, onLogWritten } from './log/handlers.ts';
+import { enterNextEpoch, onNewEpoch } from './membership/epoch-handlers.ts';
+import { answerOldEpoch, answerOldIncarnation, askForEpoch } from './membership/epoch-messages.ts';
+import { onChangeMembers } from './membership/reconfiguration-handlers.ts';
+import { onReplaceMember } from './membership/replacement-handlers.ts';
+import { isFenced } from './membership/state.ts';
+import type { Effect } from './protocol/effect.ts';
+import type { ClockReading, Event, TimerName } from './protocol/event.ts';
+import type { Message } from './protocol/message.ts';
+import { onAnswerTimer, onClientQueries, onReadRoundTimer } from './reads/handlers.ts';
+import { onStart } from './recovery/handlers.ts';
 import {
   onHeaders,
   onPrepareRead,
@@ -37,24 +31,25 @@ import {
   onRepairTimer,
   onRequestHeaders,
   onRequestPrepare,
-} from './repair.ts';
+} from './repair/handlers.ts';
+import { onCheckpointDamaged, onDamageFound } from './repair/scrub-handlers.ts';
 import type { Replica } from './replica.ts';
-import { onRequestStartViewTimer } from './request-start-view.ts';
-import { onRequestStartView, onStartView } from './start-view.ts';
-import { onCheckpointPartRead, onGoOnTimer } from './state-load.ts';
+import { onPrepare, onPrepareOk, onPrepareTimer } from './replication/handlers.ts';
+import { onClientRequests, onDueTimer } from './requests/handlers.ts';
+import { handOver, onStop, onTransfer } from './shutdown/handlers.ts';
 import {
   onCheckpointOffer,
   onCheckpointPart,
   onCheckpointPartStored,
   onCheckpointReceiving,
-  onRequestCheckpoint,
-  onRequestCheckpointPart,
   onSyncTimer,
-} from './state-sync.ts';
-import { handOver, onStop, onTransfer } from './stop.ts';
-import { onSuperblockWritten } from './superblock.ts';
-import { onDoViewChange, onViewChangeTimer, sendDoViewChange } from './view-change.ts';
-import { onHeartbeatTimeout, onStartViewChange } from './votes.ts';
+} from './state-sync/fetch-handlers.ts';
+import { onCheckpointPartRead, onContinueTimer } from './state-sync/load-handlers.ts';
+import { onRequestCheckpoint, onRequestCheckpointPart } from './state-sync/serve-handlers.ts';
+import { onSuperblockWritten } from './superblock/handlers.ts';
+import { onDoViewChange, onViewChangeTimer, sendDoViewChange } from './view-change/do-view-change-handlers.ts';
+import { onRequestStartView, onRequestStartViewTimer, onStartView } from './view-change/start-view-handlers.ts';
+import { onStartViewChange } from './view-change/vote-handlers.ts';
 
 /**
  * One replica's reaction to one event: mutates `replica` and returns what the host has to do. Deterministic: the
@@ -62,16 +57,16 @@ import { onHeartbeatTimeout, onStartViewChange } from './votes.ts';
  * replica without peers finds damage; the replica must not be used after that.
  */
 export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading): Effect[] {
-  if (replica.stopped) return [];
+  if (replica.shutdown.stopped) return [];
   readClock(replica, clock);
   replica.out = [];
-  replica.answering.examined = 0;
+  replica.reading.answering.examined = 0;
   onEvent(replica, event);
   enterNextEpoch(replica);
-  judgeDivergence(replica);
+  checkDivergence(replica);
   watchWaiting(replica);
   checkInvariants(replica);
-  if (replica.stopped) replica.out.push({ type: 'stopped' });
+  if (replica.shutdown.stopped) replica.out.push({ type: 'stopped' });
   const { out } = replica;
   replica.out = [];
   return out;
@@ -124,7 +119,7 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
 
 function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
   if (m.from === r.self || m.from >= replicasMax) return;
-  if (isDead(r, m.from, incarnation)) return answerForerunner(r, m.from, incarnation);
+  if (isFenced(r, m.from, incarnation)) return answerOldIncarnation(r, m.from, incarnation);
   if ('view' in m) {
     const epoch = epochOf(m.view);
     if (epoch < r.group.epoch) return answerOldEpoch(r, m.from);
@@ -197,7 +192,7 @@ function onTimer<S>(r: Replica<S>, timer: TimerName): void {
     case 'repair':
       return onRepairTimer(r);
     case 'ping':
-      return onPingTimer(r);
+      return sendPings(r);
     case 'sync':
       return onSyncTimer(r);
     case 'checkpoint':
@@ -205,7 +200,7 @@ function onTimer<S>(r: Replica<S>, timer: TimerName): void {
     case 'audit':
       return onAuditTimer(r);
     case 'go-on':
-      return onGoOnTimer(r);
+      return onContinueTimer(r);
     case 'due':
       return onDueTimer(r);
     case 'stop':

@@ -36,10 +36,10 @@ function primary(stateMachine: StateMachine<ByteState>) {
   if (ping === undefined) throw new Error('a ping');
   const { sentAtUs } = ping;
   for (const from of [0, 2]) {
-    node.hear({ type: 'pong', from: replicaId(from), sentAtUs, realtimeUs: node.replica.realtime });
+    node.hear({ type: 'pong', from: replicaId(from), sentAtUs, realtimeUs: node.replica.clock.realtime });
   }
   const ok = (op: number, round: number): Effect[] => {
-    const id = node.replica.log.get(op)?.id;
+    const id = node.replica.wal.entries.get(op)?.id;
     if (id === undefined) throw new Error(`op ${op} was prepared`);
     const said = { view: toView(1), op: toOp(op), id, round, checkpoint: toOp(0), report: null };
     return node.hear({ type: 'prepare-ok', from: replicaId(0), ...said });
@@ -73,7 +73,7 @@ test('what is written while a query waits for its round leaves it the state that
   write(request('c', 1, 1));
   node.send({ type: 'client-queries', queries: [ask('at once', 0), ask('behind a request', 2)] });
   for (const number of [2, 3, 4]) write(request('c', 1, number));
-  expect(answers(ok(node.replica.head, node.replica.startedRound))).toEqual(['1 c1', '2 c2']);
+  expect(answers(ok(node.replica.head, node.replica.reading.startedRound))).toEqual(['1 c1', '2 c2']);
   expect(costly).toEqual([]);
 });
 
@@ -89,10 +89,10 @@ test('a time is still to come while an op from before it is on its way', () => {
   write(request('c', 0, 0));
   const { commit } = node.replica;
   node.send({ type: 'client-requests', requests: [request('c', 1, 1)] });
-  const onItsWay = node.replica.log.get(node.replica.head)?.header?.timestamp ?? 0;
+  const onItsWay = node.replica.wal.entries.get(node.replica.head)?.header?.timestamp ?? 0;
   node.later(5);
   node.send({ type: 'client-queries', queries: [ask('what was', 0)] });
-  ok(commit, node.replica.startedRound);
+  ok(commit, node.replica.reading.startedRound);
   expect([node.replica.applied, node.replica.head]).toEqual([commit, commit + 1]);
   // Whoever asks for a time from then on has to find the op in it, now and ever after.
   expect(latest).toEqual([onItsWay - 1]);

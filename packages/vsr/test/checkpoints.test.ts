@@ -16,8 +16,8 @@ import {
   view as toView,
 } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
-import { discardWriting } from '../src/checkpoint.ts';
-import { ContentDecoder, encodeContent } from '../src/checkpoint-content.ts';
+import { discardWriting } from '../src/checkpoint/capture.ts';
+import { ContentDecoder, encodeContent } from '../src/checkpoint/content.ts';
 import {
   type CheckpointMark,
   type ClientRequest,
@@ -31,9 +31,10 @@ import {
   foundingGroup,
   systemClient,
 } from '../src/index.ts';
-import { seal, sealedOutcome, type SessionEntry } from '../src/sessions.ts';
-import { systemRequest } from '../src/system-op.ts';
-import { defaultTiming } from '../src/timeouts.ts';
+import { seal, sealedOutcome } from '../src/sessions/seals.ts';
+import type { SessionEntry } from '../src/sessions/state.ts';
+import { systemRequest } from '../src/protocol/system-op.ts';
+import { defaultTiming } from '../src/protocol/timing.ts';
 import { byteMachine, type ByteState, bytesOf } from './byte-machine.ts';
 import { chain, cluster, prepareOf, replicaOfThree, slot, types } from './replica-of-three.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
@@ -157,7 +158,7 @@ describe('checkpoints of a backup', () => {
       finish();
     }
     const { replica } = node;
-    expect([named(replica.flushing?.state.checkpoints), named(replica.checkpointing.refs)]).toEqual([
+    expect([named(replica.superblock.flushing?.state.checkpoints), named(replica.checkpointing.refs)]).toEqual([
       [8, 4],
       [16, 12],
     ]);
@@ -290,7 +291,7 @@ describe('the only checkpoint cannot be read, and no peer offers one', () => {
   test('it goes on asking where its log does not reach back so far', () => {
     const { replica } = bootDamaged((prepare) => (prepare === undefined || prepare.header.op < 2 ? null : prepare));
     expect(replicaStatus(replica)).toMatchObject({ status: 'recovering' });
-    expect(replica.syncing).toMatchObject({ phase: 'asking', rounds: 5 });
+    expect(replica.stateSync.syncing).toMatchObject({ phase: 'asking', rounds: 5 });
   });
 });
 
@@ -364,10 +365,10 @@ test('an op that was let go of is not rot: nobody can bring it back, and nobody 
   const [gone, kept] = [prepares[5], prepares[6]];
   if (gone === undefined || kept === undefined) throw new Error('ops 6 and 7');
   for (const { header } of [gone, kept]) {
-    node.replica.slots.set(header.op, { durable: header.id, writing: null, faulty: false });
+    node.replica.wal.slots.set(header.op, { durable: header.id, writing: null, faulty: false });
     node.send({ type: 'prepare-read', op: header.op, id: header.id, prepare: null });
   }
-  expect([...node.replica.damaged]).toEqual([7]);
+  expect([...node.replica.repair.damaged]).toEqual([7]);
 });
 
 test('a replay is none of the replicas: a fence in the log stops none of it', () => {

@@ -89,16 +89,16 @@ test('a new primary that has a state at last, and installs its log, does not vot
   const node = replicaOfThree({ self: 1, slots: log.map((prepare) => slot(prepare, 'durable')) });
   node.start();
   const { replica } = node;
-  replica.stateLoaded = false;
-  replica.syncing = { phase: 'asking', offers: new Map(), flights: new Map() } as never;
-  replica.viewChangeAttempts = 4;
+  replica.execution.stateLoaded = false;
+  replica.stateSync.syncing = { phase: 'asking', offers: new Map(), flights: new Map() } as never;
+  replica.viewChange.attempts = 4;
   node.hear(doViewChange(2, 1, 0, log, 0));
   node.flushed();
   expect(replica).toMatchObject({ view: 1, phase: 'collecting' });
-  replica.stateLoaded = true;
-  replica.syncing = null;
+  replica.execution.stateLoaded = true;
+  replica.stateSync.syncing = null;
   const out = node.send({ type: 'timer', timer: 'view-change' });
-  expect(replica.phase).toBe('installing');
+  expect(replica.viewChange.phase).toBe('installing');
   expect(ofType(out, 'start-view-change')).toEqual([]);
 });
 

@@ -10,7 +10,7 @@ import {
 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import type { ClientRequest, Effect, Message, StateMachine } from '../src/index.ts';
-import { defaultTiming } from '../src/timeouts.ts';
+import { defaultTiming } from '../src/protocol/timing.ts';
 import { byteMachine, type ByteState, bytesOf } from './byte-machine.ts';
 import { doViewChange, ofType, replicaOfThree } from './replica-of-three.ts';
 
@@ -46,7 +46,12 @@ function agreeOnTime(node: ReturnType<typeof replicaOfThree>): void {
   const pings = ofType(node.send({ type: 'timer', timer: 'ping' }), 'ping');
   for (const ping of pings) {
     for (const from of [0, 2]) {
-      node.hear({ type: 'pong', from: replicaId(from), sentAtUs: ping.sentAtUs, realtimeUs: node.replica.realtime });
+      node.hear({
+        type: 'pong',
+        from: replicaId(from),
+        sentAtUs: ping.sentAtUs,
+        realtimeUs: node.replica.clock.realtime,
+      });
     }
   }
 }
@@ -118,7 +123,7 @@ const wishes: Readonly<Record<string, (node: Node) => void>> = {
   'a write': (node) => {
     const client = 'd'.repeat(32) as ClientId;
     const effects = node.send({ type: 'client-requests', requests: [{ ...registration, client }] });
-    expect(refusals(effects)).toEqual([node.replica.silent ? 'unavailable' : 'clock-unsynchronized']);
+    expect(refusals(effects)).toEqual([node.replica.detector.silent ? 'unavailable' : 'clock-unsynchronized']);
   },
   'what is due': (node) => void node.send({ type: 'timer', timer: 'due' }),
   'a new member': (node) => {
@@ -146,7 +151,7 @@ function givesUp(wish: (node: Node) => void, isHeard: boolean): boolean {
     }
     node.send({ type: 'timer', timer: 'abdicate' });
   }
-  return node.replica.silent;
+  return node.replica.detector.silent;
 }
 
 test.each(Object.entries(wishes))(

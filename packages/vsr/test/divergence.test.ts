@@ -15,7 +15,7 @@ import {
   view as toView,
 } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
-import { verdictOn } from '../src/divergence.ts';
+import { verdictOn } from '../src/divergence/verdict.ts';
 import {
   type CheckpointMark,
   type Effect,
@@ -24,8 +24,8 @@ import {
   replicaStatus,
   type StateReport,
 } from '../src/index.ts';
-import { headersKept } from '../src/log-writes.ts';
-import { sessionsHash } from '../src/sessions-hash.ts';
+import { headersKept } from '../src/log/eviction.ts';
+import { sessionsHash } from '../src/sessions/hash.ts';
 import { bytesOf } from './byte-machine.ts';
 import {
   cluster,
@@ -108,7 +108,7 @@ function backup(ops: number, checkpointInterval = 10_000) {
 
 /** What a replica reports that has applied so many ops and is sound. */
 function sound(ops: number): StateReport {
-  const { report } = backup(ops).node.replica;
+  const { report } = backup(ops).node.replica.audit;
   if (report === null) throw new Error('a report');
   return report;
 }
@@ -185,13 +185,13 @@ test('where all three differ nobody acks, confirms or answers, until two agree a
 
 test('sessions are compared too, though the state machine knows nothing of them', () => {
   const { node, ping } = backup(stateHashInterval - 1);
-  const [entry] = [...node.replica.sessions.values()];
+  const [entry] = [...node.replica.clientTable.sessions.values()];
   if (entry === undefined) throw new Error('a session');
   entry.executed += 1;
   const again = backup(stateHashInterval - 1);
   again.apply(stateHashInterval - 1, stateHashInterval);
-  expect(sessionsHash(node.replica.sessions, 0, sha256Hasher)).not.toBe(
-    sessionsHash(backup(stateHashInterval - 1).node.replica.sessions, 0, sha256Hasher),
+  expect(sessionsHash(node.replica.clientTable.sessions, 0, sha256Hasher)).not.toBe(
+    sessionsHash(backup(stateHashInterval - 1).node.replica.clientTable.sessions, 0, sha256Hasher),
   );
   ping(1, [good]);
   ping(2, [{ ...good, sessions: '00'.repeat(16) as Checksum }]);
@@ -223,26 +223,26 @@ test('it heals from its first op where there is no checkpoint, and is normal aga
   const { node, apply, ping } = flipped;
   node.replica.state = { ...node.replica.state, hash: 1, seal: 0 };
   apply(10, stateHashInterval);
-  expect(node.replica.report?.hash).not.toBe(good.hash);
+  expect(node.replica.audit.report?.hash).not.toBe(good.hash);
   ping(1, [good]);
   const effects = ping(2, [good]);
   expect(types(effects)).toContain('flush-to-disk');
   expect(node.replica.divergence.quarantine).toBe(null);
-  expect(node.replica.report).toEqual(good);
+  expect(node.replica.audit.report).toEqual(good);
   expect(replicaStatus(node.replica)).toMatchObject({ status: 'normal', applied: stateHashInterval, divergence: null });
   expect(node.replica.durable.quarantined).toBe(0);
 });
 
 test('it heals from further back than its memory of the log reaches', () => {
   const { node, apply, ping } = backup(many - 10);
-  expect(node.replica.logLow).toBeGreaterThan(0);
+  expect(node.replica.wal.low).toBeGreaterThan(0);
   node.replica.state = { ...node.replica.state, hash: 1, seal: 0 };
   apply(many - 10, many);
   const whole = sound(many);
   ping(1, [whole]);
   ping(2, [whole]);
   expect(node.replica.divergence.quarantine).toBe(null);
-  expect([node.replica.applied, node.replica.report]).toEqual([many, whole]);
+  expect([node.replica.applied, node.replica.audit.report]).toEqual([many, whole]);
 }, 60_000);
 
 test('its own newest checkpoint is not trusted, unless another replica has the very same', () => {
@@ -258,7 +258,7 @@ test('its own newest checkpoint is not trusted, unless another replica has the v
   ping(1, [good], marks[0] ?? null);
   ping(2, [good]);
   // Neither of its own is what another has: it asks for theirs, and says so in its superblock meanwhile.
-  expect(node.replica.syncing).not.toBe(null);
+  expect(node.replica.stateSync.syncing).not.toBe(null);
   expect(replicaStatus(node.replica)).toMatchObject({
     status: 'quarantined',
     divergence: { progress: 'fetching-checkpoint', untilOp: stateHashInterval },
@@ -305,7 +305,7 @@ test('damage that it finds in its own memory needs nobody to confirm it; its goo
 
 test('a look through memory that began in the damaged state says nothing of the one that took its place', () => {
   const { node } = backup(pipelineMax);
-  node.replica.auditor = { next: () => ({ type: 'damaged', where: 'the state before' }) };
+  node.replica.audit.auditor = { next: () => ({ type: 'damaged', where: 'the state before' }) };
   const look = () => {
     node.later(1);
     node.send({ type: 'timer', timer: 'audit' });
@@ -332,11 +332,11 @@ test.each(['floor', 'executed', 'lastOp'] as const)(
   'a session whose %s changes by itself is found in its turn, and when it is used',
   (field) => {
     const { node } = backup(20);
-    const [entry] = [...node.replica.sessions.values()];
+    const [entry] = [...node.replica.clientTable.sessions.values()];
     if (entry === undefined) throw new Error('a session');
     entry[field] += 1;
     const used = backup(20);
-    for (const session of used.node.replica.sessions.values()) session[field] += 1;
+    for (const session of used.node.replica.clientTable.sessions.values()) session[field] += 1;
     node.send({ type: 'timer', timer: 'audit' });
     expect(node.replica.divergence.quarantine ?? node.replica.divergence.healed).toMatchObject({ own: 'session 1' });
     used.apply(20, 21);
@@ -346,7 +346,7 @@ test.each(['floor', 'executed', 'lastOp'] as const)(
 
 test('an outcome of which one byte changes is found', () => {
   const { node } = backup(20);
-  for (const { outcomes } of node.replica.sessions.values()) {
+  for (const { outcomes } of node.replica.clientTable.sessions.values()) {
     for (const [number, outcome] of outcomes) outcomes.set(number, { ...outcome, body: bytesOf('20 other') });
   }
   node.send({ type: 'timer', timer: 'audit' });
@@ -374,11 +374,11 @@ test('a primary that has diverged asks to be replaced, and neither heartbeats no
   node.hear({ type: 'prepare-ok', from: replicaId(0), op, id, ...said });
   expect(node.replica.applied).toBe(1);
   // What was applied is no longer in memory, so its state is not made anew in the same moment.
-  node.replica.bodies.clear();
+  node.replica.wal.bodies.clear();
   node.replica.state = { ...node.replica.state, hash: 1 };
   node.send({ type: 'timer', timer: 'audit' });
   const effects = node.send({ type: 'timer', timer: 'audit' });
   expect(messages(effects)).toMatchObject([{ type: 'start-view-change', view: 1 }]);
-  expect(node.replica.serving).toBe(false);
+  expect(node.replica.intake.serving).toBe(false);
   expect(messages(node.send({ type: 'timer', timer: 'heartbeat' })).map(({ type }) => type)).not.toContain('heartbeat');
 });

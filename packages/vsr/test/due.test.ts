@@ -66,10 +66,10 @@ test('a primary that stops puts nothing more into the log', () => {
   const node = alone(wanting(500));
   node.send({ type: 'client-requests', requests: [request('1', register(node, '1'), 1)] });
   node.later(1000);
-  node.replica.stopping = true;
+  node.replica.shutdown.stopping = true;
   node.send({ type: 'timer', timer: 'due' });
   expect(bodiesOf(node.replica.state)).toEqual(['11', 'work']);
-  node.replica.stopping = false;
+  node.replica.shutdown.stopping = false;
   node.send({ type: 'timer', timer: 'heartbeat' });
   expect(bodiesOf(node.replica.state)).toEqual(['11', 'work', 'ring']);
 });

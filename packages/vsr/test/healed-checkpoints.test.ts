@@ -1,7 +1,7 @@
 import { type CheckpointRef, sha256Hasher } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import type { ClientRequest, Effect, Event } from '../src/index.ts';
-import { systemRequest } from '../src/system-op.ts';
+import { systemRequest } from '../src/protocol/system-op.ts';
 import { chain, prepareOf, replicaOfThree } from './replica-of-three.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
 
@@ -39,7 +39,7 @@ test('a checkpoint that is written again knows nothing of a fence that came behi
   expect(node.replica.members.living).toEqual([0, 0, 1, 0, 0, 0]);
   // Only the first is known to be what others have.
   node.replica.checkpointing.stable = { op: first.header.op, checksum: first.checksum };
-  node.replica.auditor = { next: () => ({ type: 'damaged', where: 'the state' }) };
+  node.replica.audit.auditor = { next: () => ({ type: 'damaged', where: 'the state' }) };
   for (let look = 0; look < 2; look++) settle(node.send({ type: 'timer', timer: 'audit' }));
   expect(node.replica.applied).toBe(10);
   expect(written).toEqual([first, second, second]);

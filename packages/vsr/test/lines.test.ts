@@ -8,7 +8,7 @@ import {
 } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
 import { defaultTiming, type Effect, type Message } from '../src/index.ts';
-import { nextToAsk } from '../src/lines.ts';
+import { nextToAsk } from '../src/retransmission/policy.ts';
 import { chain, doViewChange, ofType, replicaOfThree, slot, startUs, startView } from './replica-of-three.ts';
 
 // On a slow line an answer may take any time: what is sent a second time by the clock alone only stands behind it.

@@ -1,8 +1,8 @@
 import { replicaId } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { latestUs } from '../src/clock.ts';
+import { latestUs } from '../src/clock/agreement.ts';
 import { clockProblem, type Event, step } from '../src/index.ts';
-import { logTimeUs } from '../src/log-time.ts';
+import { logTimeUs } from '../src/clock/log-time.ts';
 import { byteMachine, bytesOf } from './byte-machine.ts';
 import { alone, register, request } from './replica-alone.ts';
 import { messages, replicaOfThree, startUs } from './replica-of-three.ts';
@@ -20,7 +20,7 @@ function booted(shiftUs: number, machine = byteMachine) {
   const write = (): number => {
     number += 1;
     node.send({ type: 'client-requests', requests: [request('1', session, number)] });
-    return node.replica.appliedTimestamp / secondUs;
+    return node.replica.execution.appliedTimestamp / secondUs;
   };
   const idle = (ms: number): void => {
     node.later(ms);
@@ -86,19 +86,20 @@ test('a step of 30 seconds is followed only once nothing is waiting to expire', 
 
 test('a newer timestamp lowers the estimate, so a lease from a restarted primary gets its full time', () => {
   const { replica, start, later, send } = replicaOfThree({ self: 1 });
-  replica.timestamp = startUs + hourUs;
+  replica.clock.timestamp = startUs + hourUs;
   start();
   later(20_000);
   send({ type: 'timer', timer: 'ping' });
-  replica.timestamp += 1;
+  replica.clock.timestamp += 1;
   send({ type: 'timer', timer: 'ping' });
-  expect(logTimeUs(replica)).toBe(replica.timestamp);
+  expect(logTimeUs(replica)).toBe(replica.clock.timestamp);
 });
 
 test('a replica ignores a jump, also in its pongs, until no majority shares its old time', () => {
   const { replica, start } = replicaOfThree({ self: 0 });
   start();
-  const { now, realtime } = replica;
+  const { now } = replica;
+  const { realtime } = replica.clock;
   const jumped = (event: Event) => step(replica, event, { monotonicUs: now, realtimeUs: realtime + hourUs });
   const pong = (from: number, realtimeUs: number) =>
     jumped({ type: 'message', message: { type: 'pong', from: replicaId(from), sentAtUs: now, realtimeUs } });

@@ -1,7 +1,7 @@
 import { type ClientId, pipelineMax, replicaId, requestNumber, sessionNumber, sha256Hasher } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { refuseAnswers } from '../src/answers.ts';
-import { encodeContent } from '../src/checkpoint-content.ts';
+import { refuseAnswers } from '../src/reads/answers.ts';
+import { encodeContent } from '../src/checkpoint/content.ts';
 import { type ClientQuery, createReplica, type Effect, type Event, type StateMachine, step } from '../src/index.ts';
 import { byteMachine, type ByteState, bytesOf, textOf } from './byte-machine.ts';
 import { alone, register, request } from './replica-alone.ts';
@@ -84,7 +84,7 @@ test('a part of a checkpoint that has much in it is decoded in several turns', (
   let last = send({ type: 'checkpoint-part-read', ref, part: 0, to: null, bytes: disk.read(ref, 0) });
   for (; goesOn(last); turns++) last = send({ type: 'timer', timer: 'go-on' });
   expect(turns).toBe(4);
-  expect(replica.stateLoaded).toBe(true);
+  expect(replica.execution.stateLoaded).toBe(true);
   expect(byteMachine.stateHash(replica.state)).toBe(byteMachine.stateHash(state));
 });
 

@@ -1,7 +1,7 @@
 import { type ClientId, requestNumber, sessionNumber } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
 import type { ClientReply, Effect, Event, Message } from '../src/index.ts';
-import { systemOpIn } from '../src/system-op.ts';
+import { systemOpIn } from '../src/protocol/system-op.ts';
 import { bytesOf, textOf } from './byte-machine.ts';
 import { calm, optionsFor, Walk } from './walk.ts';
 
@@ -38,7 +38,7 @@ function started(
 }
 
 const primaryOf = (walk: Walk): number =>
-  walk.nodes.find(({ replica }) => replica?.status === 'normal' && replica.serving)?.id ?? 0;
+  walk.nodes.find(({ replica }) => replica?.status === 'normal' && replica.intake.serving)?.id ?? 0;
 
 const others = (walk: Walk, ...but: readonly number[]) => walk.nodes.filter(({ id }) => !but.includes(id));
 
@@ -180,7 +180,7 @@ function staleReads(walk: Walk, at: (seconds: number, act: () => void) => void, 
   const ask = (): void => {
     for (const id of of()) {
       const replica = walk.nodes[id]?.replica;
-      if (replica?.status !== 'normal' || !replica.serving) continue;
+      if (replica?.status !== 'normal' || !replica.intake.serving) continue;
       const number = told.size + 1;
       told.set(number, walk.toldPosition);
       const from = { client, session: sessionNumber(0), query: number, after: requestNumber(0), body: bytesOf('') };

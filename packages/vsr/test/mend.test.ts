@@ -1,7 +1,7 @@
 import { type CheckpointRef, type Checksum, op as toOp, replicaId } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { type Effect, step } from '../src/index.ts';
-import { defaultTiming } from '../src/timeouts.ts';
+import { defaultTiming } from '../src/protocol/timing.ts';
 import { alone, register, request } from './replica-alone.ts';
 import { chain, messages, ofType, replicaOfThree, slot, types } from './replica-of-three.ts';
 import { replicaWithDisk } from './replica-with-disk.ts';
@@ -24,7 +24,7 @@ const asked = (effects: readonly Effect[]) => ofType(effects, 'request-prepare')
 test('a damaged prepare below the memory of the log is asked for by its id until it comes, and written once', () => {
   const node = backup();
   // As after very many ops: nothing up to here is in memory.
-  node.replica.logLow = 3;
+  node.replica.wal.low = 3;
   const { id } = two.header;
   expect(asked(node.send({ type: 'damage-found', op: toOp(2), id }))).toEqual([2]);
   node.later(defaultTiming.repairTimeoutMs + 1);
@@ -38,12 +38,12 @@ test('a damaged prepare below the memory of the log is asked for by its id until
   expect(taken).toContainEqual({ type: 'write-to-log', prepare: two });
   expect(types(node.hear({ type: 'repair-prepare', from: replicaId(2), prepare: two }))).not.toContain('write-to-log');
   node.written(two);
-  expect(node.replica.mending.prepares.size).toBe(0);
+  expect(node.replica.repair.scrub.prepares.size).toBe(0);
 });
 
 test('one that the log no longer needs is let go', () => {
   const node = backup();
-  node.replica.logLow = 3;
+  node.replica.wal.low = 3;
   node.replica.checkpointing.trimmed = 2;
   expect(asked(node.send({ type: 'damage-found', op: toOp(2), id: two.header.id }))).toEqual([]);
 });
@@ -58,20 +58,20 @@ test('a file of the log that is gone takes no minute to be taken note of', () =>
     node.send({ type: 'damage-found', op: header.op, id: header.id });
     if (performance.now() - begun > 20_000) break;
   }
-  expect(node.replica.mending.prepares.size + node.replica.damaged.size).toBe(20_900);
+  expect(node.replica.repair.scrub.prepares.size + node.replica.repair.damaged.size).toBe(20_900);
 });
 
 test('a replica alone writes again what it still has in memory', () => {
   const node = alone();
   const session = register(node, 'a');
   node.send({ type: 'client-requests', requests: [request('a', session, 1)] });
-  const prepare = node.replica.bodies.get(2);
+  const prepare = node.replica.wal.bodies.get(2);
   if (prepare === undefined) throw new Error('an op in memory');
   const { op, id } = prepare.header;
-  const clock = { monotonicUs: node.replica.now, realtimeUs: node.replica.realtime };
+  const clock = { monotonicUs: node.replica.now, realtimeUs: node.replica.clock.realtime };
   expect(step(node.replica, { type: 'damage-found', op, id }, clock)).toContainEqual({ type: 'write-to-log', prepare });
   node.send({ type: 'log-written', op, id });
-  expect(node.replica.slots.get(op)).toMatchObject({ durable: id, faulty: false });
+  expect(node.replica.wal.slots.get(op)).toMatchObject({ durable: id, faulty: false });
 });
 
 // Nobody else has it, and the state that was made of it is whole: a checkpoint of that, and the log is needed from there on alone.
@@ -81,12 +81,12 @@ test('and of what it has no longer in memory it takes a checkpoint, so that no s
   for (let number = 1; number <= 100; number++) {
     node.send({ type: 'client-requests', requests: [request('a', session, number, number)] });
   }
-  const entry = node.replica.log.get(20);
+  const entry = node.replica.wal.entries.get(20);
   if (entry === undefined) throw new Error('an op of the log');
-  expect(node.replica.bodies.has(20)).toBe(false);
+  expect(node.replica.wal.bodies.has(20)).toBe(false);
   node.send({ type: 'damage-found', op: toOp(20), id: entry.id });
   expect(node.replica.durable.checkpoints.map(({ header }) => header.op)).toEqual([102]);
-  node.send({ type: 'damage-found', op: toOp(30), id: (node.replica.log.get(30) ?? entry).id });
+  node.send({ type: 'damage-found', op: toOp(30), id: (node.replica.wal.entries.get(30) ?? entry).id });
   expect(node.replica.durable.checkpoints).toHaveLength(1);
   node.send({ type: 'client-requests', requests: [request('a', session, 101, 101)] });
   expect(node.replica).toMatchObject({ serving: true, commit: 103 });
@@ -126,7 +126,7 @@ test('the damaged parts of a checkpoint are fetched, one after another; then it 
   expect(parts(node.send({ type: 'timer', timer: 'sync' }))).toEqual([2]);
   node.hear(part(2, new Uint8Array(9)));
   node.send({ type: 'checkpoint-part-stored', checksum, part: 2, stored: true });
-  expect(node.replica.mending.checkpoint).toBeNull();
+  expect(node.replica.repair.scrub.checkpoint).toBeNull();
   expect(node.replica.checkpointing.damaged.size).toBe(0);
   expect(ofType(node.hear({ type: 'request-checkpoint', from: replicaId(2) }), 'checkpoint-offer')).toHaveLength(1);
 });
@@ -135,6 +135,6 @@ test('where nobody has it, it is left to the checkpoint that follows', () => {
   const node = withCheckpoint();
   node.send({ type: 'checkpoint-damaged', ref });
   for (let i = 0; i < 20; i++) node.hear(part(manifest, null, i % 2 === 0 ? 0 : 2));
-  expect(node.replica.mending.checkpoint).toBeNull();
+  expect(node.replica.repair.scrub.checkpoint).toBeNull();
   expect(node.replica.checkpointing.damaged.has(ref.checksum)).toBe(true);
 });

@@ -13,8 +13,8 @@ import {
 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { type ClientRequest, type Effect, encodeBatch, type Message } from '../src/index.ts';
-import { headersKept } from '../src/log-writes.ts';
-import { defaultTiming } from '../src/timeouts.ts';
+import { headersKept } from '../src/log/eviction.ts';
+import { defaultTiming } from '../src/protocol/timing.ts';
 import { bytesOf, textOf } from './byte-machine.ts';
 import {
   chain,
@@ -120,7 +120,7 @@ test('a new primary touches no slot before the superblock names its log (pitfall
   node.hear(doViewChange(2, 4, 2, [one, changed], 1));
   const chosen = node.flushed();
   expect(types(chosen)).toContain('flush-to-disk');
-  expect(node.replica.phase).toBe('installing');
+  expect(node.replica.viewChange.phase).toBe('installing');
   const early = node.hear({ type: 'repair-prepare', from: replicaId(2), prepare: changed });
   expect(types([...chosen, ...early])).not.toContain('write-to-log');
   expect(ofType([...chosen, ...early], 'start-view')).toEqual([]);
@@ -196,7 +196,7 @@ test('a candidate far behind what is committed leaves the view to one that can s
   near.hear(doViewChange(2, 4, 2, long.slice(-8), 1995));
   near.flushed();
   expect(near.replica.view).toBe(4);
-  expect(near.replica.phase).toBe('installing');
+  expect(near.replica.viewChange.phase).toBe('installing');
 });
 
 test('a primary whom nobody brings a committed op gives up', () => {
@@ -272,9 +272,9 @@ test('damage found in an applied op is repaired, and its slot does not hold the 
   expect(ofType(found, 'request-prepare')).toMatchObject([{ op, id }]);
   // Nobody answers for long: memory does not wait for it.
   grow(long.slice(200));
-  expect(node.replica.logLow).toBe(node.replica.applied - headersKept);
-  expect(node.replica.log.size).toBeLessThan(headersKept + 10);
-  expect(node.replica.damaged.size).toBe(0);
+  expect(node.replica.wal.low).toBe(node.replica.applied - headersKept);
+  expect(node.replica.wal.entries.size).toBeLessThan(headersKept + 10);
+  expect(node.replica.repair.damaged.size).toBe(0);
 });
 
 test('what the log has let go of is not acknowledged, for it may have ended unwritten', () => {
@@ -308,9 +308,9 @@ test('damage found in an applied op is rewritten when a peer brings it', () => {
   expect(ofType(node.send({ type: 'timer', timer: 'repair' }), 'request-prepare')).toMatchObject([{ op, id }]);
   expect(types(node.hear({ type: 'repair-prepare', from: replicaId(1), prepare: damaged }))).toContain('write-to-log');
   node.written(damaged);
-  expect(node.replica.slots.get(op)).toEqual({ durable: id, writing: null, faulty: false });
-  expect(node.replica.bodies.has(op)).toBe(false);
-  expect(node.replica.damaged.size).toBe(0);
+  expect(node.replica.wal.slots.get(op)).toEqual({ durable: id, writing: null, faulty: false });
+  expect(node.replica.wal.bodies.has(op)).toBe(false);
+  expect(node.replica.repair.damaged.size).toBe(0);
 });
 
 test('a primary answers a vote in an older view with its own: a replica that missed it would never learn of it', () => {
@@ -341,7 +341,7 @@ test('a primary that gave up says where it is, or two of them would wait for eac
     return ofType(node.send({ type: 'timer', timer: 'abdicate' }), 'start-view-change');
   };
   expect(abdicate()).toEqual([]);
-  expect(node.replica.silent).toBe(true);
+  expect(node.replica.detector.silent).toBe(true);
   expect(abdicate()).toMatchObject([{ view: 4 }]);
 });
 
@@ -376,7 +376,7 @@ test('a query behind a request of an inherited op sees all of that op: others ma
   const query = { client, session: sessionNumber(1), query: 1, after: requestNumber(1), body: bytesOf('') };
   node.send({ type: 'client-queries', queries: [{ ...query, level: { type: 'linearizable' } }] });
   const { op, id } = two.header;
-  const said = { round: node.replica.startedRound, checkpoint: toOp(0), report: null };
+  const said = { round: node.replica.reading.startedRound, checkpoint: toOp(0), report: null };
   const effects = node.hear({ type: 'prepare-ok', from: replicaId(2), view: toView(4), op, id, ...said });
   const answers = effects.flatMap((e) => (e.type === 'notify-client' && e.reply.type === 'answer' ? [e.reply] : []));
   expect(answers.map(({ body }) => textOf(body))).toEqual(['2 put 1']);
@@ -436,7 +436,7 @@ test('a primary fences off nobody whom it hears, and a machine that was fenced o
   expect(ofType(effects, 'prepare')).toHaveLength(8);
   expect(node.replica.members.fences.get(2)).toEqual({ type: 'fence', replica: 2, incarnation: 1 });
   node.hear({ type: 'prepare-ok', from: replicaId(2), view: toView(4), ...said, op: toOp(2) });
-  expect(node.replica.heardUs[2]).toBe(0);
+  expect(node.replica.detector.heardUs[2]).toBe(0);
 
   const [fence] = ofType(effects, 'prepare');
   const old = replicaOfThree({ self: 2, durable: { view: 4 }, slots: [slot(one, 'durable')] });

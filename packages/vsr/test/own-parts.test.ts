@@ -93,7 +93,7 @@ test('a primary that put its own checkpoint together has acknowledged what becam
   expect([replica.status, replica.view, replica.head, replica.commit]).toEqual(['normal', 4, 50, 48]);
   holds = false;
   for (const event of held) send(event);
-  expect(replica.syncing?.phase).toBe('asking');
+  expect(replica.stateSync.syncing?.phase).toBe('asking');
   if (slow === null) throw new Error('op 50 is written');
   send(slow);
   const alive = (ms: number): void => {
@@ -108,14 +108,14 @@ test('a primary that put its own checkpoint together has acknowledged what becam
       report: null,
       newest: 1,
     };
-    send(heard({ type: 'heartbeat-ok', from, number: replica.heartbeatNumber, ...ok }));
+    send(heard({ type: 'heartbeat-ok', from, number: replica.detector.heartbeatNumber, ...ok }));
   };
   for (let i = 0; i < 10; i++) {
     alive(150);
     send({ type: 'timer', timer: 'heartbeat' });
     send({ type: 'timer', timer: 'sync' });
   }
-  expect([replica.syncing, replica.stateLoaded, replica.view]).toEqual([null, true, 4]);
+  expect([replica.stateSync.syncing, replica.execution.stateLoaded, replica.view]).toEqual([null, true, 4]);
   for (const { header } of suffix) {
     send(
       heard({

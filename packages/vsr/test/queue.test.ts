@@ -9,8 +9,8 @@ import {
   sessionTableBytesMax,
 } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
-import { requestBytes } from '../src/batch.ts';
-import { takeTurn } from '../src/fair-queue.ts';
+import { requestBytes } from '../src/protocol/batch.ts';
+import { takeFairBatch } from '../src/requests/fair-queue.ts';
 import type { ClientQuery, ClientRequest } from '../src/index.ts';
 import { byteMachine } from './byte-machine.ts';
 import { alone, register, request } from './replica-alone.ts';
@@ -40,11 +40,11 @@ test('a floor above them lets go of what waited below', () => {
   const node = alone();
   const session = register(node, '1');
   node.send({ type: 'client-requests', requests: [request('1', session, 3), request('1', session, 4)] });
-  expect(node.replica.queuedCount).toBe(2);
+  expect(node.replica.intake.queuedCount).toBe(2);
   node.send({ type: 'client-requests', requests: [request('1', session, 5, 5)] });
   expect(node.replies.at(-1)).toMatchObject({ type: 'outcome', number: 5 });
-  expect(node.replica.queuedCount).toBe(0);
-  expect(node.replica.queuedBytes).toBe(0);
+  expect(node.replica.intake.queuedCount).toBe(0);
+  expect(node.replica.intake.queuedBytes).toBe(0);
 });
 
 // Its caller had given up the predecessor, which was refused: the next one waited for it until its own time was over.
@@ -56,7 +56,7 @@ test('a request that waited is taken once it says that its predecessor will not 
   expect(node.replies.at(-1)).toMatchObject({ type: 'registered' });
   node.send({ type: 'client-requests', requests: [request('1', session, 2, 2)] });
   expect(node.replies.at(-1)).toMatchObject({ type: 'outcome', number: 2 });
-  expect(node.replica.queuedCount).toBe(0);
+  expect(node.replica.intake.queuedCount).toBe(0);
 });
 
 test('outcomes nobody fetches cost their own session, not the memory and not the others', () => {
@@ -67,7 +67,7 @@ test('outcomes nobody fetches cost their own session, not the memory and not the
   const enough = Math.ceil(sessionTableBytesMax / large.length);
   for (let number = 1; number <= enough; number++) {
     node.send({ type: 'client-requests', requests: [request('1', hog, number)] });
-    expect(node.replica.outcomeBytes).toBeLessThanOrEqual(sessionTableBytesMax);
+    expect(node.replica.clientTable.outcomeBytes).toBeLessThanOrEqual(sessionTableBytesMax);
   }
   node.send({ type: 'client-requests', requests: [request('1', hog, enough + 1)] });
   // Its client learns first that this very transmission came to nothing.
@@ -123,11 +123,11 @@ describe('what fits into one prepare', () => {
 
   test('all of it, as it came, while there is room', () => {
     const queue = [sized('1', 1, 10), sized('2', 1, 10), sized('1', 2, 10)];
-    expect(takeTurn(queue)).toEqual({ batch: queue, rest: [] });
+    expect(takeFairBatch(queue)).toEqual({ batch: queue, rest: [] });
   });
 
   test('a client that floods does not hold up one that asks for little', () => {
-    const turn = takeTurn([...many('1', 4_000, 10), ...many('2', 2, 10)]);
+    const turn = takeFairBatch([...many('1', 4_000, 10), ...many('2', 2, 10)]);
     expect(turn.batch).toHaveLength(requestsPerPrepareMax);
     expect(names(turn.batch.filter(({ client }) => client.startsWith('2')))).toEqual(['21', '22']);
     expect(turn.batch.length + turn.rest.length).toBe(4_002);
@@ -138,7 +138,7 @@ describe('what fits into one prepare', () => {
     let queue = ['1', '2', '3', '4', '5'].flatMap((client) => many(client, 2, half));
     const turns: (readonly string[])[] = [];
     while (queue.length > 0) {
-      const { batch, rest } = takeTurn(queue);
+      const { batch, rest } = takeFairBatch(queue);
       turns.push(names(batch));
       queue = rest;
     }
@@ -153,7 +153,7 @@ describe('what fits into one prepare', () => {
 
   test('one that is as large as may be goes alone', () => {
     const largest = [sized('1', 1, requestBodyBytesMax), sized('2', 1, requestBodyBytesMax)];
-    expect(names(takeTurn(largest).batch)).toEqual(['11']);
+    expect(names(takeFairBatch(largest).batch)).toEqual(['11']);
   });
 });
 

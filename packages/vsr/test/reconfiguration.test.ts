@@ -17,7 +17,7 @@ import {
   type Message,
   viewsPerEpoch,
 } from '../src/index.ts';
-import { systemRequest } from '../src/system-op.ts';
+import { systemRequest } from '../src/protocol/system-op.ts';
 import { chain, cluster, doViewChange, messages, ofType, replicaOfThree, startView, vote } from './replica-of-three.ts';
 
 // The group of three becomes another, seen from one replica whose peers are played by hand.
@@ -217,7 +217,11 @@ describe('at the others', () => {
     for (const message of [vote(1, 7), vote(2, 7), doViewChange(2, 9, 1, [], 0), startView(10, [], 0)]) {
       expect(ofType(node.hear(message), 'new-epoch')).toHaveLength(1);
     }
-    expect([node.replica.view, node.replica.votes.size, node.replica.dvcs.size]).toEqual([before, 0, 0]);
+    expect([node.replica.view, node.replica.viewChange.votes.size, node.replica.viewChange.dvcs.size]).toEqual([
+      before,
+      0,
+      0,
+    ]);
   });
 
   test('a message of an epoch that is not known here is a question for it', () => {

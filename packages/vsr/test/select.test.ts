@@ -10,8 +10,8 @@ import {
 } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
 import type { DoViewChangeMessage, SuffixMark } from '../src/index.ts';
-import { quorumsOf } from '../src/quorum.ts';
-import { type Selection, select } from '../src/select.ts';
+import { quorumsOf } from '@kimberlite/base';
+import { select, type Selection } from '../src/view-change/log-selection.ts';
 
 // Hand-made view changes. A prepare is written `op.view`: 3.1 is op 3 made in view 1.
 

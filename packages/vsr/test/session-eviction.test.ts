@@ -1,7 +1,7 @@
 import { clientId, sessionsMax } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { ContentDecoder, encodeContent } from '../src/checkpoint-content.ts';
-import { largeSessionTable, sessionsToEvict } from '../src/session-eviction.ts';
+import { ContentDecoder, encodeContent } from '../src/checkpoint/content.ts';
+import { largeSessionTable, sessionsToEvict } from '../src/sessions/eviction.ts';
 import { alone, register, request } from './replica-alone.ts';
 
 const idOf = (i: number) => clientId((i + 1).toString(16).padStart(32, '0'));
@@ -22,7 +22,8 @@ test.each([
   if (inForce === 2) node.send({ type: 'timer', timer: 'heartbeat' });
   expect(node.replica.versions.inForce).toBe(inForce);
   registerMany(node, count);
-  const { sessions, state, machine } = node.replica;
+  const { state, machine } = node.replica;
+  const { sessions } = node.replica.clientTable;
   const content = { sessions, state, inForce, schedule: { op: 0, bytes: 0 }, living: [], membership: null };
   const decoder = new ContentDecoder(machine);
   for (const piece of encodeContent(content, machine)) expect(decoder.push(piece).ok).toBe(true);

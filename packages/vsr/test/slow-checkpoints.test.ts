@@ -1,6 +1,6 @@
 import { op as toOp, replicaId, view as toView } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { checkpointsLag } from '../src/checkpoint.ts';
+import { checkpointsLag } from '../src/checkpoint/state.ts';
 import type { CheckpointMark, Effect } from '../src/index.ts';
 import { chain, prepareOf, replicaOfThree } from './replica-of-three.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';

@@ -21,7 +21,7 @@ import {
   step,
   viewsPerEpoch,
 } from '../src/index.ts';
-import { systemRequest } from '../src/system-op.ts';
+import { systemRequest } from '../src/protocol/system-op.ts';
 import { byteMachine } from './byte-machine.ts';
 import { chain, cluster, slot, startUs } from './replica-of-three.ts';
 import { replicaWithDisk } from './replica-with-disk.ts';
@@ -110,7 +110,7 @@ test('a standby that asks for an op which has rotted does not stop the only vote
   const { replica, send } = soleVoter();
   const { op, id } = rotten;
   send({ type: 'message', message: { type: 'request-prepare', from: replicaId(1), op, id } });
-  expect(replica.serving).toBe(true);
+  expect(replica.intake.serving).toBe(true);
 });
 
 test('the only voter asks its standby for what it finds damaged', () => {
@@ -122,7 +122,7 @@ test('the only voter asks its standby for what it finds damaged', () => {
 
 test('and at its start it waits for what its standby has, instead of refusing it', () => {
   const { replica } = soleVoter([], [], 'faulty');
-  expect(replica.slots.get(rotten.op)).toMatchObject({ durable: rotten.id, faulty: false });
+  expect(replica.wal.slots.get(rotten.op)).toMatchObject({ durable: rotten.id, faulty: false });
 });
 
 test('an op that is found damaged while the log is replayed, and is in memory, is written once more', () => {
@@ -131,7 +131,7 @@ test('an op that is found damaged while the log is replayed, and is in memory, i
 });
 
 test('damage far behind the head hides nothing, since it appends in order; right behind it, it may', () => {
-  expect(soleVoter([102, 103]).replica.serving).toBe(true);
+  expect(soleVoter([102, 103]).replica.intake.serving).toBe(true);
   expect(() => soleVoter([101])).toThrow(/op 101 of the log, if there was one, is damaged/);
 });
 

@@ -9,8 +9,8 @@ import {
   view as toView,
 } from '@kimberlite/base';
 import { expect, test, vi } from 'vitest';
-import { createCheckpointing } from '../src/checkpoint.ts';
-import { isVouchedFor } from '../src/heal.ts';
+import { createCheckpointing } from '../src/checkpoint/state.ts';
+import { isVouchedFor } from '../src/checkpoint/stability.ts';
 import { type DurableState, type Effect, encodeBatch, type Event, type Message } from '../src/index.ts';
 import { replicaWithDisk } from './replica-with-disk.ts';
 import { chain, cluster, ofType, prepareOf, replicaOfThree, slot, startUs, startView } from './replica-of-three.ts';
@@ -138,10 +138,10 @@ test('standbys are in no checkpoint quorum', () => {
   node.hear(startView(1, prepares.slice(-9), 52));
   const said = { number: 1, commit: toOp(52), round: 0, report: null, stable: null, trimmed: toOp(48) };
   node.hear({ type: 'heartbeat', from: replicaId(1), view: toView(1), ...said });
-  expect(node.replica.syncing?.phase).toBe('asking');
+  expect(node.replica.stateSync.syncing?.phase).toBe('asking');
   for (const from of [3, 4])
     node.hear({ type: 'checkpoint-offer', from: replicaId(from), offers: [{ ref, stable: false }] });
-  expect(node.replica.syncing).toMatchObject({ phase: 'asking', vouched: false });
+  expect(node.replica.stateSync.syncing).toMatchObject({ phase: 'asking', vouched: false });
 
   // Nor do they say which of its own a replica can go back to: they may have got theirs from it.
   const checkpoint = { op: ref.header.op, checksum: ref.checksum };
@@ -157,7 +157,7 @@ test('started again before its first state is there, a replica does not go throu
   const suffix = chain(1, 1 + pipelineMax, makePrepare(before, sha256Hasher).header);
   const slots = suffix.map((prepare) => slot(prepare, 'missing'));
   const node = replicaOfThree({ self: 0, durable: { view: 1 }, suffix, slots });
-  const dropped = vi.spyOn(node.replica.log, 'delete');
+  const dropped = vi.spyOn(node.replica.wal.entries, 'delete');
   node.start();
   expect([node.replica.status, node.replica.head]).toEqual(['normal', before.op + 1 + pipelineMax]);
   expect(dropped.mock.calls.length).toBeLessThan(100);

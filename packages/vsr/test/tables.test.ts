@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { type Mark, markOf, markTable } from '../src/marks.ts';
-import { type RestartFacts, restartTable } from '../src/recovery.ts';
-import { type SessionFacts, sessionRow, sessionTable } from '../src/sessions.ts';
-import { type StartViewFacts, startViewTable } from '../src/start-view.ts';
+import { type Mark, markOf, markTable } from '../src/view-change/nack-rules.ts';
+import { type RestartFacts, restartTable } from '../src/recovery/restart-rules.ts';
+import { type SessionFacts, sessionRow, sessionTable } from '../src/sessions/rules.ts';
+import { type StartViewFacts, startViewTable } from '../src/view-change/start-view-rules.ts';
 
 /** Every combination of the given values. */
 function combinations<T extends object>(values: { readonly [K in keyof T]: readonly T[K][] }): T[] {

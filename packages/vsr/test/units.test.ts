@@ -15,10 +15,10 @@ import {
   view,
 } from '@kimberlite/base';
 import { describe, expect, test } from 'vitest';
-import { advanceApply } from '../src/apply.ts';
-import { onPrepareRead } from '../src/repair.ts';
-import { setEntry } from '../src/log-entries.ts';
-import { marzullo } from '../src/clock.ts';
+import { advanceApply } from '../src/replication/commit.ts';
+import { onPrepareRead } from '../src/repair/handlers.ts';
+import { setEntry } from '../src/log/entries.ts';
+import { marzullo } from '../src/clock/agreement.ts';
 import {
   type ClientRequest,
   cloneReplica,
@@ -34,7 +34,8 @@ import {
   initialDurableState,
   step,
 } from '../src/index.ts';
-import { quorumsOf, sizeOf, withReplica } from '../src/quorum.ts';
+import { quorumsOf } from '@kimberlite/base';
+import { sizeOf, withReplica } from '../src/protocol/replica-set.ts';
 import { byteMachine, bytesOf } from './byte-machine.ts';
 
 const cluster = clusterId('ab'.repeat(16));
@@ -97,7 +98,7 @@ const emptyReplica = () =>
 test('a query that waits for an inherited op sees that op and none behind it, though both are applied at once', () => {
   const r = emptyReplica();
   r.status = 'normal';
-  r.serving = true;
+  r.intake.serving = true;
   let parent = r.root;
   for (const [at, requests] of [[register()], [request(1, 'before', 1)], [request(2, 'after', 1)]].entries()) {
     const body = encodeBatch(requests);
@@ -106,14 +107,14 @@ test('a query that waits for an inherited op sees that op and none behind it, th
       sha256Hasher,
     );
     parent = prepare.header;
-    r.log.set(parent.op, { id: parent.id, header: parent });
-    r.bodies.set(parent.op, prepare);
-    r.slots.set(parent.op, { durable: parent.id, writing: null, faulty: false });
+    r.wal.entries.set(parent.op, { id: parent.id, header: parent });
+    r.wal.bodies.set(parent.op, prepare);
+    r.wal.slots.set(parent.op, { durable: parent.id, writing: null, faulty: false });
   }
   // A new primary has inherited two ops and is asked before they are committed; then it prepares the third.
   r.head = 3;
-  r.inherited = 2;
-  r.linkedLow = 1;
+  r.replication.inherited = 2;
+  r.wal.linkedLow = 1;
   const { client } = register();
   const query = { client, session: sessionNumber(1), query: 1, after: requestNumber(0), body: bytesOf('') };
   step(
@@ -124,7 +125,7 @@ test('a query that waits for an inherited op sees that op and none behind it, th
   r.commit = 3;
   advanceApply(r);
   expect(r.applied).toBe(3);
-  expect([...r.queries.values()].map(({ captured }) => captured?.op)).toEqual([2]);
+  expect([...r.reading.queries.values()].map(({ captured }) => captured?.op)).toEqual([2]);
 });
 
 describe('a blank slot', () => {
@@ -137,29 +138,29 @@ describe('a blank slot', () => {
   assert(held !== undefined && other !== undefined, 'two prepares');
   const holding = () => {
     const r = emptyReplica();
-    r.slots.set(1, { durable: null, writing: null, faulty: true, found: held.header });
+    r.wal.slots.set(1, { durable: null, writing: null, faulty: true, found: held.header });
     return r;
   };
 
   test('is durable once a link names what it holds', () => {
     const r = holding();
     setEntry(r, 1, held.header.id, null);
-    expect(r.slots.get(1)).toEqual({ durable: held.header.id, writing: null, faulty: false });
-    expect(r.log.get(1)?.header).toEqual(held.header);
+    expect(r.wal.slots.get(1)).toEqual({ durable: held.header.id, writing: null, faulty: false });
+    expect(r.wal.entries.get(1)?.header).toEqual(held.header);
   });
 
   test('stays marked when a link names something else', () => {
     const r = holding();
     setEntry(r, 1, other.header.id, null);
-    expect(r.slots.get(1)).toMatchObject({ durable: null, faulty: true });
-    expect(r.log.get(1)?.header).toBeNull();
+    expect(r.wal.slots.get(1)).toMatchObject({ durable: null, faulty: true });
+    expect(r.wal.entries.get(1)?.header).toBeNull();
   });
 
   test('stays marked when what it held could not be read meanwhile', () => {
     const r = holding();
     onPrepareRead(r, 1, held.header.id, null);
     setEntry(r, 1, held.header.id, null);
-    expect(r.slots.get(1)).toEqual({ durable: null, writing: null, faulty: true });
+    expect(r.wal.slots.get(1)).toEqual({ durable: null, writing: null, faulty: true });
   });
 });
 

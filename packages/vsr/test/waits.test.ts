@@ -67,16 +67,16 @@ test('what nobody could bring and the memory has let go of is not waited for any
   const [damaged] = many.slice(199) as [Prepare];
   const { op, id } = damaged.header;
   settle(node.send({ type: 'damage-found', op, id }));
-  expect(node.replica.fetches.has(op)).toBe(true);
+  expect(node.replica.repair.fetches.has(op)).toBe(true);
   apply(many.slice(300));
-  expect([node.replica.logLow > op, node.replica.damaged.size]).toEqual([true, 0]);
+  expect([node.replica.wal.low > op, node.replica.repair.damaged.size]).toEqual([true, 0]);
   // Some copy comes at last.
   settle(node.hear({ type: 'repair-prepare', from: replicaId(0), prepare: damaged }));
   node.later(1000);
   settle(node.send({ type: 'timer', timer: 'repair' }));
   node.later(1000);
   const out = node.send({ type: 'timer', timer: 'repair' });
-  expect([node.replica.fetches.size, types(out)]).toEqual([0, []]);
+  expect([node.replica.repair.fetches.size, types(out)]).toEqual([0, []]);
 });
 
 test('a checkpoint that is written after a boot into a view change does not end that view change', () => {

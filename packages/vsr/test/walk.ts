@@ -430,7 +430,7 @@ export class Walk {
   private flip(): void {
     const node = randomPick(this.random, this.nodes);
     const { replica } = node;
-    if (replica === null || !replica.stateLoaded || replica.applied === 0) return;
+    if (replica === null || !replica.execution.stateLoaded || replica.applied === 0) return;
     // While the group changes it may come down to two that say this and that.
     if (this.options.changeEvery > 0 || this.group().voters.length < 3) return;
     if (this.nodes.some((other) => other.isFlipped || other.lost) || replicaStatus(replica).status === 'quarantined')
@@ -570,7 +570,7 @@ export class Walk {
     this.observe(node);
     if (this.trace !== null && node.replica !== null) {
       const s = node.replica;
-      const line = `${s.status} ${s.phase} v${s.view}/${s.logView} head ${s.head} commit ${s.commit} applied ${s.applied}`;
+      const line = `${s.status} ${s.viewChange.phase} v${s.view}/${s.logView} head ${s.head} commit ${s.commit} applied ${s.applied}`;
       if (this.lastLine.get(node.id) !== line) this.trace(`    r${node.id}: ${line}`);
       this.lastLine.set(node.id, line);
     }
@@ -714,9 +714,9 @@ export class Walk {
 
   private observe(node: Node): void {
     const r = node.replica;
-    if (r === null || !r.stateLoaded) return;
-    for (let op = Math.max(1, node.appliedSeen + 1, r.logLow); op <= r.applied; op++) {
-      const id = r.log.get(op)?.id;
+    if (r === null || !r.execution.stateLoaded) return;
+    for (let op = Math.max(1, node.appliedSeen + 1, r.wal.low); op <= r.applied; op++) {
+      const id = r.wal.entries.get(op)?.id;
       if (id === undefined) continue;
       const known = this.committed.get(op);
       if (known === undefined) this.committed.set(op, id);
@@ -932,16 +932,16 @@ const bodyFor = (client: string, number: number): string => {
 
 const describe = (r: Replica<ByteState>): unknown => ({
   ...replicaStatus(r),
-  phase: r.phase,
+  phase: r.viewChange.phase,
   logView: r.logView,
-  linkedLow: r.linkedLow,
+  linkedLow: r.wal.linkedLow,
   durable: { view: r.durable.view, logView: r.durable.logView },
-  silent: r.silent,
-  serving: r.serving,
-  voted: r.voted,
-  dvcs: [...r.dvcs.values()],
-  fetches: [...r.fetches],
-  faults: [...r.slots].filter(([, s]) => s.faulty),
+  silent: r.detector.silent,
+  serving: r.intake.serving,
+  voted: r.viewChange.voted,
+  dvcs: [...r.viewChange.dvcs.values()],
+  fetches: [...r.repair.fetches],
+  faults: [...r.wal.slots].filter(([, s]) => s.faulty),
 });
 
 /** A mix of options that depends on the seed alone. */

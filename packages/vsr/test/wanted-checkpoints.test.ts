@@ -80,7 +80,7 @@ test('a checkpoint is still there when the backup that fetches it has made room 
   settle(node.hear(heartbeat(1, 100)));
   settle(node.hear({ type: 'checkpoint-offer', from: replicaId(2), offers: [{ ref, stable: true }] }));
   ask();
-  expect(node.replica.syncing?.phase).toBe('opening');
+  expect(node.replica.stateSync.syncing?.phase).toBe('opening');
   for (let second = 0; second < 12; second++) {
     for (const each of [node, theirs.node]) each.later(1_000);
     settle(node.send({ type: 'timer', timer: 'sync' }));
@@ -97,10 +97,10 @@ test('a damaged prepare is asked for no more once the log does not need it', () 
   const [damaged] = many.slice(199) as [Prepare];
   const { op, id } = damaged.header;
   settle(node.send({ type: 'damage-found', op, id }));
-  expect(node.replica.fetches.has(op)).toBe(true);
+  expect(node.replica.repair.fetches.has(op)).toBe(true);
   for (const end of [600, 900]) apply(many.slice(end - 300, end));
   expect(node.replica.checkpointing.trimmed).toBeGreaterThan(op);
-  expect(node.replica.fetches.size).toBe(0);
+  expect(node.replica.repair.fetches.size).toBe(0);
 });
 
 test('of many damaged prepares below the memory each peer is asked for a few at once, and all of them in the end', () => {
@@ -121,7 +121,7 @@ test('of many damaged prepares below the memory each peer is asked for a few at 
       asked.push(...node.hear({ type: 'repair-prepare', from: replicaId(op % 2), prepare }));
     }
   }
-  expect([given.size, node.replica.mending.prepares.size]).toEqual([1_500, 0]);
+  expect([given.size, node.replica.repair.scrub.prepares.size]).toEqual([1_500, 0]);
 });
 
 // Its peers have written two newer ones by then, and offer those; what they have begun to give they give to the end.
@@ -148,7 +148,7 @@ test('a checkpoint that is replaced at the peers while room is made for it is fe
   settle(node.hear(heartbeat(1, 100)));
   ask();
   ask();
-  expect(node.replica.syncing?.phase).toBe('opening');
+  expect(node.replica.stateSync.syncing?.phase).toBe('opening');
   for (const end of [144, 192, 240]) theirs.apply(prepares.slice(end - 48, end));
   for (let second = 0; second < 12; second++) {
     for (const each of [node, theirs.node]) each.later(1_000);
@@ -156,5 +156,5 @@ test('a checkpoint that is replaced at the peers while room is made for it is fe
     ask();
   }
   settle(node.send({ type: 'checkpoint-receiving', checksum: ref.checksum, missing: [0] }));
-  expect(node.replica.syncing).toMatchObject({ phase: 'fetching', target: ref });
+  expect(node.replica.stateSync.syncing).toMatchObject({ phase: 'fetching', target: ref });
 });

@@ -46,7 +46,7 @@ export function stateReports(flips: Flips, ledger: Ledger, fail: Fail): Checker 
 export function sessionTables(requests: Requests, fail: Fail): Checker {
   const compare = (replica: Replica<KernelState>, session: LoggedSession): void => {
     const what = `replica ${replica.self} ends with session ${session.session}`;
-    const entry = [...replica.sessions].find(([client]) => client === session.client)?.[1];
+    const entry = [...replica.clientTable.sessions].find(([client]) => client === session.client)?.[1];
     if (entry?.session !== session.session) return fail('sessions', `${what} gone or another`);
     if (entry.floor !== session.floor || entry.lastOp !== session.lastOp || entry.executed !== session.last) {
       return fail(
@@ -69,10 +69,10 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
     ended: ({ replicas }) => {
       const live = requests.live();
       for (const replica of replicas) {
-        if (replica.sessions.size !== live.length) {
+        if (replica.clientTable.sessions.size !== live.length) {
           fail(
             'sessions',
-            `replica ${replica.self} ends with ${replica.sessions.size} sessions; the log has ${live.length}`,
+            `replica ${replica.self} ends with ${replica.clientTable.sessions.size} sessions; the log has ${live.length}`,
           );
         }
         for (const session of live) compare(replica, session);

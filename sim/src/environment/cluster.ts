@@ -394,7 +394,7 @@ export class Cluster {
     this.supervisor.unseatWrong(index, state);
     this.whenTurned?.(index, state);
     this.groups[state.group.epoch] ??= state.group;
-    const problem = state.stateLoaded ? this.releases.compareInForce(state) : null;
+    const problem = state.execution.stateLoaded ? this.releases.compareInForce(state) : null;
     if (problem !== null) this.fail('replica', problem);
     this.progress.turned(index, state);
     this.watcher?.turned(index, state);

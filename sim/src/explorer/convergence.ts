@@ -159,9 +159,9 @@ function agree(replicas: readonly Subject[]): boolean {
   const [first] = replicas;
   if (first === undefined) return false;
   const { view, head } = first;
-  const id = first.log.get(head)?.id;
+  const id = first.wal.entries.get(head)?.id;
   const alike = replicas.every((r) => r.status === 'normal' && r.view === view && r.head === head);
-  if (!alike || !replicas.every((r) => r.log.get(head)?.id === id)) return false;
+  if (!alike || !replicas.every((r) => r.wal.entries.get(head)?.id === id)) return false;
   const primary = replicas[view % replicaCount];
   return primary?.commit === head && primary.applied === head;
 }

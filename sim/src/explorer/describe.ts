@@ -100,9 +100,9 @@ export function describeEvent(event: LocalEvent, before: Local): string {
 export function describeLocal({ replica: r, image }: Local): string {
   const { superblock } = image;
   const role = r.view % replicaCount === r.self ? 'primary' : 'backup';
-  const status = r.status === 'view-change' ? `view change, ${r.phase}` : r.status;
+  const status = r.status === 'view-change' ? `view change, ${r.viewChange.phase}` : r.status;
   const views = `view ${r.view}/${r.logView}, on disk ${superblock.view}/${superblock.logView}`;
-  const log = [...r.log].filter(([op]) => op > 0).sort(([a], [b]) => a - b);
+  const log = [...r.wal.entries].filter(([op]) => op > 0).sort(([a], [b]) => a - b);
   const ids = log.map(([op, { id }]) => `${op} (${idText(id)})`).join(' ');
   return `${status}, ${role}, ${views}, commit ${r.commit}, log ${ids}`;
 }

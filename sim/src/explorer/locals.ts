@@ -105,9 +105,10 @@ export class LocalTable {
     this.commits.push(replica.commit);
     this.durableViews.push(image.superblock.view);
     for (let op = 0; op < opsMax; op++) {
-      const entry = replica.log.get(op);
+      const entry = replica.wal.entries.get(op);
       // Below a break in the hash chain nothing is trusted, so nothing is claimed.
-      const certain = entry !== undefined && op <= replica.head && (op >= replica.linkedLow || op <= replica.applied);
+      const certain =
+        entry !== undefined && op <= replica.head && (op >= replica.wal.linkedLow || op <= replica.applied);
       this.logs.push(certain ? this.prepares.of(entry.id, entry.header) : 0);
     }
   }

@@ -13,10 +13,10 @@ function mayFire({ replica: r }: Local, timer: (typeof timerNames)[number], worl
       return r.view < lastView(world);
     case 'heartbeat':
       // The first opened the view; in view 1 another one has told of the registration.
-      return r.heartbeatNumber - (r.view === firstView ? 1 : 0) <= world.heartbeats;
+      return r.detector.heartbeatNumber - (r.view === firstView ? 1 : 0) <= world.heartbeats;
     case 'repair': {
-      const attempts = [...r.fetches.values()].map((fetch) => fetch.attempts);
-      if (r.headerFetch !== null) attempts.push(r.headerFetch.attempts);
+      const attempts = [...r.repair.fetches.values()].map((fetch) => fetch.attempts);
+      if (r.repair.headerFetch !== null) attempts.push(r.repair.headerFetch.attempts);
       return Math.max(0, ...attempts) < world.repairAttempts;
     }
     default:

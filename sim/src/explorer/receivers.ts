@@ -41,7 +41,7 @@ export function receiverOf({ replica: r, image }: Local, mayCrash: boolean): Rec
     settledHead: mayCrash ? Math.min(r.head, durableHead) : r.head,
     view: r.view,
     commit: primary ? r.commit : 0,
-    acks: primary ? r.acks : noAcks,
+    acks: primary ? r.replication.acks : noAcks,
   };
 }
 

@@ -1,10 +1,39 @@
 import { op, seedRandom } from '@kimberlite/base';
-import type { Replica } from '@kimberlite/vsr';
+import type { ReplicaState } from '@kimberlite/vsr';
 import type { CanonicalText } from './canonical-text.ts';
 import type { ListState } from './list-machine.ts';
 import type { World } from './world.ts';
 
-export type Subject = Replica<ListState>;
+export type Subject = ReplicaState<ListState>;
+
+/** Sub-protocol states that have one rule per field. */
+type Part =
+  | 'wal'
+  | 'superblock'
+  | 'replication'
+  | 'intake'
+  | 'execution'
+  | 'clientTable'
+  | 'reading'
+  | 'detector'
+  | 'viewChange'
+  | 'repair'
+  | 'retransmission'
+  | 'stateSync'
+  | 'audit'
+  | 'clock'
+  | 'recovery'
+  | 'shutdown';
+
+type FieldPath = Exclude<keyof Subject, Part> | { [P in Part]: `${P}.${keyof Subject[P] & string}` }[Part];
+
+/** A field of the replica, or of one of its sub-protocol states. */
+interface Field {
+  readonly path: string;
+  readonly rule: FieldRule;
+  readonly get: (r: Subject) => unknown;
+  readonly set: (r: Subject, value: unknown) => void;
+}
 
 /**
  * Time. An exploration would never end if clocks ran, so time stands still: every event is given this reading, and
@@ -50,7 +79,7 @@ const neverDue = Number.MAX_SAFE_INTEGER;
 /** Each peer has answered all that it was ever sent. */
 const everybody = [neverDue, neverDue, neverDue];
 const jitter = seedRandom(1);
-const nothingRecovered: Subject['recovered'] = { slots: [], head: op(0), headCertain: true };
+const nothingRecovered: Subject['recovery']['recovered'] = { slots: [], head: op(0), headCertain: true };
 
 function stand<V>(map: Map<number, V>, set: (item: V) => V): void {
   for (const [key, item] of map) map.set(key, set(item));
@@ -67,12 +96,13 @@ function forgetUnexplored(r: Subject, world: World): void {
 
 /** One write of the superblock is in flight at a time, so its number tells nothing but that it is. */
 function renumberFlush(r: Subject): void {
-  r.flushSequence = r.flushing === null ? 0 : 1;
-  if (r.flushing !== null) r.flushing = { ...r.flushing, sequence: r.flushSequence };
+  r.superblock.flushSequence = r.superblock.flushing === null ? 0 : 1;
+  if (r.superblock.flushing !== null)
+    r.superblock.flushing = { ...r.superblock.flushing, sequence: r.superblock.flushSequence };
 }
 
 /** Every field of a replica, and why it is in the encoding or need not be. A new field does not compile until it is here. */
-export const fieldRules: { readonly [Field in keyof Subject]-?: FieldRule } = {
+const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   cluster: same('one cluster'),
   self: state,
   group: same('three replicas, in the first epoch'),
@@ -82,7 +112,6 @@ export const fieldRules: { readonly [Field in keyof Subject]-?: FieldRule } = {
   hasher: same('one hasher'),
   machine: same('one state machine'),
   timing: same('one timing'),
-  sessionLimits: same('one set of limits'),
   mark: same('heard by nobody'),
   root: same('that of the cluster'),
   nonce: state,
@@ -92,175 +121,186 @@ export const fieldRules: { readonly [Field in keyof Subject]-?: FieldRule } = {
   head: state,
   commit: state,
   applied: state,
-  appliedId: state,
-  appliedTimestamp: state,
   checkpoint: state,
   checkpointing: resetPartly('none is due in any world, so how far it is to the next one decides nothing', (r) => {
     r.checkpointing.schedule = { op: 0, bytes: 0 };
   }),
-  suffix: state,
   durable: state,
-  flushing: state,
-  flushSequence: resetPartly('one write of the superblock at a time', renumberFlush),
-  flushWanted: state,
-  log: state,
-  logLow: state,
-  linkedLow: state,
-  slots: state,
-  bodies: state,
-  unwritten: state,
-  stash: state,
-  timestamp: state,
-  acks: state,
-  sent: resetPartly('time: when an op was last sent decides only when it is sent again', (r) =>
-    stand(r.sent, () => ({ firstUs: stillUs, atUs: stillUs, attempts: 0, againUs: [] })),
-  ),
-  inherited: state,
-  serving: state,
-  queue: state,
-  queuedCount: state,
-  queuedBytes: state,
-  admissions: {
-    kind: 'mutable',
-    text: (r, write) => write.ofMap(r.admissions, (admission) => write.ofMutable(admission)),
-  },
-  due: same('nothing falls due in any world'),
-  heartbeatNumber: state,
-  heardUs: reset('time: read only to fall silent, which no world explores', (r) => void r.heardUs.fill(0)),
-  waitingSinceUs: reset('time: read only to fall silent, which no world explores', (r) => {
-    r.waitingSinceUs = null;
-  }),
-  silent: state,
-  progress: reset('time: read only to forfeit, which is a vote like those of the other timers', (r) => {
-    r.progress = { applied: r.applied, atUs: stillUs };
-  }),
-  diskLag: reset('time: read only to hand over, which is a vote like those of the other timers', (r) => {
-    r.diskLag = null;
-  }),
-  mending: same('nothing is scrubbed'),
-  diskFull: same('every disk has room'),
   armed: resetPartly('timers that the world does not explore are taken out', forgetUnexplored),
-  nextRound: state,
-  startedRound: state,
-  wantedRound: state,
-  confirmedRound: state,
-  rounds: state,
-  queries: state,
-  querySequence: state,
-  queriesAfter: state,
-  queriesBehind: state,
-  positionQueries: state,
-  answering: same('no query is so much work that its answer has to wait'),
-  heartbeatSeen: state,
-  roundSeen: state,
-  primaryHeardUs: reset('time: read only to adapt timeouts and to report staleness', (r) => {
-    r.primaryHeardUs = null;
-  }),
-  caughtUpUs: reset('time: read only to report staleness', (r) => {
-    r.caughtUpUs = null;
-  }),
-  heartbeatDueUs: reset(
-    'time: a timeout that fires late is another chance to vote, and every timeout may fire',
-    (r) => {
-      r.heartbeatDueUs = neverDue;
-    },
-  ),
-  heartbeatGapUs: reset('time: read only to adapt timeouts', (r) => {
-    r.heartbeatGapUs = 0;
-  }),
-  askingView: state,
-  askingAttempts: reset('decides only how long a request is repeated; a message once sent stays deliverable', (r) => {
-    r.askingAttempts = 0;
-  }),
-  voted: state,
-  votes: resetPartly('time: a vote that has expired is one that was not delivered yet; who voted is encoded', (r) =>
-    stand(r.votes, (vote) => ({ ...vote, receivedUs: stillUs })),
-  ),
-  dvcs: state,
-  phase: state,
-  viewChangeAttempts: reset('decides only how long the next view change may take', (r) => {
-    r.viewChangeAttempts = 0;
-  }),
-  viewChangeDelayMs: reset('a duration', (r) => {
-    r.viewChangeDelayMs = 0;
-  }),
-  viewChangeProgress: reset('true only means that the timer has to fire once more', (r) => {
-    r.viewChangeProgress = false;
-  }),
-  damaged: state,
-  fetches: resetPartly('time: when it was asked; what was asked of whom, and how often, is encoded', (r) =>
-    stand(r.fetches, (fetch) => ({ ...fetch, sentUs: stillUs, asked: [] })),
-  ),
-  headerFetch: resetPartly('time: when it was asked; what was asked of whom, and how often, is encoded', (r) => {
-    if (r.headerFetch !== null) r.headerFetch = { ...r.headerFetch, sentUs: stillUs, asked: [] };
-  }),
-  answered: reset('decides only when something is sent again; a message once sent stays deliverable', (r) => {
-    r.answered = { sentUs: everybody, gaveUs: [], heartbeatsUs: [] };
-  }),
-  owed: reset('time: what was asked for long ago is owed no more', (r) => {
-    r.owed = [];
-  }),
-  misses: state,
-  reads: state,
-  walks: state,
   members: state,
-  stateLoaded: state,
-  loading: same('no world has a checkpoint'),
-  syncing: same('no world has a checkpoint'),
   state: { kind: 'mutable', text: (r) => r.machine.stateHash(r.state) },
-  sessions: { kind: 'mutable', text: (r, write) => write.ofMap(r.sessions, (entry) => write.ofMutable(entry)) },
-  outcomeBytes: state,
-  replayUntil: reset('marks effects of the state machine as replayed; this one has none', (r) => {
-    r.replayUntil = 0;
-  }),
-  report: state,
   divergence: same('no world has so many ops that a state is reported, and none has checkpoints'),
-  auditor: same('the state machine of the worlds has none'),
-  auditCursor: same('without an auditor nothing is looked through'),
   now: reset('time', (r) => {
     r.now = stillUs;
   }),
-  realtime: reset('time', (r) => {
-    r.realtime = stillClock.realtimeUs;
-  }),
-  logTime: reset('time: each event reads the clock as if for the first time', (r) => {
-    r.logTime = { anchor: null, offsetUs: 0, ignoredUs: 0 };
-  }),
-  samples: reset('the clocks agree, and time stands still', (r) =>
-    stand(r.samples, (sample) => ({ ...sample, takenUs: stillUs })),
-  ),
   random: reset('jitter: it decides only how long timers run, and every timer may fire at any time', (r) => {
     r.random = { ...jitter };
   }),
-  recovered: reset('read by the first event after a boot alone', (r) => {
-    r.recovered = nothingRecovered;
-  }),
-  foundHead: state,
-  stopping: state,
-  stopped: state,
-  stopDeadlineUs: reset('time: nobody is asked to stop', (r) => {
-    r.stopDeadlineUs = 0;
-  }),
   out: same('empty between two events'),
   last: same('a copy of view, log view, commit and checkpoint between two events'),
+  'wal.entries': state,
+  'wal.low': state,
+  'wal.linkedLow': state,
+  'wal.slots': state,
+  'wal.bodies': state,
+  'wal.unwritten': state,
+  'wal.diskFull': same('every disk has room'),
+  'superblock.flushing': state,
+  'superblock.flushSequence': resetPartly('one write of the superblock at a time', renumberFlush),
+  'superblock.flushWanted': state,
+  'replication.acks': state,
+  'replication.sent': resetPartly('time: when an op was last sent decides only when it is sent again', (r) =>
+    stand(r.replication.sent, () => ({ firstUs: stillUs, atUs: stillUs, attempts: 0, againUs: [] })),
+  ),
+  'replication.inherited': state,
+  'replication.stash': state,
+  'intake.serving': state,
+  'intake.queue': state,
+  'intake.queuedCount': state,
+  'intake.queuedBytes': state,
+  'intake.admissions': {
+    kind: 'mutable',
+    text: (r, write) => write.ofMap(r.intake.admissions, (admission) => write.ofMutable(admission)),
+  },
+  'intake.due': same('nothing falls due in any world'),
+  'execution.stateLoaded': state,
+  'execution.appliedId': state,
+  'execution.appliedTimestamp': state,
+  'execution.replayUntil': reset('marks effects of the state machine as replayed; this one has none', (r) => {
+    r.execution.replayUntil = 0;
+  }),
+  'clientTable.sessions': {
+    kind: 'mutable',
+    text: (r, write) => write.ofMap(r.clientTable.sessions, (entry) => write.ofMutable(entry)),
+  },
+  'clientTable.limits': same('one set of limits'),
+  'clientTable.outcomeBytes': state,
+  'reading.nextRound': state,
+  'reading.startedRound': state,
+  'reading.wantedRound': state,
+  'reading.confirmedRound': state,
+  'reading.rounds': state,
+  'reading.roundSeen': state,
+  'reading.queries': state,
+  'reading.querySequence': state,
+  'reading.queriesAfter': state,
+  'reading.queriesBehind': state,
+  'reading.positionQueries': state,
+  'reading.answering': same('no query is so much work that its answer has to wait'),
+  'detector.heartbeatNumber': state,
+  'detector.heardUs': reset(
+    'time: read only to fall silent, which no world explores',
+    (r) => void r.detector.heardUs.fill(0),
+  ),
+  'detector.waitingSinceUs': reset('time: read only to fall silent, which no world explores', (r) => {
+    r.detector.waitingSinceUs = null;
+  }),
+  'detector.silent': state,
+  'detector.progress': reset('time: read only to forfeit, which is a vote like those of the other timers', (r) => {
+    r.detector.progress = { applied: r.applied, atUs: stillUs };
+  }),
+  'detector.diskLag': reset('time: read only to hand over, which is a vote like those of the other timers', (r) => {
+    r.detector.diskLag = null;
+  }),
+  'detector.heartbeatSeen': state,
+  'detector.primaryHeardUs': reset('time: read only to adapt timeouts and to report staleness', (r) => {
+    r.detector.primaryHeardUs = null;
+  }),
+  'detector.caughtUpUs': reset('time: read only to report staleness', (r) => {
+    r.detector.caughtUpUs = null;
+  }),
+  'detector.heartbeatDueUs': reset(
+    'time: a timeout that fires late is another chance to vote, and every timeout may fire',
+    (r) => {
+      r.detector.heartbeatDueUs = neverDue;
+    },
+  ),
+  'detector.heartbeatGapUs': reset('time: read only to adapt timeouts', (r) => {
+    r.detector.heartbeatGapUs = 0;
+  }),
+  'viewChange.suffix': state,
+  'viewChange.voted': state,
+  'viewChange.votes': resetPartly(
+    'time: a vote that has expired is one that was not delivered yet; who voted is encoded',
+    (r) => stand(r.viewChange.votes, (vote) => ({ ...vote, receivedUs: stillUs })),
+  ),
+  'viewChange.dvcs': state,
+  'viewChange.phase': state,
+  'viewChange.attempts': reset('decides only how long the next view change may take', (r) => {
+    r.viewChange.attempts = 0;
+  }),
+  'viewChange.delayMs': reset('a duration', (r) => {
+    r.viewChange.delayMs = 0;
+  }),
+  'viewChange.progressed': reset('true only means that the timer has to fire once more', (r) => {
+    r.viewChange.progressed = false;
+  }),
+  'viewChange.askingView': state,
+  'viewChange.askingAttempts': reset(
+    'decides only how long a request is repeated; a message once sent stays deliverable',
+    (r) => {
+      r.viewChange.askingAttempts = 0;
+    },
+  ),
+  'repair.damaged': state,
+  'repair.fetches': resetPartly('time: when it was asked; what was asked of whom, and how often, is encoded', (r) =>
+    stand(r.repair.fetches, (fetch) => ({ ...fetch, sentUs: stillUs, asked: [] })),
+  ),
+  'repair.headerFetch': resetPartly(
+    'time: when it was asked; what was asked of whom, and how often, is encoded',
+    (r) => {
+      if (r.repair.headerFetch !== null) r.repair.headerFetch = { ...r.repair.headerFetch, sentUs: stillUs, asked: [] };
+    },
+  ),
+  'repair.misses': state,
+  'repair.reads': state,
+  'repair.headerScans': state,
+  'repair.scrub': same('nothing is scrubbed'),
+  'retransmission.answered': reset(
+    'decides only when something is sent again; a message once sent stays deliverable',
+    (r) => {
+      r.retransmission.answered = { sentUs: everybody, gaveUs: [], heartbeatsUs: [] };
+    },
+  ),
+  'retransmission.owed': reset('time: what was asked for long ago is owed no more', (r) => {
+    r.retransmission.owed = [];
+  }),
+  'stateSync.loading': same('no world has a checkpoint'),
+  'stateSync.syncing': same('no world has a checkpoint'),
+  'audit.report': state,
+  'audit.auditor': same('the state machine of the worlds has none'),
+  'audit.cursor': same('without an auditor nothing is looked through'),
+  'clock.realtime': reset('time', (r) => {
+    r.clock.realtime = stillClock.realtimeUs;
+  }),
+  'clock.timestamp': state,
+  'clock.logTime': reset('time: each event reads the clock as if for the first time', (r) => {
+    r.clock.logTime = { anchor: null, offsetUs: 0, ignoredUs: 0 };
+  }),
+  'clock.samples': reset('the clocks agree, and time stands still', (r) =>
+    stand(r.clock.samples, (sample) => ({ ...sample, takenUs: stillUs })),
+  ),
+  'recovery.recovered': reset('read by the first event after a boot alone', (r) => {
+    r.recovery.recovered = nothingRecovered;
+  }),
+  'recovery.foundHead': state,
+  'shutdown.stopping': state,
+  'shutdown.stopped': state,
+  'shutdown.deadlineUs': reset('time: nobody is asked to stop', (r) => {
+    r.shutdown.deadlineUs = 0;
+  }),
 };
 
-/** Names of the fields, in order. */
-export const replicaFields = Object.keys(fieldRules).sort() as readonly (keyof Subject)[];
-
-const resets = replicaFields.flatMap((field) => {
-  const rule = fieldRules[field];
-  return 'reset' in rule ? [rule.reset] : [];
+export const replicaFields: readonly Field[] = Object.entries(fieldRules).map(([path, rule]) => {
+  const [first = path, second] = path.split('.');
+  const name = second ?? first;
+  const owner = (r: Subject): object => (second === undefined ? r : r[first as Part]);
+  return { path, rule, get: (r) => Reflect.get(owner(r), name), set: (r, value) => Reflect.set(owner(r), name, value) };
 });
 
-/** Fields of a replica that are encoded, in order, and how. */
-const encoded: readonly (readonly [keyof Subject, (r: Subject, write: CanonicalText) => string])[] =
-  replicaFields.flatMap((field) => {
-    const rule = fieldRules[field];
-    if (rule.kind === 'mutable') return [[field, rule.text] as const];
-    if (rule.kind === 'same' || rule.kind === 'reset') return [];
-    return [[field, (r: Subject, write: CanonicalText) => write.of(r[field])] as const];
-  });
+const resets = replicaFields.flatMap(({ rule }) => ('reset' in rule ? [rule.reset] : []));
+
+const encoded = replicaFields.filter(({ rule }) => rule.kind !== 'same' && rule.kind !== 'reset');
 
 /** Sets every field that only tells of time or jitter to its one value. */
 export function standStill(r: Subject, world: World): void {
@@ -269,6 +309,6 @@ export function standStill(r: Subject, world: World): void {
 
 export function replicaText(r: Subject, write: CanonicalText): string {
   let text = '';
-  for (const [field, of] of encoded) text += `${field}=${of(r, write)}`;
+  for (const { rule, get } of encoded) text += `${rule.kind === 'mutable' ? rule.text(r, write) : write.of(get(r))}|`;
   return text;
 }

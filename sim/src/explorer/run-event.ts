@@ -152,7 +152,7 @@ export class EventRunner {
         assert(run.superblockWrite !== null, 'a superblock write that ends is under way');
         run.image = withSuperblock(run.image, run.superblockWrite);
         run.superblockWrite = null;
-        return this.step(run, { type: 'superblock-written', sequence: run.replica.flushSequence });
+        return this.step(run, { type: 'superblock-written', sequence: run.replica.superblock.flushSequence });
       }
       case 'read-done': {
         const read = run.reads.find(({ op, id }) => op === event.op && id === event.id);

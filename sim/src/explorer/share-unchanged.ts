@@ -21,16 +21,14 @@ function same(a: unknown, b: unknown): boolean {
   return Array.isArray(a) && Array.isArray(b) && sameList(a, b);
 }
 
-function share<Field extends keyof Subject>(replica: Subject, before: Subject, field: Field): void {
-  const value = replica[field];
-  const old = before[field];
-  if (value !== old && typeof value === 'object' && same(value, old)) replica[field] = old;
-}
-
 /**
  * Lets a replica share the maps, sets and lists that an event left as they were with the replica before it: neither is
  * ever changed again, and tens of thousands of them are kept.
  */
 export function shareUnchanged(replica: Subject, before: Subject): void {
-  for (const field of replicaFields) share(replica, before, field);
+  for (const { get, set } of replicaFields) {
+    const value = get(replica);
+    const old = get(before);
+    if (value !== old && typeof value === 'object' && same(value, old)) set(replica, old);
+  }
 }

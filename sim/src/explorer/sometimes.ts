@@ -12,7 +12,7 @@ const isPrimary = (r: Subject): boolean => r.status === 'normal' && r.view % rep
 function committedByAcks(before: Subject, after: Subject): readonly number[] {
   if (!isPrimary(before) || !isPrimary(after) || before.view !== after.view) return [];
   const views: number[] = [];
-  for (let op = before.commit + 1; op <= after.commit; op++) views.push(after.log.get(op)?.header?.view ?? 0);
+  for (let op = before.commit + 1; op <= after.commit; op++) views.push(after.wal.entries.get(op)?.header?.view ?? 0);
   return views;
 }
 
@@ -40,24 +40,29 @@ const seen: { readonly [Property in SometimesProperty]: Seen } = {
   },
   'a replica is unsure of its head': (_before, after) => after.status === 'recovering-head',
   'a request sent again is answered from the session table': (_before, after, event) =>
-    event.type === 'request' && isPrimary(after) && after.serving && after.state.applied.includes(hexOf(event.request)),
+    event.type === 'request' &&
+    isPrimary(after) &&
+    after.intake.serving &&
+    after.state.applied.includes(hexOf(event.request)),
   'a faulty slot is repaired': (before, after, event) =>
-    event.type === 'log-written' && before.slots.get(event.op)?.faulty === true && !isFaulty(after, event.op),
+    event.type === 'log-written' && before.wal.slots.get(event.op)?.faulty === true && !isFaulty(after, event.op),
   'a body is repaired': (before, after, event) =>
-    event.type === 'deliver' && event.message.type === 'repair-prepare' && after.bodies.size > before.bodies.size,
+    event.type === 'deliver' &&
+    event.message.type === 'repair-prepare' &&
+    after.wal.bodies.size > before.wal.bodies.size,
 };
 
 /** The highest op of any log of the highest log view that a new primary has heard of, its own included. */
 function longestCandidate(before: Subject, event: LocalEvent): number {
-  const own = { logView: before.logView, head: before.suffix.at(-1)?.op ?? 0 };
-  const candidates: { readonly logView: number; readonly head: number }[] = [own, ...before.dvcs.values()];
+  const own = { logView: before.logView, head: before.viewChange.suffix.at(-1)?.op ?? 0 };
+  const candidates: { readonly logView: number; readonly head: number }[] = [own, ...before.viewChange.dvcs.values()];
   if (event.type === 'deliver' && event.message.type === 'do-view-change') candidates.push(event.message);
   const logView = Math.max(...candidates.map((candidate) => candidate.logView));
   return Math.max(...candidates.map(({ logView: of, head }) => (of === logView ? head : 0)));
 }
 
 const hexOf = (request: number): string => request.toString(16).padStart(2, '0');
-const isFaulty = (r: Subject, op: number): boolean => r.slots.get(op)?.faulty === true;
+const isFaulty = (r: Subject, op: number): boolean => r.wal.slots.get(op)?.faulty === true;
 
 const tests = sometimesProperties.map((property) => ({ bit: sometimesBit(property), holds: seen[property] }));
 

@@ -110,8 +110,8 @@ export class TransitionTable {
   /** The id of an op names everything before it too, so it decides the state after it. */
   private checkState({ replica }: Local): void {
     const hash = replica.machine.stateHash(replica.state);
-    const known = this.stateHashes.get(replica.appliedId);
-    if (known === undefined) this.stateHashes.set(replica.appliedId, hash);
+    const known = this.stateHashes.get(replica.execution.appliedId);
+    if (known === undefined) this.stateHashes.set(replica.execution.appliedId, hash);
     else if (known !== hash) {
       throw new PropertyError('equal-state', `replica ${replica.self} at op ${replica.applied}: ${hash}, not ${known}`);
     }

@@ -120,7 +120,7 @@ interface FlippedOutcome {
 }
 
 /** One bit of an outcome that a client may still ask for. */
-function flipSession({ sessions }: State, pick: number): Gone | null {
+function flipSession({ clientTable: { sessions } }: State, pick: number): Gone | null {
   const kept = [...sessions].flatMap(([client, { outcomes }]) => [...outcomes].map(([number]) => ({ client, number })));
   const chosen = kept[pick % Math.max(1, kept.length)];
   if (chosen === undefined) return null;
@@ -135,7 +135,7 @@ function flipSession({ sessions }: State, pick: number): Gone | null {
 
 /** What a session's outcome was changed to is still there, in this boot or in one that read it from a checkpoint. */
 function sessionIsGone(replica: State, flipped: FlippedOutcome): boolean {
-  const entry = [...replica.sessions].find(([client]) => client === flipped.client)?.[1];
+  const entry = [...replica.clientTable.sessions].find(([client]) => client === flipped.client)?.[1];
   const body = entry?.outcomes.get(flipped.number)?.body;
   return body === undefined || body.length !== flipped.body.length || body.some((byte, i) => byte !== flipped.body[i]);
 }
@@ -160,7 +160,7 @@ export function flipState(
   const state = cluster.state(replica);
   // A majority has to know better; and one wrong replica at a time is enough to judge by.
   if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !atlas.isWeak(replica)) return 'nothing';
-  const isWell = state.status === 'normal' && state.stateLoaded && state.syncing === null;
+  const isWell = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
   if (!isWell || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
   if (comparedOnly.has(part) && isLeftBroken(replica)) return 'nothing';
   // A primary of which clients hear nothing commits little, and little is compared.

@@ -100,7 +100,7 @@ export class Flips {
 
   turned(replica: number, state: Replica<KernelState>): void {
     const flip = this.open.get(replica);
-    if (flip === undefined || !state.stateLoaded) return;
+    if (flip === undefined || !state.execution.stateLoaded) return;
     flip.isGoneNow = flip.isGone === null ? flip.isRestored : flip.isGone(state);
     if (!flip.isGoneNow || !(flip.isRestored || (flip.vanishes && flip.isLikeOthers))) return;
     this.open.delete(replica);

@@ -6,7 +6,7 @@ import type { CallSummary, ReplicaSummary } from './run-event.ts';
 export function summariseReplica(state: Replica<KernelState>): ReplicaSummary {
   const { status, view, logView, head, commit, applied, checkpoint, durable, machine } = state;
   return {
-    status: status === 'view-change' ? `${status}, ${state.phase}` : status,
+    status: status === 'view-change' ? `${status}, ${state.viewChange.phase}` : status,
     isPrimary: replicaStatus(state).role === 'primary',
     view,
     logView,

@@ -1,0 +1,53 @@
+import { checkpointIntervalBytes, type PrepareHeader } from '@kimberlite/base';
+import { branchState } from '../execution/branch.ts';
+import type { Replica } from '../replica.ts';
+import { copySessions } from '../sessions/state.ts';
+import { encodeContent } from './content.ts';
+import { dueMax } from './state.ts';
+
+/** After an op was applied: a checkpoint at fixed distances, and where the state machine asked for one. */
+export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extra: boolean): void {
+  const c = r.checkpointing;
+  const bytes = c.schedule.bytes + header.bodyLengthBytes;
+  const due = header.op - c.schedule.op >= c.interval || bytes >= checkpointIntervalBytes;
+  c.schedule = due ? { op: header.op, bytes: 0 } : { op: c.schedule.op, bytes };
+  if (due) c.passedSinceStable += 1;
+  // One that comes past what others have long since, as a new primary may, waits for nobody.
+  if (due && header.op > c.coveredTo) c.due = [...c.due, header.op].slice(-dueMax);
+  if (due || extra) captureCheckpoint(r, header);
+}
+
+function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
+  const c = r.checkpointing;
+  const [newest] = c.refs;
+  // Passed again while the log is replayed: written again only if what is there is damaged.
+  if (newest !== undefined && header.op <= newest.header.op && !isDamagedAt(r, header.op)) return;
+  if (c.waiting !== null) r.mark('checkpoint-overtaken');
+  const { living, applied: membership } = r.members;
+  const { inForce } = r.versions;
+  const sessions = copySessions(r.clientTable.sessions);
+  c.waiting = { header, state: r.state, sessions, schedule: c.schedule, living, membership, inForce };
+  branchState(r);
+  writeNext(r);
+}
+
+const isDamagedAt = <S>(r: Replica<S>, op: number): boolean =>
+  r.checkpointing.refs.some((ref) => ref.header.op === op && r.checkpointing.damaged.has(ref.checksum));
+
+export function writeNext<S>(r: Replica<S>): void {
+  const c = r.checkpointing;
+  if (c.writing !== null || c.waiting === null) return;
+  const { header, ...content } = c.waiting;
+  c.writing = c.waiting;
+  c.waiting = null;
+  r.out.push({ type: 'write-checkpoint', header, content: encodeContent(content, r.machine) });
+}
+
+/** The state was wrong, and so is everything that has been captured of it and is not on the disk yet. */
+export function discardWriting<S>(r: Replica<S>): void {
+  const c = r.checkpointing;
+  c.waiting = null;
+  c.written = null;
+  c.due = [];
+  c.isDiscarded = c.writing !== null;
+}

@@ -1,0 +1,65 @@
+import { assert, type CheckpointRef } from '@kimberlite/base';
+import { isSoleVoter } from '../core/role.ts';
+import { armTimer, disarm, jittered } from '../core/timers.ts';
+import { quarantineForCheckpoint } from '../divergence/quarantine.ts';
+import type { Replica } from '../replica.ts';
+import { flush } from '../superblock/flush.ts';
+import { writeNext } from './capture.ts';
+import { keepWritten, setRefs, trimLog } from './retention.ts';
+import { isVouchedFor, recordCheckpoint } from './stability.ts';
+import { type Capture, reportedMark } from './state.ts';
+
+/** It is on stable storage; null: there was no space for it. */
+export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: CheckpointRef | null): void {
+  const c = r.checkpointing;
+  const capture = c.writing;
+  assert(capture !== null && capture.header.op === op, 'one checkpoint is written at a time');
+  c.writing = null;
+  if (c.isDiscarded) {
+    c.isDiscarded = false;
+    trimLog(r, true);
+    return writeNext(r);
+  }
+  if (ref === null) return waitForSpace(r, capture);
+  if (isKnown(r, ref)) keepRewritten(r, ref);
+  else {
+    c.written = ref;
+    keepWritten(r);
+  }
+  writeNext(r);
+}
+
+/** Tried again after a while, or a newer one in its place: the primary may be waiting for just this one. */
+function waitForSpace<S>(r: Replica<S>, capture: Capture<S>): void {
+  r.mark('checkpoint-without-space');
+  r.checkpointing.waiting ??= capture;
+  armTimer(r, 'checkpoint', jittered(r, r.timing.checkpointRetryMs));
+}
+
+export function onCheckpointTimer<S>(r: Replica<S>): void {
+  disarm(r, 'checkpoint');
+  writeNext(r);
+}
+
+/** Not above the newest there is: written again, or overtaken by one that came from a peer. */
+const isKnown = <S>(r: Replica<S>, ref: CheckpointRef): boolean =>
+  ref.header.op <= (r.checkpointing.refs[0]?.header.op ?? 0);
+
+function keepRewritten<S>(r: Replica<S>, ref: CheckpointRef): void {
+  const c = r.checkpointing;
+  const same = c.refs.find(({ header }) => header.op === ref.header.op);
+  if (same === undefined) return trimLog(r, true);
+  if (same.checksum !== ref.checksum) {
+    // One of the two is of a wrong state; which one, those who have the same know. Alone it is the one that cannot be read.
+    if (isVouchedFor(r, same) && !isSoleVoter(r)) return quarantineForCheckpoint(r, ref, same.checksum);
+    r.mark('diverged-checkpoint-replaced');
+    return setRefs(
+      r,
+      c.refs.map((known) => (known === same ? ref : known)),
+    );
+  }
+  c.damaged = new Set([...c.damaged].filter((checksum) => checksum !== ref.checksum));
+  r.mark('damaged-checkpoint-rewritten');
+  recordCheckpoint(r, r.self, reportedMark(r));
+  if (r.durable.quarantined > 0) flush(r);
+}

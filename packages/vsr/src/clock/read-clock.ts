@@ -1,0 +1,38 @@
+import type { ClockReading } from '../protocol/event.ts';
+import type { Replica } from '../replica.ts';
+import { clocksDisagree } from './agreement.ts';
+import { advanceLogTime, leadUs } from './log-time.ts';
+
+// A forward jump of the wall clock would end leases early, and timestamps could never return from it. A replica therefore
+// ignores the jump and counts on from its previous reading. It reports that time to its peers too, so a replica that
+// restarts with the jumped clock is outvoted.
+
+/** The largest step that is always followed. A failover between clocks that agree can move log time about as far. */
+export const clockStepUsMax = 2_000_000;
+/** The largest step that is followed while nothing is waiting to expire. */
+const idleStepUsMax = 60_000_000;
+
+/** Sets `now` and `realtime` at the start of a step. */
+export function readClock<S>(r: Replica<S>, { monotonicUs, realtimeUs }: ClockReading): void {
+  // The contract says it never goes back; a host that errs must not make time run backwards here.
+  const nowUs = Math.max(r.now, monotonicUs);
+  // The first reading is trusted: a replica cannot distinguish a jump from the time it was down.
+  const expectedUs = r.clock.logTime.anchor === null ? realtimeUs : r.clock.realtime + (nowUs - r.now);
+  advanceLogTime(r, nowUs);
+  r.clock.realtime = expectedUs;
+  r.clock.logTime.ignoredUs = realtimeUs - expectedUs;
+  if (!mayFollow(r, -leadUs(r))) return;
+  r.clock.realtime = realtimeUs;
+  r.clock.logTime.ignoredUs = 0;
+}
+
+/** `stepUs` is how far following the wall clock would move log time forward. */
+function mayFollow<S>(r: Replica<S>, stepUs: number): boolean {
+  if (stepUs <= clockStepUsMax) return true;
+  if (stepUs <= idleStepUsMax && nothingExpires(r)) return true;
+  // No majority shares the time from before the jump, so keeping it could only block writes.
+  return clocksDisagree(r);
+}
+
+const nothingExpires = <S>(r: Replica<S>): boolean =>
+  r.execution.stateLoaded && r.applied === r.head && (r.machine.due?.(r.state) ?? null) === null;

@@ -1,0 +1,52 @@
+import { assert } from '@kimberlite/base';
+import { cloneCheckpointing } from './checkpoint/state.ts';
+import { cloneClockState } from './clock/state.ts';
+import { cloneAuditState } from './divergence/state.ts';
+import { cloneExecutionState } from './execution/state.ts';
+import { cloneFailureDetector } from './failure-detection/state.ts';
+import { cloneLogState } from './log/state.ts';
+import { cloneMembers } from './membership/state.ts';
+import { cloneReadState } from './reads/state.ts';
+import { cloneRecoveryState } from './recovery/state.ts';
+import { cloneRepairState } from './repair/state.ts';
+import type { Replica } from './replica.ts';
+import { cloneReplicationState } from './replication/state.ts';
+import { cloneIntakeState } from './requests/state.ts';
+import { cloneRetransmissionState } from './retransmission/state.ts';
+import { cloneClientTable } from './sessions/state.ts';
+import { cloneShutdownState } from './shutdown/state.ts';
+import { cloneStateSyncState } from './state-sync/state.ts';
+import { cloneSuperblockState } from './superblock/state.ts';
+import { cloneVersions } from './upgrade/state.ts';
+import { cloneViewChangeState } from './view-change/state.ts';
+
+/** An independent copy. Entries are immutable, so maps are copied one level deep; session outcomes two. */
+export function cloneReplica<S>(r: Replica<S>): Replica<S> {
+  assert(r.stateSync.loading === null, 'a replica that reads a checkpoint is not cloned');
+  return {
+    ...r,
+    wal: cloneLogState(r.wal),
+    superblock: cloneSuperblockState(r.superblock),
+    replication: cloneReplicationState(r.replication),
+    intake: cloneIntakeState(r.intake),
+    execution: cloneExecutionState(r.execution),
+    clientTable: cloneClientTable(r.clientTable),
+    reading: cloneReadState(r.reading),
+    detector: cloneFailureDetector(r.detector),
+    viewChange: cloneViewChangeState(r.viewChange),
+    repair: cloneRepairState(r.repair),
+    retransmission: cloneRetransmissionState(r.retransmission),
+    stateSync: cloneStateSyncState(r.stateSync),
+    audit: cloneAuditState(r.audit),
+    clock: cloneClockState(r.clock),
+    recovery: cloneRecoveryState(r.recovery),
+    shutdown: cloneShutdownState(r.shutdown),
+    checkpointing: cloneCheckpointing(r.checkpointing),
+    members: cloneMembers(r.members),
+    versions: cloneVersions(r.versions),
+    armed: new Set(r.armed),
+    random: { ...r.random },
+    out: [...r.out],
+    last: { ...r.last },
+  };
+}

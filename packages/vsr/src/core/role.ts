@@ -1,0 +1,32 @@
+import { epochOf, replicaId, type ReplicaId, viewsPerEpoch } from '@kimberlite/base';
+import { membersOf, primaryIn } from '../protocol/group.ts';
+import type { Replica } from '../replica.ts';
+
+// What a replica is in its view: primary, backup, voter, member.
+
+/** Of a view of the current epoch; for one of an earlier epoch, whoever begins the current one. */
+export const primaryOf = <S>(r: Replica<S>, view: number): ReplicaId =>
+  replicaId(primaryIn(r.group, epochOf(view) < r.group.epoch ? r.group.epoch * viewsPerEpoch : view));
+
+export const isVoter = <S>(r: Replica<S>, replica: number = r.self): boolean => r.group.voters.includes(replica);
+
+export const isMember = <S>(r: Replica<S>, replica: number = r.self): boolean =>
+  isVoter(r, replica) || r.group.standbys.includes(replica);
+
+/** No other replica has a say. */
+export const isSoleVoter = <S>(r: Replica<S>): boolean => isVoter(r) && r.group.voters.length === 1;
+
+export const isPrimary = <S>(r: Replica<S>): boolean => primaryOf(r, r.view) === r.self;
+
+export const isNormalPrimary = <S>(r: Replica<S>): boolean => r.status === 'normal' && isPrimary(r);
+
+export const isNormalBackup = <S>(r: Replica<S>): boolean => r.status === 'normal' && !isPrimary(r);
+
+/** The log is that of the current view. */
+export const isSettled = <S>(r: Replica<S>): boolean => r.logView === r.view;
+
+/** The others of the group, standbys included. */
+export const otherReplicas = <S>(r: Replica<S>): readonly ReplicaId[] =>
+  membersOf(r.group).flatMap((i) => (i === r.self ? [] : [replicaId(i)]));
+
+export const hasPeers = <S>(r: Replica<S>): boolean => otherReplicas(r).length > 0;

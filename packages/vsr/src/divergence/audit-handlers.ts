@@ -1,0 +1,57 @@
+import { setTimer } from '../core/timers.ts';
+import type { AuditStep } from '../protocol/state-machine.ts';
+import type { Replica } from '../replica.ts';
+import { isIntact, isOutcomeIntact } from '../sessions/seals.ts';
+import type { SessionEntry } from '../sessions/state.ts';
+import { sizeOfOutcome } from '../sessions/table.ts';
+import { noteMemoryDamage } from './state.ts';
+
+// Memory rots too. A value that changes by itself changes no hash that was taken before, so the replica looks through
+// its state all the time, a slice at a time, and compares what is there with what was hashed when it was put there.
+
+export function startAudit<S>(r: Replica<S>): void {
+  if (r.audit.auditor !== null) setTimer(r, 'audit', r.timing.auditRestMs);
+}
+
+/** First the sessions, then the state machine's own state. */
+export function onAuditTimer<S>(r: Replica<S>): void {
+  const looks = r.execution.stateLoaded && r.divergence.quarantine === null;
+  const found = looks ? nextSlice(r) : null;
+  setTimer(r, 'audit', found?.type === 'more' ? r.timing.auditMs : r.timing.auditRestMs);
+  if (found?.type === 'damaged') noteMemoryDamage(r, found.where);
+}
+
+function nextSlice<S>(r: Replica<S>): AuditStep | null {
+  if (r.audit.cursor !== null) return auditSessions(r, r.audit.cursor);
+  const found = r.audit.auditor?.next(r.state) ?? null;
+  if (found?.type !== 'more') r.audit.cursor = 0;
+  return found;
+}
+
+/** Bytes of outcomes looked at in one slice, and sessions. */
+const sliceBytes = 131_072;
+const sliceSessions = 256;
+
+/** Continues after the first `done` sessions. Those that an eviction moves past the cursor wait for the next round. */
+function auditSessions<S>(r: Replica<S>, done: number): AuditStep {
+  let seen = 0;
+  let bytes = 0;
+  for (const entry of r.clientTable.sessions.values()) {
+    if (++seen <= done) continue;
+    if (bytes >= sliceBytes || seen > done + sliceSessions) return { type: 'more' };
+    if (!isSound(entry)) return { type: 'damaged', where: `session ${entry.session}` };
+    r.audit.cursor = seen;
+    bytes += entry.outcomeBytes;
+  }
+  r.audit.cursor = null;
+  return { type: 'more' };
+}
+
+function isSound(entry: SessionEntry): boolean {
+  let bytes = 0;
+  for (const outcome of entry.outcomes.values()) {
+    if (!isOutcomeIntact(outcome)) return false;
+    bytes += sizeOfOutcome(outcome);
+  }
+  return isIntact(entry) && bytes === entry.outcomeBytes;
+}

@@ -1,0 +1,107 @@
+import { assert, type CheckpointRef } from '@kimberlite/base';
+import { isNormalPrimary, isSoleVoter } from '../core/role.ts';
+import { withoutReplica } from '../protocol/replica-set.ts';
+import { refuseEveryQuery } from '../reads/waiting-queries.ts';
+import { startRepair } from '../repair/fetch.ts';
+import type { Replica } from '../replica.ts';
+import { acknowledge } from '../replication/commit.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { openAdmission, refuseQueued } from '../requests/admission.ts';
+import { flush } from '../superblock/flush.ts';
+import { voteToLeave } from '../view-change/votes.ts';
+import { dropUntrustedCheckpoints, isRebuilt, rebuildState } from './rebuild.ts';
+import { markToSend, noteReports } from './reports.ts';
+import { type Dispute, isQuarantined, type Quarantine } from './state.ts';
+import { findings } from './verdict.ts';
+
+/** At the end of each step: looks at what was said, and whether a replica that made its state anew is there again. */
+export function checkDivergence<S>(r: Replica<S>): void {
+  const { damage } = r.divergence;
+  if (damage !== null) r.divergence = { ...r.divergence, damage: null };
+  if (isQuarantined(r)) {
+    if (isRebuilt(r)) endQuarantine(r);
+    return;
+  }
+  if (damage !== null) return quarantineForDamage(r, damage);
+  if (!r.divergence.isFresh || !r.execution.stateLoaded || isSoleVoter(r)) return;
+  const own = markToSend(r);
+  if (own !== null) noteReports(r, r.self, [], [own]);
+  r.divergence = { ...r.divergence, isFresh: false };
+  let dispute: Dispute | null = null;
+  for (const { cause, op, own: hash, verdict } of findings(r)) {
+    if (verdict.type === 'agreed') r.divergence = { ...r.divergence, agreed: Math.max(r.divergence.agreed, op) };
+    if (verdict.type === 'split') dispute ??= { cause, op, own: hash };
+    if (verdict.type !== 'against') continue;
+    r.mark('diverged-from-majority');
+    return quarantine(r, { cause, op, own: hash, majority: verdict.majority });
+  }
+  setDispute(r, dispute);
+}
+
+/** The replica found damage in its own memory: it needs nobody to tell it that it is wrong. */
+function quarantineForDamage<S>(r: Replica<S>, where: string): void {
+  if (isSoleVoter(r)) {
+    throw new Error(
+      `the state in memory is damaged (${where}), and there is no other replica; the log is whole: start this node again`,
+    );
+  }
+  r.mark('memory-damaged');
+  quarantine(r, { cause: 'memory', op: r.applied, own: where, majority: null });
+}
+
+/** Its checkpoint came out otherwise than the one that a quorum has alike. */
+export function quarantineForCheckpoint<S>(r: Replica<S>, own: CheckpointRef, majority: string): void {
+  const { op } = own.header;
+  assert(!isSoleVoter(r), () => `the checkpoint at op ${op} came out different this time`);
+  quarantine(r, { cause: 'checkpoint', op, own: own.checksum, majority });
+}
+
+function quarantine<S>(r: Replica<S>, why: Omit<Quarantine, 'until' | 'isLasting'>): void {
+  if (isQuarantined(r)) return;
+  const { healed } = r.divergence;
+  // Memory that fails again in the same place is made anew again.
+  const isLasting = why.cause !== 'memory' && healed?.op === why.op && healed.own === why.own;
+  r.divergence = { ...r.divergence, quarantine: { ...why, until: r.applied, isLasting }, dispute: null };
+  suspendService(r);
+  if (isLasting) r.mark('diverged-again');
+  else rebuildState(r);
+  flush(r);
+  if (isNormalPrimary(r)) voteToLeave(r);
+}
+
+/** Nothing that was asked of it is answered from this state, and its own word no longer commits anything. */
+function suspendService<S>(r: Replica<S>): void {
+  refuseQueued(r, 'quarantined');
+  refuseEveryQuery(r, 'quarantined');
+  r.intake.admissions.clear();
+  r.intake.serving = false;
+  for (const [op, acks] of r.replication.acks) r.replication.acks.set(op, withoutReplica(acks, r.self));
+}
+
+function endQuarantine<S>(r: Replica<S>): void {
+  r.mark('healed');
+  r.divergence = { ...r.divergence, quarantine: null, healed: r.divergence.quarantine, isFresh: true };
+  dropUntrustedCheckpoints(r);
+  flush(r);
+  resumeService(r);
+}
+
+function setDispute<S>(r: Replica<S>, dispute: Dispute | null): void {
+  const before = r.divergence.dispute;
+  if (before === null && dispute === null) return;
+  r.divergence = { ...r.divergence, dispute };
+  if (before !== null && dispute !== null) return;
+  // Started again, it goes back to what all had alike: its newest checkpoint may be of the state that is in doubt.
+  flush(r);
+  if (dispute === null) return resumeService(r);
+  r.mark('no-majority');
+  suspendService(r);
+}
+
+/** What was held back: acks, and requests. */
+function resumeService<S>(r: Replica<S>): void {
+  for (let op = r.commit + 1; op <= r.head; op++) acknowledge(r, op);
+  openAdmission(r);
+  startPrepares(r);
+  startRepair(r);
+}

@@ -1,0 +1,71 @@
+import { type Checksum, compareText, concatBytes, encodeUtf8, FixedWriter, toHex } from '@kimberlite/base';
+import type { Replica } from './replica.ts';
+
+const compareKeys = (a: unknown, b: unknown): number =>
+  typeof a === 'number' && typeof b === 'number' ? a - b : compareText(String(a), String(b));
+
+/** One text per value: maps and sets by key, objects by field name (pitfall 39). */
+function canonical(value: unknown): string {
+  if (value === null || value === undefined) return 'n';
+  if (typeof value === 'string') return `"${value.length}:${value}`;
+  if (typeof value === 'number' || typeof value === 'boolean') return `${String(value)};`;
+  if (value instanceof Uint8Array) return `x${toHex(value)};`;
+  if (Array.isArray(value)) return `[${value.map(canonical).join('')}]`;
+  if (value instanceof Map) {
+    const entries = [...value].sort(([a], [b]) => compareKeys(a, b));
+    return `{${entries.map(([key, item]) => canonical(key) + canonical(item)).join('')}}`;
+  }
+  if (value instanceof Set) return `<${[...value].sort(compareKeys).map(canonical).join('')}>`;
+  if (typeof value === 'object') {
+    const entries = Object.entries(value).sort(([a], [b]) => compareText(a, b));
+    return `(${entries.map(([key, item]) => `${key}=${canonical(item)}`).join('')})`;
+  }
+  return '';
+}
+
+/**
+ * The one encoding of everything that decides what the replica does next. The state machine's state is in it by
+ * its hash. Not meant to be decoded: equal bytes, equal replicas.
+ */
+export function encodeReplica<S>(r: Replica<S>): Uint8Array {
+  const { machine, hasher, mark, out, state, last, checkpointing, ...rest } = r;
+  const { loading, syncing } = r.stateSync;
+  const { queries, answering } = r.reading;
+  const described = {
+    ...rest,
+    state: machine.stateHash(state),
+    checkpointing: {
+      ...checkpointing,
+      waiting: checkpointing.waiting?.header.op,
+      writing: checkpointing.writing?.header.op,
+    },
+    audit: { ...r.audit, auditor: null },
+    recovery: { ...r.recovery, recovered: null },
+    stateSync: {
+      loading:
+        loading === null
+          ? null
+          : { ref: loading.ref, next: loading.next, decoded: loading.decoded, asked: loading.asked },
+      syncing: syncing === null ? null : { ...syncing, content: syncing.content !== null },
+    },
+    reading: {
+      ...r.reading,
+      answering: [...answering.waiting.values()].map((own) => [...own.values()].map(({ at, ...due }) => [due, at.op])),
+      queries: new Map(
+        [...queries].map(([key, q]) => [
+          key,
+          {
+            ...q,
+            captured: q.captured === null ? null : { op: q.captured.op, hash: machine.stateHash(q.captured.state) },
+          },
+        ]),
+      ),
+    },
+  };
+  const text = encodeUtf8(canonical(described));
+  const length = new FixedWriter(4).u32(text.length).bytes;
+  return concatBytes([length, text]);
+}
+
+/** A short name for the whole state. */
+export const hashReplica = <S>(r: Replica<S>): Checksum => r.hasher(encodeReplica(r));

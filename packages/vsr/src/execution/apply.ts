@@ -1,0 +1,171 @@
+import {
+  assert,
+  op as toOp,
+  pipelineMax,
+  type Prepare,
+  prepareBody,
+  type PrepareHeader,
+  type SessionNumber,
+  unreachable,
+} from '@kimberlite/base';
+import { considerCheckpoint } from '../checkpoint/capture.ts';
+import { considerCompaction } from '../checkpoint/compaction.ts';
+import { isNormalPrimary } from '../core/role.ts';
+import { notify, refuseRequest } from '../core/send.ts';
+import { reportState } from '../divergence/reports.ts';
+import { mayHaveDiverged, noteMemoryDamage } from '../divergence/state.ts';
+import { forgetBehind } from '../log/eviction.ts';
+import { answerMemberChanges, applySystem } from '../membership/system-ops.ts';
+import { decodeBatch } from '../protocol/batch.ts';
+import type { ClientRequest } from '../protocol/client-messages.ts';
+import type { Applied } from '../protocol/state-machine.ts';
+import { decodeSystemOp, systemClient } from '../protocol/system-op.ts';
+import { captureAfterOp, captureAfterRequest } from '../reads/waiting-queries.ts';
+import type { Replica } from '../replica.ts';
+import { releaseRequest } from '../requests/admission.ts';
+import { createDue } from '../requests/state.ts';
+import { replyOutcome, replySession } from '../sessions/replies.ts';
+import { sessionFacts, sessionRow } from '../sessions/rules.ts';
+import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
+import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
+
+// Executing committed ops, in order, each once per boot.
+
+/**
+ * Ops applied in one turn: as many as a primary can have committed at once. So a primary that serves has applied what is
+ * committed whenever a step ends, and a replica that is behind hears the others in between.
+ */
+const appliedAtOnceMax = pipelineMax;
+/** And bytes of their bodies, where nobody waits for an answer: some milliseconds of work. */
+const appliedBytesMax = 65_536;
+
+/** True: it was enough for one turn. */
+export function applyReady<S>(r: Replica<S>): boolean {
+  const last = Math.min(r.commit, r.applied + appliedAtOnceMax);
+  let bytes = 0;
+  while (r.applied < last && r.wal.linkedLow <= r.applied + 1) {
+    const prepare = r.wal.bodies.get(r.applied + 1);
+    if (prepare === undefined || prepare.header.id !== r.wal.entries.get(r.applied + 1)?.id) return false;
+    applyOp(r, prepare);
+    bytes += prepare.header.bodyLengthBytes;
+    if (bytes >= appliedBytesMax && !r.intake.serving) return true;
+  }
+  return r.applied === last;
+}
+
+/** One committed op. The replay of a log goes through it too. */
+export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
+  const { header } = prepare;
+  assert(header.op === r.applied + 1, 'ops are applied in order');
+  assert(header.parent === r.execution.appliedId, () => `op ${header.op} does not follow the applied op`);
+  assert(
+    header.timestamp > r.execution.appliedTimestamp,
+    () => `the timestamp goes back at op ${header.op} (pitfall 17)`,
+  );
+  const batch = decodeBatch(prepareBody(prepare));
+  assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
+  const effects: unknown[] = [];
+  let extraCheckpoint = false;
+  r.execution.appliedTimestamp = header.timestamp;
+  for (const request of batch.value) {
+    if (applyRequest(r, header, request, effects)) extraCheckpoint = true;
+    releaseRequest(r, request);
+    captureAfterRequest(r, header.op, request);
+  }
+  r.members.fences.delete(header.op);
+  r.members.boundaries.delete(header.op);
+  r.applied = header.op;
+  r.execution.appliedId = header.id;
+  captureAfterOp(r);
+  if (effects.length > 0) {
+    const replay = header.op <= r.execution.replayUntil;
+    const primary = isNormalPrimary(r);
+    r.out.push({ type: 'apply-effects', op: header.op, timestamp: header.timestamp, primary, replay, effects });
+  }
+  reportState(r, header.op);
+  answerMemberChanges(r, header.op);
+  considerCheckpoint(r, header, extraCheckpoint);
+  considerCompaction(r);
+  forgetBehind(r, header.op);
+}
+
+/** Table G, column apply. True: the state machine asks for a checkpoint at this op. */
+function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): boolean {
+  const { op, timestamp } = header;
+  if (request.client === systemClient) return applySystemRequest(r, header, request, effects);
+  const entry = r.clientTable.sessions.get(request.client);
+  if (entry !== undefined && entry.session === request.session) {
+    if (!isIntact(entry)) noteMemoryDamage(r, `session ${entry.session}`);
+    raiseFloor(r, entry, request.floor);
+    entry.lastOp = op;
+    seal(entry);
+  }
+  const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
+  // When the log is replayed, kept and not sent: a registration of then may have been evicted since.
+  const answers = isNormalPrimary(r) && op > r.execution.replayUntil && !mayHaveDiverged(r);
+  // The same for a new primary that catches up with what others have applied; whoever asks it is refused until then.
+  const tellsSessions = answers && r.intake.serving;
+  switch (apply) {
+    case 'insert':
+      insertSession(r, request.client, op as number as SessionNumber);
+      if (tellsSessions) replySession(r, request);
+      return false;
+    case 'same-session':
+      if (tellsSessions) replySession(r, request);
+      return false;
+    case 'run': {
+      assert(entry !== undefined, 'a request runs in a session');
+      const applied = execute(r, header, request, effects);
+      // A rejection is an outcome like any other and uses up its number (pitfall 37).
+      const body = applied.storedReply ?? applied.reply;
+      const outcome = sealedOutcome({ checksum: request.checksum, op, timestamp, body });
+      keepOutcome(r, entry, request.number, outcome);
+      seal(entry);
+      if (answers) replyOutcome(r, request, outcome, applied.reply);
+      return applied.checkpoint === true;
+    }
+    case 'skip-evicted':
+      if (!answers) return false;
+      // Refuse first: a client that sent the request only once then knows that it did not run, and can retry it.
+      refuseRequest(r, request, 'window-full');
+      notify(r, request.client, { type: 'evicted', session: request.session });
+      return false;
+    case 'skip-window-full':
+      if (answers) refuseRequest(r, request, 'window-full');
+      return false;
+    case 'skip':
+      r.mark('applied-twice-skipped');
+      return false;
+    case 'none':
+      return false;
+    default:
+      return unreachable(apply);
+  }
+}
+
+function applySystemRequest<S>(
+  r: Replica<S>,
+  header: PrepareHeader,
+  request: ClientRequest,
+  effects: unknown[],
+): boolean {
+  const system = decodeSystemOp(request.body);
+  if (system === null) return false;
+  if (system.type !== 'command') return applySystem(r, header, system);
+  const { body } = system;
+  const applied = execute(r, header, { ...request, checksum: r.hasher(body), body }, effects);
+  r.intake.due = createDue();
+  return applied.checkpoint === true;
+}
+
+function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): Applied<S> {
+  const { op, timestamp } = header;
+  const { client, session, checksum, body } = request;
+  const version = r.versions.inForce;
+  const applied = r.machine.apply(r.state, { op: toOp(op), timestamp, client, session, checksum, body, version });
+  r.state = applied.state;
+  for (const effect of applied.effects) effects.push(effect);
+  if (applied.dueChanged === true) r.intake.due.changed = true;
+  if (applied.compact === true) r.checkpointing.compaction = 'wanted';
+  return applied;
+}

@@ -1,0 +1,25 @@
+import { op as toOp, view as toView } from '@kimberlite/base';
+import { clockVerdict } from '../clock/agreement.ts';
+import { hasPeers } from '../core/role.ts';
+import { broadcast } from '../core/send.ts';
+import type { Replica } from '../replica.ts';
+import { noteHeartbeat } from '../retransmission/policy.ts';
+
+export function sendHeartbeat<S>(r: Replica<S>): void {
+  if (r.detector.silent || !hasPeers(r) || clockVerdict(r).type === 'outvoted') return;
+  // One that has diverged gives up its view: heartbeats would keep the others from taking it.
+  if (r.divergence.quarantine !== null) return;
+  r.detector.heartbeatNumber++;
+  noteHeartbeat(r);
+  broadcast(r, {
+    type: 'heartbeat',
+    from: r.self,
+    view: toView(r.view),
+    number: r.detector.heartbeatNumber,
+    commit: toOp(r.commit),
+    round: r.reading.startedRound,
+    report: r.audit.report,
+    stable: r.checkpointing.stable,
+    trimmed: toOp(r.checkpointing.trimmed),
+  });
+}

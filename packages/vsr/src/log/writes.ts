@@ -1,0 +1,42 @@
+import type { Prepare } from '@kimberlite/base';
+import { noteSystemOp } from '../membership/system-ops.ts';
+import type { Replica } from '../replica.ts';
+import { bodyAt, isDurableAt, setEntry, slotAt } from './entries.ts';
+
+// Getting prepares onto the disk, and acknowledging them once they are there.
+
+/** Slots may change only once the log view that wants it is in the superblock (pitfall 50). */
+const slotsOpen = <S>(r: Replica<S>): boolean => r.durable.logView === r.logView;
+
+/** Takes a body the log wants, and writes it unless it is there already. */
+export function takeBody<S>(r: Replica<S>, prepare: Prepare): void {
+  const { header } = prepare;
+  setEntry(r, header.op, header.id, header);
+  r.wal.bodies.set(header.op, prepare);
+  noteSystemOp(r, prepare);
+  r.repair.fetches.delete(header.op);
+  writeBody(r, header.op);
+}
+
+/** Starts the write of the body at `op`, or notes that it has to wait. An intact slot is never rewritten. */
+export function writeBody<S>(r: Replica<S>, op: number): void {
+  const prepare = bodyAt(r, op);
+  if (prepare === null || isDurableAt(r, op)) return;
+  const slot = slotAt(r, op);
+  if (slot.writing === prepare.header.id) return;
+  // One write in flight per slot, or the older could land last (pitfall 46).
+  if (slot.writing !== null || !slotsOpen(r)) {
+    r.mark('write-waits-its-turn');
+    r.wal.unwritten.add(op);
+    return;
+  }
+  r.wal.unwritten.delete(op);
+  r.wal.slots.set(op, { durable: null, writing: prepare.header.id, faulty: slot.faulty });
+  r.out.push({ type: 'write-to-log', prepare });
+}
+
+/** The superblock now names the log view: what waited for it is written. */
+export function writeWaiting<S>(r: Replica<S>): void {
+  if (!slotsOpen(r)) return;
+  for (const op of [...r.wal.unwritten].sort((a, b) => a - b)) writeBody(r, op);
+}

@@ -1,0 +1,61 @@
+import { assert, replicaId, replicasMax } from '@kimberlite/base';
+import { considerStable } from '../checkpoint/stability.ts';
+import { forgetReported } from '../checkpoint/state.ts';
+import { sendPings } from '../clock/handlers.ts';
+import { isMember, isVoter } from '../core/role.ts';
+import { forgetReports } from '../divergence/reports.ts';
+import { type Group, membersOf, quorumsOfGroup } from '../protocol/group.ts';
+import type { NewEpochMessage } from '../protocol/message.ts';
+import type { Replica } from '../replica.ts';
+import { beginEpoch } from '../view-change/install-log.ts';
+import { newEpoch } from './epoch-messages.ts';
+import { throwIfReplaced } from './system-ops.ts';
+
+/** Told by an op that was applied, or by a replica that is there already. At the end of a step, when nothing else is half done. */
+export function enterNextEpoch<S>(r: Replica<S>): void {
+  const { next } = r.members;
+  r.members.next = null;
+  if (next === null || next.group.epoch <= r.group.epoch) return;
+  const { group, boundary } = next;
+  assert(boundary !== null, 'an epoch but the first begins with an op');
+  assert(boundary.op >= r.commit, () => `op ${r.commit} is committed behind the end of its epoch`);
+  throwIfReplaced(r, r.self, group.incarnations[r.self] ?? 0);
+  r.mark(isMember(r) ? 'epoch-entered' : 'left-the-group');
+  const before = membersOf(r.group);
+  forgetOthers(r, group);
+  const told = [...new Set([...before, ...membersOf(group)])].filter((replica) => replica !== r.self);
+  r.group = group;
+  r.boundary = boundary;
+  r.quorums = quorumsOfGroup(group);
+  r.members.former = before.filter((replica) => !membersOf(group).includes(replica));
+  // Its own checkpoints are in no quorum any more.
+  if (!isVoter(r)) forgetReported(r, r.self);
+  beginEpoch(r, boundary);
+  // What too few had for the larger group may be enough for a smaller one.
+  considerStable(r);
+  // It may have been alone before.
+  sendPings(r);
+  r.out.push({ type: 'group-changed', membership: next });
+  r.out.push({ type: 'broadcast', to: told.map(replicaId), message: newEpoch(r, next) });
+}
+
+/** Whoever comes or goes, or is another machine now: what was said under that number is nobody's word any more. */
+function forgetOthers<S>(r: Replica<S>, group: Group): void {
+  for (let replica = 0; replica < replicasMax; replica++) {
+    const isOther = (group.incarnations[replica] ?? 0) > (r.group.incarnations[replica] ?? 0);
+    const isSteady = isMember(r, replica) === membersOf(group).includes(replica);
+    if (replica === r.self || (isSteady && !isOther)) continue;
+    forgetReports(r, replica);
+    forgetReported(r, replica);
+    r.clock.samples.delete(replica);
+    r.repair.misses[replica] = 0;
+  }
+}
+
+export function onNewEpoch<S>(r: Replica<S>, { membership }: NewEpochMessage): void {
+  const { group, boundary } = membership;
+  const known = r.members.next?.group.epoch ?? r.group.epoch;
+  if (group.epoch <= known || boundary === null) return;
+  r.mark('epoch-told-by-another');
+  r.members.next = membership;
+}

@@ -1,0 +1,212 @@
+import { replicasMax } from '@kimberlite/base';
+import { clockVerdict } from '../clock/agreement.ts';
+import { isMember, isSoleVoter, isVoter } from '../core/role.ts';
+import { isReachable, silenceMs } from '../failure-detection/reachability.ts';
+import { addressBytesMax, type Group, type MemberChange, membersOf, quorumsOfGroup } from '../protocol/group.ts';
+import { wantRound } from '../reads/state.ts';
+import type { Replica } from '../replica.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { whyNotServing } from '../requests/serving.ts';
+import { hasEpochPrefix } from './epoch-prefix.ts';
+import { isChanging, lowestIncarnation } from './state.ts';
+
+// Changing the group, at its primary: what is asked for is checked against what the primary knows, and refused with the
+// reason and what to do first. What passes is one op of the log, and the last of its epoch.
+
+type Refused = { readonly ok: false; readonly reason: string; readonly again: boolean };
+type Proposal = { readonly ok: true; readonly group: Group } | Refused;
+
+const refuse = (reason: string): Refused => ({ ok: false, reason, again: false });
+const refuseForNow = (reason: string): Refused => ({ ok: false, reason, again: true });
+
+/** Ops that a standby may be behind the primary when it gets its vote. */
+const lagMax = 256;
+
+export function onChangeMembers<S>(r: Replica<S>, change: MemberChange, ticket: number, dryRun: boolean): void {
+  const proposal = propose(r, change);
+  if (!proposal.ok) {
+    // The fault may be with this primary, if it hears nobody.
+    wantRound(r);
+    r.out.push({ type: 'members-changed', ticket, result: proposal });
+    return;
+  }
+  const { group } = proposal;
+  if (dryRun) {
+    r.out.push({ type: 'members-changed', ticket, result: { ok: true, membership: { group, boundary: null } } });
+    return;
+  }
+  r.members.changing = { ticket, op: null };
+  r.members.queue = [...r.members.queue, { type: 'reconfigure', group }];
+  startPrepares(r);
+}
+
+function propose<S>(r: Replica<S>, change: MemberChange): Proposal {
+  const reason = whyNotServing(r);
+  if (reason !== null) return refuseForNow(`this replica does not serve just now (${reason}); ask the primary`);
+  if (isChanging(r)) return refuseForNow('another change of the members is under way; try again when it is done');
+  switch (change.type) {
+    case 'add':
+      return add(r, change.replica, change.address);
+    case 'promote':
+      return promote(r, change.replica);
+    case 'remove':
+      return remove(r, change.replica);
+    case 'replace':
+      return replace(r, change.replica, change.by);
+  }
+}
+
+/** The primary of now comes first, so that it goes on. */
+function nextGroup<S>(r: Replica<S>, voters: readonly number[], standbys: readonly number[]): Group {
+  const { epoch, incarnations, addresses } = r.group;
+  const at = Math.max(0, voters.indexOf(r.self));
+  return {
+    epoch: epoch + 1,
+    voters: [...voters.slice(at), ...voters.slice(0, at)],
+    standbys: [...standbys].sort((a, b) => a - b),
+    incarnations: incarnations.map((_, replica) => lowestIncarnation(r, replica)),
+    addresses,
+  };
+}
+
+function add<S>(r: Replica<S>, replica: number, address: string): Proposal {
+  if (isMember(r, replica)) {
+    return refuse(
+      `replica ${replica} is a member already; if its machine was lost, run \`kimberlite recover\` on the new one`,
+    );
+  }
+  if (!Number.isInteger(replica) || replica < 0 || replica >= replicasMax) {
+    return refuse(`a cluster has replicas 0 to ${replicasMax - 1}`);
+  }
+  if (address.length === 0 || address.length > addressBytesMax)
+    return refuse('its peer address is missing or too long');
+  if (membersOf(r.group).some((other) => r.group.addresses[other] === address)) {
+    return refuse(`another member has the address ${address}`);
+  }
+  const group = nextGroup(r, r.group.voters, [...r.group.standbys, replica]);
+  // Whoever had this id before is another machine.
+  const incarnations = group.incarnations.map((lowest, i) => (i === replica ? lowest + 1 : lowest));
+  const addresses = group.addresses.map((known, i) => (i === replica ? address : known));
+  return checkAvailability(r, { ...group, incarnations, addresses });
+}
+
+/** Null: it may vote. */
+function whyNotReady<S>(r: Replica<S>, replica: number): Refused | null {
+  if (!r.group.standbys.includes(replica)) {
+    return refuse(
+      `replica ${replica} is no standby; see \`kimberlite member list\`, and add it with \`kimberlite member add\``,
+    );
+  }
+  const heard = r.members.heard.get(replica);
+  if (heard === undefined || r.now - heard.atUs > silenceMs * 1000) {
+    return refuseForNow(`replica ${replica} was not heard for ${silenceMs / 1000} s; start its node first`);
+  }
+  if (heard.applied + lagMax >= r.commit && heard.applied > 0) return null;
+  return refuseForNow(`replica ${replica} has not caught up: it is at op ${heard.applied} of ${r.commit}`);
+}
+
+function promote<S>(r: Replica<S>, replica: number): Proposal {
+  const { voters, standbys } = r.group;
+  if (isVoter(r, replica)) return refuse(`replica ${replica} has a vote already`);
+  const refused = whyNotReady(r, replica);
+  if (refused !== null) return refused;
+  return checkAvailability(
+    r,
+    nextGroup(
+      r,
+      [...voters, replica],
+      standbys.filter((other) => other !== replica),
+    ),
+  );
+}
+
+/** What has to come before this primary can leave. */
+const whyPrimaryCannotLeave = <S>(r: Replica<S>): string =>
+  isSoleVoter(r)
+    ? 'nobody else has a vote; give one to another replica first: `kimberlite member promote`, then `kimberlite transfer`'
+    : 'it is the primary; move that to another replica first: `kimberlite transfer`';
+
+function remove<S>(r: Replica<S>, replica: number): Proposal {
+  const { voters, standbys } = r.group;
+  if (!isMember(r, replica)) return refuse(`replica ${replica} is no member of the cluster`);
+  if (!isVoter(r, replica)) {
+    return checkAvailability(
+      r,
+      nextGroup(
+        r,
+        voters,
+        standbys.filter((other) => other !== replica),
+      ),
+    );
+  }
+  if (replica === r.self) return refuse(whyPrimaryCannotLeave(r));
+  return checkAvailability(
+    r,
+    nextGroup(
+      r,
+      voters.filter((other) => other !== replica),
+      standbys,
+    ),
+  );
+}
+
+function replace<S>(r: Replica<S>, replica: number, by: number): Proposal {
+  const { voters, standbys } = r.group;
+  if (!isVoter(r, replica)) return refuse(`replica ${replica} has no vote that another could take over`);
+  if (replica === r.self) return refuse(whyPrimaryCannotLeave(r));
+  const refused = whyNotReady(r, by);
+  if (refused !== null) return refused;
+  const without = standbys.filter((other) => other !== by);
+  return checkAvailability(
+    r,
+    nextGroup(
+      r,
+      voters.map((other) => (other === replica ? by : other)),
+      without,
+    ),
+  );
+}
+
+const isDamaged = <S>(r: Replica<S>): boolean =>
+  r.repair.damaged.size > 0 ||
+  r.repair.scrub.prepares.size > 0 ||
+  r.checkpointing.damaged.size > 0 ||
+  !hasEpochPrefix(r);
+
+/** Whether it would acknowledge soon in the next epoch: nobody does who lacks anything from before it. */
+function hasCaughtUp<S>(r: Replica<S>, replica: number): boolean {
+  if (replica === r.self) return !r.wal.diskFull;
+  const applied = r.members.heard.get(replica)?.applied ?? 0;
+  return applied + lagMax >= r.commit && (applied > 0 || r.commit === 0);
+}
+
+/**
+ * Those that would vote and are heard must be a quorum, for every decision there is: or the next epoch never begins. Also where
+ * the voters stay the same: of four, two are enough to commit, and a new epoch takes three.
+ */
+function checkAvailability<S>(r: Replica<S>, group: Group): Proposal {
+  const { replication, viewChange } = quorumsOfGroup(group);
+  const silent = group.voters.filter((replica) => !isReachable(r, replica));
+  if (group.voters.length === 1 && !isSoleVoter(r) && isDamaged(r)) {
+    return refuseForNow('the disk of the only one left is damaged, and being repaired from the others');
+  }
+  const needed = Math.max(replication, viewChange);
+  if (group.voters.length - silent.length < needed) {
+    return refuseForNow(
+      `of the ${group.voters.length} that would vote ${needed} must be up, and replica ${silent.join(', ')} is not heard: ` +
+        'start it, or recover or replace it first',
+    );
+  }
+  // Without the time nothing is prepared, and so no change either that would end this.
+  if (clockVerdict(r, group).type !== 'agreed') {
+    return refuseForNow(
+      'the clocks of those who would vote do not agree yet, and nothing could be written: if it stays so, set the one ' +
+        'that is off, which `kimberlite status` shows',
+    );
+  }
+  const behind = group.voters.filter((replica) => !silent.includes(replica) && !hasCaughtUp(r, replica));
+  if (group.voters.length - silent.length - behind.length >= replication) return { ok: true, group };
+  return refuseForNow(
+    `writes would wait for replica ${behind.join(', ')}, which has not caught up, has diverged, or has a full disk`,
+  );
+}

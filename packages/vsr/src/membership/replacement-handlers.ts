@@ -1,0 +1,38 @@
+import { pipelineMax } from '@kimberlite/base';
+import { isMember, isVoter } from '../core/role.ts';
+import { isReachable } from '../failure-detection/reachability.ts';
+import type { SystemOp } from '../protocol/system-op.ts';
+import { wantRound } from '../reads/state.ts';
+import type { Replica } from '../replica.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { whyNotServing } from '../requests/serving.ts';
+import { isChanging, lowestIncarnation } from './state.ts';
+import { answerReplacement } from './system-ops.ts';
+
+/** Table H, row 2: the fence, P ops of nothing, and a checkpoint for the new one to begin with. */
+export function onReplaceMember<S>(r: Replica<S>, replica: number, ticket: number): void {
+  const { members } = r;
+  const refuse = (reason: string): void => answerReplacement(r, ticket, { ok: false, reason });
+  const reason = whyNotServing(r);
+  if (reason !== null) return refuse(`this replica does not serve just now (${reason}); ask the primary`);
+  if (!isMember(r, replica)) {
+    return refuse(`replica ${replica} is no member of the cluster; add it with \`kimberlite member add\``);
+  }
+  if (isVoter(r, replica) && r.group.voters.length < 3) return refuse('without it the others are no majority');
+  if (replica === r.self) return refuse('it is the primary; it is not lost');
+  if (isReachable(r, replica)) return refuse('the others hear it: it is not lost');
+  if (isChanging(r)) return refuse('another change of the members is under way; try again');
+  // From its fence on the replica is not heard, committed or not: should it come back after all, nobody could do with it.
+  const others = r.group.voters.filter((voter) => voter !== replica && isReachable(r, voter));
+  if (others.length < r.quorums.replication) {
+    wantRound(r);
+    return refuse(
+      `${r.quorums.replication} of the others have to agree, and ${others.length} are up; start them first`,
+    );
+  }
+  const incarnation = lowestIncarnation(r, replica) + 1;
+  members.replacing = { ticket, replica, incarnation, lastOp: null };
+  const nothing = Array.from({ length: pipelineMax }, (): SystemOp => ({ type: 'nothing' }));
+  members.queue = [...members.queue, { type: 'fence', replica, incarnation }, ...nothing, { type: 'checkpoint' }];
+  startPrepares(r);
+}

@@ -1,0 +1,139 @@
+import { queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
+import { isNormalPrimary } from '../core/role.ts';
+import { notify, refuseQuery } from '../core/send.ts';
+import { armTimer, disarm } from '../core/timers.ts';
+import { mayHaveDiverged } from '../divergence/state.ts';
+import { branchState } from '../execution/branch.ts';
+import type { ClientQuery } from '../protocol/client-messages.ts';
+import type { Replica } from '../replica.ts';
+import { whyNotServing } from '../requests/serving.ts';
+import { answer, answerNow, examinedAtOnceMax } from './answers.ts';
+import { startRound } from './confirmation.ts';
+import { type DueAnswer, wantRound } from './state.ts';
+import { captureState, orderOf, requestKey } from './waiting-queries.ts';
+
+export function onClientQueries<S>(r: Replica<S>, queries: readonly ClientQuery[]): void {
+  for (const query of queries) onClientQuery(r, query);
+  startRound(r);
+  if (r.reading.queries.size > 0) branchState(r);
+}
+
+/** So many of this length are within the bound, whatever waits. */
+const smallQueryBytes = queryQueueBytesMax / queryQueueMax;
+
+/** Counted only for a large one: most are small, and come by the thousand. */
+function hasCapacityFor<S>(r: Replica<S>, { body }: ClientQuery): boolean {
+  if (body.length <= smallQueryBytes) return true;
+  let bytes = body.length;
+  for (const waiting of [r.reading.queries, r.reading.positionQueries, ...r.reading.answering.waiting.values()])
+    for (const { query } of waiting.values()) bytes += query.body.length;
+  return bytes <= queryQueueBytesMax;
+}
+
+function onClientQuery<S>(r: Replica<S>, query: ClientQuery): void {
+  const { level } = query;
+  // The state is still being read from a checkpoint, or fetched.
+  if (mayHaveDiverged(r)) return refuseQuery(r, query, 'quarantined');
+  if (!r.execution.stateLoaded) return refuseQuery(r, query, 'recovering');
+  if (!hasCapacityFor(r, query)) return refuseQuery(r, query, 'overloaded');
+  switch (level.type) {
+    case 'local':
+      // A replica that replays its log shows what the cluster left behind long ago.
+      if (r.applied < r.execution.replayUntil) return refuseQuery(r, query, 'recovering');
+      return answer(r, query, captureState(r), isNormalPrimary(r) ? r.now : r.detector.caughtUpUs);
+    case 'at-least':
+      return onPositionQuery(r, query, level.position);
+    case 'linearizable':
+      return onLinearizableQuery(r, query);
+    default:
+      return unreachable(level);
+  }
+}
+
+function onPositionQuery<S>(r: Replica<S>, query: ClientQuery, position: number): void {
+  if (r.machine.position(r.state) >= position) return answer(r, query, captureState(r));
+  if (r.shutdown.stopping) return refuseQuery(r, query, 'stopping');
+  if (r.reading.positionQueries.size >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
+  r.reading.positionQueries.set(r.reading.querySequence++, { query, position, deadlineUs: deadline(r) });
+  armTimer(r, 'read-round', r.timing.queryExpiryMs);
+}
+
+const deadline = <S>(r: Replica<S>): number => r.now + r.timing.queryTimeoutMs * 1000;
+
+/** Row "arrive" of Table F. */
+function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
+  const reason = whyNotServing(r);
+  if (reason !== null) return refuseQuery(r, query, reason);
+  if (r.reading.queries.size >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
+  const order = orderOf(r, query);
+  if (order === 'evicted') return notify(r, query.client, { type: 'evicted', session: query.session });
+  const key = r.reading.querySequence++;
+  // c of Table F; a new primary answers nothing before its inherited ops are applied (pitfall 41).
+  const needed = Math.max(r.commit, r.replication.inherited);
+  const ordered = order === 'applied';
+  const captured = ordered && r.applied >= needed ? captureState(r) : null;
+  r.reading.queries.set(key, { query, needed, round: r.reading.nextRound, deadlineUs: deadline(r), ordered, captured });
+  wantRound(r);
+  if (!ordered) {
+    r.mark('read-ordered-behind-request');
+    const after = requestKey(query, query.after);
+    const waiting = r.reading.queriesAfter.get(after);
+    if (waiting === undefined) r.reading.queriesAfter.set(after, [key]);
+    else waiting.push(key);
+  } else if (captured === null) {
+    r.mark('read-waits-for-state');
+    r.reading.queriesBehind.add(key);
+  }
+  armTimer(r, 'read-round', r.timing.queryExpiryMs);
+}
+
+/** Row "fail", timeout. */
+export function onReadRoundTimer<S>(r: Replica<S>): void {
+  disarm(r, 'read-round');
+  for (const [key, q] of r.reading.queries) {
+    if (q.deadlineUs > r.now) break;
+    r.mark('read-expired');
+    r.reading.queries.delete(key);
+    refuseQuery(r, q.query, 'unavailable');
+  }
+  for (const [key, q] of r.reading.positionQueries) {
+    if (q.deadlineUs > r.now) break;
+    r.reading.positionQueries.delete(key);
+    refuseQuery(r, q.query, 'unavailable');
+  }
+  dropStaleOrder(r);
+  if (r.reading.queries.size + r.reading.positionQueries.size > 0) armTimer(r, 'read-round', r.timing.queryExpiryMs);
+}
+
+function dropStaleOrder<S>(r: Replica<S>): void {
+  for (const [key, waiting] of r.reading.queriesAfter) {
+    const left = waiting.filter((sequence) => r.reading.queries.has(sequence));
+    if (left.length === 0) r.reading.queriesAfter.delete(key);
+    else if (left.length < waiting.length) r.reading.queriesAfter.set(key, left);
+  }
+}
+
+/** The next turn: an answer for each client, and again, until it is enough. */
+export function onAnswerTimer<S>(r: Replica<S>): void {
+  disarm(r, 'answer');
+  const { answering } = r.reading;
+  const { waiting } = answering;
+  for (const [client, own] of waiting) {
+    if (answering.examined >= examinedAtOnceMax) break;
+    // Whoever has more to come is last now, and this loop comes by again.
+    waiting.delete(client);
+    answerNext(r, own);
+    if (own.size > 0) waiting.set(client, own);
+  }
+  if (waiting.size > 0) armTimer(r, 'answer', 0);
+}
+
+/** The oldest of one client's that it can still be waiting for. */
+function answerNext<S>(r: Replica<S>, own: Map<number, DueAnswer<S>>): void {
+  for (const [number, due] of own) {
+    own.delete(number);
+    r.reading.answering.count -= 1;
+    if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return answerNow(r, due);
+    refuseQuery(r, due.query, 'overloaded');
+  }
+}

@@ -1,0 +1,112 @@
+import { type ClientId, replicasMax } from '@kimberlite/base';
+import type { ClientQuery } from '../protocol/client-messages.ts';
+import type { Replica } from '../replica.ts';
+
+/** A state and the op it belongs to, kept for a query that takes effect there. */
+export interface Captured<S> {
+  readonly state: S;
+  readonly op: number;
+  readonly timestamp: number;
+}
+
+/** A query that has taken effect, and whose answer is still to be put together. */
+export interface DueAnswer<S> {
+  readonly query: ClientQuery;
+  readonly at: Captured<S>;
+  /** Of a local read: when nothing newer was known of anywhere. Null: never yet; undefined: it is none. */
+  readonly newestUs: number | null | undefined;
+  readonly takenUs: number;
+}
+
+export interface Answering<S> {
+  /** Entries looked at in this step. */
+  examined: number;
+  /** Answers that wait. */
+  count: number;
+  /** By client, in the order of their turns, and by number: a query that is sent again waits once. */
+  readonly waiting: Map<ClientId, Map<number, DueAnswer<S>>>;
+}
+
+/** A linearizable query on its way through Table F. */
+export interface WaitingQuery<S> {
+  readonly query: ClientQuery;
+  /** c of Table F, and at least the head of this primary's start_view. */
+  readonly needed: number;
+  readonly round: number;
+  readonly deadlineUs: number;
+  /** True once the request it comes after has been applied. */
+  readonly ordered: boolean;
+  readonly captured: Captured<S> | null;
+}
+
+/** A query of level at-least that waits for a position. */
+export interface PositionQuery {
+  readonly query: ClientQuery;
+  readonly position: number;
+  readonly deadlineUs: number;
+}
+
+export interface ReadState<S> {
+  nextRound: number;
+  startedRound: number;
+  /** The round the latest query waits for. */
+  wantedRound: number;
+  confirmedRound: number;
+  /** Latest round echoed, by replica. */
+  rounds: number[];
+  /** Greatest round seen in this view. */
+  roundSeen: number;
+  queries: Map<number, WaitingQuery<S>>;
+  querySequence: number;
+  /** Queries by the request they come after, `client/session/number`. */
+  queriesAfter: Map<string, number[]>;
+  /** Queries whose request is applied but whose needed op is not. */
+  queriesBehind: Set<number>;
+  positionQueries: Map<number, PositionQuery>;
+  answering: Answering<S>;
+}
+
+export const createAnswering = <S>(): Answering<S> => ({ examined: 0, count: 0, waiting: new Map() });
+
+export const createReadState = <S>(): ReadState<S> => ({
+  nextRound: 1,
+  startedRound: 0,
+  wantedRound: 0,
+  confirmedRound: 0,
+  rounds: Array.from({ length: replicasMax }, () => 0),
+  roundSeen: 0,
+  queries: new Map(),
+  querySequence: 0,
+  queriesAfter: new Map(),
+  queriesBehind: new Set(),
+  positionQueries: new Map(),
+  answering: createAnswering(),
+});
+
+export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
+  ...reading,
+  rounds: [...reading.rounds],
+  queries: new Map(reading.queries),
+  queriesAfter: new Map([...reading.queriesAfter].map(([key, numbers]) => [key, [...numbers]])),
+  queriesBehind: new Set(reading.queriesBehind),
+  positionQueries: new Map(reading.positionQueries),
+  answering: {
+    ...reading.answering,
+    waiting: new Map([...reading.answering.waiting].map(([client, own]) => [client, new Map(own)])),
+  },
+});
+
+/** Restarts round numbering for a new view. */
+export function resetRounds<S>(reading: ReadState<S>): void {
+  reading.roundSeen = 0;
+  reading.nextRound = 1;
+  reading.startedRound = 0;
+  reading.wantedRound = 0;
+  reading.confirmedRound = 0;
+  reading.rounds.fill(0);
+}
+
+/** For a query; or for what has to be put off: a primary that nobody answers has to find that out, and give up. */
+export const wantRound = <S>(r: Replica<S>): void => {
+  r.reading.wantedRound = r.reading.nextRound;
+};

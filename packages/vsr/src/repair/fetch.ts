@@ -1,0 +1,172 @@
+import { type Checksum, op as toOp } from '@kimberlite/base';
+import { hasPeers, isSoleVoter } from '../core/role.ts';
+import { send } from '../core/send.ts';
+import { armTimer, cancelTimer, disarm, jittered } from '../core/timers.ts';
+import { bodyAt, idAt, isDurableAt, slotAt } from '../log/entries.ts';
+import { emptySlot } from '../log/state.ts';
+import { writeBody } from '../log/writes.ts';
+import type { Replica } from '../replica.ts';
+import { isOverdue, withTime } from '../retransmission/policy.ts';
+import { irreparable } from './irreparable.ts';
+import { readOwn } from './log-reads.ts';
+import { askForPrepare, likelyHolders, missed, peerFor } from './peers.ts';
+import { fetchScrubbedPrepares } from './scrubbed-prepares.ts';
+
+// Repair: what the log should hold and does not, asked for and accepted by (op, id) alone. Never moves the head.
+
+/** Ops ahead of the applied op whose bodies are fetched: bounds the memory of a replica that catches up. */
+export const repairWindow = 128;
+
+/** Ops read ahead while applying from the log. */
+const readAhead = 32;
+
+/** During a view change only the new primary repairs (pitfall 18). */
+export const mayRepair = <S>(r: Replica<S>): boolean =>
+  r.status === 'normal' || (r.status === 'view-change' && r.viewChange.phase === 'fetching');
+
+/** Asks for whatever is missing, as far as the bounds allow. */
+export function startRepair<S>(r: Replica<S>): void {
+  if (!mayRepair(r)) return;
+  // What is below a checkpoint that is being fetched is gone from the others' logs.
+  if (r.wal.linkedLow <= r.applied + 1) r.repair.headerFetch = null;
+  else if (r.stateSync.syncing === null) fetchHeaders(r);
+  // The undecided end first: commits wait for it.
+  for (let op = r.commit + 1; op <= r.head; op++) fetchBody(r, op);
+  if (r.stateSync.syncing === null && r.execution.stateLoaded) fetchCommitted(r);
+  fetchScrubbedPrepares(r);
+  if (r.repair.damaged.size > 0 || r.repair.fetches.size > 0 || r.repair.headerFetch !== null || r.applied < r.commit)
+    armRepairTimer(r);
+}
+
+function fetchCommitted<S>(r: Replica<S>): void {
+  const last = Math.min(r.commit, r.applied + repairWindow);
+  for (let op = Math.max(r.applied + 1, r.wal.linkedLow); op <= last; op++) fetchBody(r, op);
+  // Of a lost file of the log there are thousands.
+  for (const op of r.repair.damaged) if (!fetchBody(r, op)) return;
+}
+
+const armRepairTimer = <S>(r: Replica<S>): void => armTimer(r, 'repair', jittered(r, r.timing.repairMs));
+
+export function stopRepair<S>(r: Replica<S>): void {
+  r.repair.fetches.clear();
+  r.repair.headerFetch = null;
+  disarm(r, 'repair');
+  cancelTimer(r, 'repair');
+}
+
+/** A replica that goes back to an earlier state: its own disk has what was let go of in memory. */
+export const readsOwnHeaders = <S>(r: Replica<S>): boolean =>
+  r.wal.linkedLow > r.applied + 1 && r.wal.linkedLow < r.wal.low && isDurableAt(r, r.wal.linkedLow);
+
+function fetchHeaders<S>(r: Replica<S>): void {
+  const lowest = idAt(r, r.wal.linkedLow);
+  if (readsOwnHeaders(r) && lowest !== null) return readOwn(r, r.wal.linkedLow, lowest);
+  const pending = r.repair.headerFetch;
+  // Bodies may have led further down meanwhile: the answer that is on its way serves all the same.
+  if (pending !== null && !isOverdue(r, pending.peer, pending.sentUs)) return;
+  const same = pending?.high === r.wal.linkedLow;
+  const attempts = same ? pending.attempts + 1 : 0;
+  const asked = pending?.asked ?? [];
+  const id = idAt(r, r.wal.linkedLow);
+  if (id === null) return;
+  const peer = peerFor(r, attempts, asked);
+  if (peer === null) return;
+  if (same) missed(r, pending.peer);
+  r.mark('headers-fetched');
+  r.repair.headerFetch = { high: r.wal.linkedLow, peer, sentUs: r.now, attempts, asked: withTime(asked, peer, r.now) };
+  send(r, peer, {
+    type: 'request-headers',
+    from: r.self,
+    low: toOp(r.applied + 1),
+    high: toOp(r.wal.linkedLow),
+    highId: id,
+  });
+}
+
+/** Follows the links down, on the own disk, or with peers where it may ask them. True: they lead to the first op, and it is here. */
+export function traceToFirstOp<S>(r: Replica<S>): boolean {
+  const first = r.wal.entries.get(1);
+  if (r.wal.linkedLow > 1 && (mayRepair(r) || readsOwnHeaders(r))) fetchHeaders(r);
+  else if (first?.header === null && isDurableAt(r, 1)) readOwn(r, 1, first.id);
+  return r.wal.linkedLow <= 1 && first?.header?.parent === r.root.id;
+}
+
+/** Unanswered requests for one thing, each to the next peer, after which nobody is thought to have it. */
+const failedAttemptsMax = 12;
+/** And so many times longer than the primary was ever silent of late: peers that are out of reach are another matter. */
+const heartbeatGapsMin = 10;
+
+/** The next op, or the way to it, is damaged with those who answer; others who have it may be gone. */
+export function isNextOpUnobtainable<S>(r: Replica<S>): boolean {
+  const next = r.applied + 1;
+  const attempts = (r.wal.linkedLow > next ? r.repair.headerFetch : r.repair.fetches.get(next))?.attempts ?? 0;
+  const timeoutUs = r.timing.repairTimeoutMs * 1000;
+  if (attempts < failedAttemptsMax || attempts * timeoutUs <= heartbeatGapsMin * r.detector.heartbeatGapUs)
+    return false;
+  // One that hears the others and is not heard asks in vain for everything.
+  return [...r.clock.samples.values()].some(({ takenUs }) => r.now - takenUs < failedAttemptsMax * timeoutUs);
+}
+
+/** Nobody else can give it. What is committed a standby may. */
+const isOnlyHere = <S>(r: Replica<S>, op: number): boolean => isSoleVoter(r) && (op > r.commit || !hasPeers(r));
+
+/** False: nobody may be asked for more just now, whatever it is. */
+function fetchBody<S>(r: Replica<S>, op: number): boolean {
+  const id = idAt(r, op);
+  if (id === null || bodyAt(r, op) !== null) return true;
+  if (isDurableAt(r, op)) {
+    if (op > r.commit) readOwn(r, op, id);
+    return true;
+  }
+  if (isOnlyHere(r, op)) throw irreparable(r, `op ${op} of the log is missing`);
+  const pending = r.repair.fetches.get(op);
+  const same = pending !== undefined && pending.id === id;
+  if (same && !isOverdue(r, pending.peer, pending.sentUs)) return true;
+  const attempts = same ? pending.attempts + 1 : 0;
+  const asked = same ? pending.asked : [];
+  const holders = likelyHolders(r, op, id);
+  // Spread: op by op another peer begins, unless it is known who has it.
+  const peer = peerFor(r, holders.length > 0 ? attempts : attempts + op, asked, holders);
+  if (peer === null) return same;
+  if (same) {
+    missed(r, pending.peer);
+    r.mark('repair-asks-another-peer');
+  }
+  r.repair.fetches.set(op, { id, peer, sentUs: r.now, attempts, asked: withTime(asked, peer, r.now) });
+  askForPrepare(r, peer, op, id);
+  return true;
+}
+
+/** Committed ops that are not in memory: read from the own log, or repaired. */
+export function readCommitted<S>(r: Replica<S>): void {
+  const last = Math.min(r.commit, r.applied + readAhead);
+  let missing = r.wal.linkedLow > r.applied + 1;
+  for (let op = Math.max(r.applied + 1, r.wal.linkedLow); op <= last; op++) {
+    const id = idAt(r, op);
+    if (id === null || bodyAt(r, op) !== null) continue;
+    if (isDurableAt(r, op)) readOwn(r, op, id);
+    else missing = true;
+  }
+  if (missing) startRepair(r);
+}
+
+/** Rot: the slot is marked, and what it held is repaired from peers; never truncated, never nacked (pitfall 22). */
+export function markUnreadable<S>(r: Replica<S>, op: number, id: Checksum): void {
+  // Up to a checkpoint the log may be gone, and nothing needs it.
+  if (op <= Math.max(Math.min(r.wal.low, r.applied), r.checkpointing.trimmed)) return;
+  if (op < r.wal.low) {
+    if (isOnlyHere(r, op) && idAt(r, op) === id) throw irreparable(r, `op ${op} of the log is gone or damaged`);
+    r.wal.slots.set(op, { ...emptySlot, faulty: true });
+    return startRepair(r);
+  }
+  const slot = slotAt(r, op);
+  // No longer intact: its name will not make it durable any more.
+  if (slot.found?.id === id) r.wal.slots.set(op, { durable: null, writing: slot.writing, faulty: true });
+  if (slot.durable !== id) return;
+  if (isOnlyHere(r, op) && bodyAt(r, op)?.header.id !== id) throw irreparable(r, `op ${op} of the log cannot be read`);
+  r.mark('unreadable-at-runtime');
+  r.wal.slots.set(op, { ...slot, durable: null, faulty: true });
+  if (op <= r.applied) r.repair.damaged.add(op);
+  writeBody(r, op);
+  startRepair(r);
+}

@@ -1,0 +1,120 @@
+import { checkpointParts, type CheckpointRef, type Checksum } from '@kimberlite/base';
+import { recordCheckpoint } from '../checkpoint/stability.ts';
+import { noteCheckpointDamage, reportedMark } from '../checkpoint/state.ts';
+import { hasPeers, otherReplicas } from '../core/role.ts';
+import { send } from '../core/send.ts';
+import { armTimer, jittered } from '../core/timers.ts';
+import { bodyAt } from '../log/entries.ts';
+import type { CheckpointPartMessage } from '../protocol/message.ts';
+import type { Replica } from '../replica.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { nextToAsk, withTime } from '../retransmission/policy.ts';
+import { markUnreadable } from './fetch.ts';
+import { fetchScrubbedPrepares } from './scrubbed-prepares.ts';
+import { abandonCheckpointRepair, type CheckpointRepair } from './state.ts';
+
+// What a scrub of the disk found damaged, fetched from peers: prepares that left the memory long ago, and parts of
+// checkpoints. None of it is waited for by anybody, so one thing at a time does.
+
+/** Answers that bring nothing, until a checkpoint is left to the next scrub, or to the checkpoint that follows it. */
+const failuresMax = 12;
+
+/** The prepare is not in the log any more. */
+export function onDamageFound<S>(r: Replica<S>, op: number, id: Checksum): void {
+  // Nobody else has it. From memory it can be written again, or the next start would find it missing.
+  if (!hasPeers(r) && bodyAt(r, op)?.header.id !== id) return checkpointPastDamage(r, op);
+  if (op > r.wal.low) return markUnreadable(r, op, id);
+  // Up to there nothing needs it, and it is about to go.
+  if (op <= r.checkpointing.trimmed) return;
+  r.mark('mending-below-memory');
+  r.repair.scrub.prepares.set(op, { id, sentUs: 0, attempts: 0, asked: [] });
+  fetchScrubbedPrepares(r);
+}
+
+/** The state has what was in it: with a checkpoint of that nothing needs it any more. */
+function checkpointPastDamage<S>(r: Replica<S>, op: number): void {
+  const c = r.checkpointing;
+  const oldest = c.refs.at(-1)?.header.op ?? 0;
+  const isAsked = c.rotten > oldest;
+  if (op <= oldest) return;
+  c.rotten = Math.max(c.rotten, op);
+  if (isAsked) return;
+  r.members.queue = [...r.members.queue, { type: 'checkpoint' }];
+  startPrepares(r);
+}
+
+export function onCheckpointDamaged<S>(r: Replica<S>, ref: CheckpointRef): void {
+  noteCheckpointDamage(r, ref);
+  const isNamed = r.durable.checkpoints.some(({ checksum }) => checksum === ref.checksum);
+  const isBusy = r.stateSync.syncing !== null || r.stateSync.loading !== null || r.repair.scrub.checkpoint !== null;
+  if (!hasPeers(r) || !isNamed || isBusy) return;
+  ask(r, { ref, phase: 'manifest', missing: [], turn: r.self, failures: 0, sentUs: r.now, asked: [] });
+}
+
+/** Asks the next peer for the manifest, or for the first part that is missing. */
+function ask<S>(r: Replica<S>, m: CheckpointRepair): void {
+  const [missing] = m.missing;
+  const part = m.phase === 'manifest' ? checkpointParts(m.ref.contentBytes) : missing;
+  if (m.failures >= failuresMax || part === undefined) return abandonCheckpointRepair(r);
+  armTimer(r, 'sync', jittered(r, r.timing.repairTimeoutMs));
+  const peer = nextToAsk(r, otherReplicas(r), m.turn, m.asked);
+  const asking = peer === null ? m : { ...m, sentUs: r.now, asked: withTime(m.asked, peer, r.now) };
+  r.repair.scrub = { ...r.repair.scrub, checkpoint: asking };
+  if (peer !== null) send(r, peer, { type: 'request-checkpoint-part', from: r.self, checksum: m.ref.checksum, part });
+}
+
+const askAnother = <S>(r: Replica<S>, m: CheckpointRepair): void =>
+  ask(r, { ...m, turn: m.turn + 1, failures: m.failures + 1 });
+
+const checkpointRepairOf = <S>(r: Replica<S>, checksum: Checksum): CheckpointRepair | null =>
+  r.repair.scrub.checkpoint?.ref.checksum === checksum ? r.repair.scrub.checkpoint : null;
+
+export function onCheckpointRepairTimer<S>(r: Replica<S>): void {
+  const m = r.repair.scrub.checkpoint;
+  if (m === null) return;
+  const waitsForPeer = m.phase === 'manifest' || m.phase === 'fetching';
+  const isLate = r.now - m.sentUs >= r.timing.repairTimeoutMs * 1000;
+  if (waitsForPeer && isLate && nextToAsk(r, otherReplicas(r), 0, m.asked) !== null) return askAnother(r, m);
+  armTimer(r, 'sync', jittered(r, r.timing.repairTimeoutMs));
+}
+
+export function onCheckpointRepairPart<S>(r: Replica<S>, { checksum, part, bytes }: CheckpointPartMessage): void {
+  const m = checkpointRepairOf(r, checksum);
+  if (m === null || (m.phase !== 'manifest' && m.phase !== 'fetching')) return;
+  const isManifest = part === checkpointParts(m.ref.contentBytes);
+  if (isManifest !== (m.phase === 'manifest') || (!isManifest && part !== m.missing[0])) return;
+  if (bytes === null) return askAnother(r, m);
+  r.repair.scrub = { ...r.repair.scrub, checkpoint: { ...m, phase: isManifest ? 'opening' : 'storing' } };
+  if (isManifest) r.out.push({ type: 'receive-checkpoint', ref: m.ref, manifest: bytes });
+  else r.out.push({ type: 'store-checkpoint-part', ref: m.ref, part, bytes });
+}
+
+export function onCheckpointRepairReceiving<S>(
+  r: Replica<S>,
+  checksum: Checksum,
+  missing: readonly number[] | null,
+): void {
+  const m = checkpointRepairOf(r, checksum);
+  if (m === null || m.phase !== 'opening') return;
+  if (missing === null) return askAnother(r, { ...m, phase: 'manifest' });
+  if (missing.length === 0) return finish(r, m);
+  ask(r, { ...m, phase: 'fetching', missing, asked: [] });
+}
+
+export function onCheckpointRepairStored<S>(r: Replica<S>, checksum: Checksum, part: number, stored: boolean): void {
+  const m = checkpointRepairOf(r, checksum);
+  if (m === null || m.phase !== 'storing' || part !== m.missing[0]) return;
+  if (!stored) return askAnother(r, { ...m, phase: 'fetching' });
+  const missing = m.missing.slice(1);
+  if (missing.length === 0) finish(r, m);
+  else ask(r, { ...m, phase: 'fetching', missing, failures: 0, asked: [] });
+}
+
+/** Whole again: it is offered and reported. */
+function finish<S>(r: Replica<S>, { ref }: CheckpointRepair): void {
+  const c = r.checkpointing;
+  r.mark('checkpoint-mended');
+  c.damaged = new Set([...c.damaged].filter((checksum) => checksum !== ref.checksum));
+  abandonCheckpointRepair(r);
+  recordCheckpoint(r, r.self, reportedMark(r));
+}

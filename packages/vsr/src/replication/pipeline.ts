@@ -1,0 +1,53 @@
+import { assert, makePrepare, pipelineMax, type Prepare } from '@kimberlite/base';
+import { checkpointsLag } from '../checkpoint/state.ts';
+import { nextTimestamp } from '../clock/agreement.ts';
+import { isNormalPrimary } from '../core/role.ts';
+import { broadcast } from '../core/send.ts';
+import { armTimer, jittered } from '../core/timers.ts';
+import { watchWaiting } from '../failure-detection/abdication.ts';
+import { headId, setEntry } from '../log/entries.ts';
+import { takeBody } from '../log/writes.ts';
+import { epochEnds } from '../membership/state.ts';
+import { takeSystemOp } from '../membership/system-ops.ts';
+import { encodeBatch } from '../protocol/batch.ts';
+import { wantRound } from '../reads/state.ts';
+import type { Replica } from '../replica.ts';
+import { refuseQueued, takeBatch } from '../requests/admission.ts';
+import { considerDue } from '../requests/due-commands.ts';
+import { sentNow } from '../retransmission/policy.ts';
+import { prepareMessage } from './resend.ts';
+
+/** Starts prepares while there is room: at once when idle, in ever larger batches when busy. */
+export function startPrepares<S>(r: Replica<S>): void {
+  considerDue(r);
+  while (mayPrepare(r) && hasWork(r)) {
+    const timestamp = nextTimestamp(r);
+    if (timestamp === null) {
+      wantRound(r);
+      return refuseQueued(r, 'clock-unsynchronized');
+    }
+    const system = takeSystemOp(r, r.head + 1);
+    const body = encodeBatch(system === null ? takeBatch(r) : [system]);
+    const fields = { cluster: r.cluster, op: r.head + 1, view: r.view, parent: headId(r), timestamp, body };
+    sendPrepare(r, makePrepare(fields, r.hasher));
+  }
+  if (checkpointsLag(r) && hasWork(r) && isNormalPrimary(r)) wantRound(r);
+}
+
+const mayPrepare = <S>(r: Replica<S>): boolean =>
+  isNormalPrimary(r) && r.intake.serving && r.head - r.commit < pipelineMax && !checkpointsLag(r) && !epochEnds(r);
+
+const hasWork = <S>(r: Replica<S>): boolean => r.intake.queue.length > 0 || r.members.queue.length > 0;
+
+/** Broadcasts and writes in parallel. At most one prepare per view and op: the head only grows within a view. */
+function sendPrepare<S>(r: Replica<S>, prepare: Prepare): void {
+  const { header } = prepare;
+  assert(!r.wal.entries.has(header.op), () => `op ${header.op} was prepared before in this view`);
+  setEntry(r, header.op, header.id, header);
+  r.head = header.op;
+  r.replication.sent.set(header.op, sentNow(r));
+  broadcast(r, prepareMessage(r, prepare));
+  takeBody(r, prepare);
+  armTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));
+  watchWaiting(r);
+}

@@ -1,0 +1,174 @@
+import { assert, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
+import { isNormalPrimary } from '../core/role.ts';
+import { refuseRequest } from '../core/send.ts';
+import { mayHaveDiverged } from '../divergence/state.ts';
+import { decodeBatch, requestBytes } from '../protocol/batch.ts';
+import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
+import { systemClient } from '../protocol/system-op.ts';
+import type { Replica } from '../replica.ts';
+import { takeFairBatch } from './fair-queue.ts';
+import { type Admission, admissionKey, createDue, type Queued } from './state.ts';
+
+// The primary's intake: session checks, the queue, batches, and the bound on what is in flight (section 4.1).
+
+/**
+ * A session may take up as much of the queue as it leaves free. So one that floods the primary gets half of it, two a
+ * third each, and there is room for whoever comes next.
+ */
+export function isQueueFull(total: Queued, request: ClientRequest, session: Queued = nothingQueued): boolean {
+  const { queuedCount, queuedBytes } = session;
+  return (
+    queuedCount + 1 > requestQueueMax - total.queuedCount ||
+    queuedBytes + requestBytes(request) > requestQueueBytesMax - total.queuedBytes
+  );
+}
+
+const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };
+
+/** Counts a request that comes into the queue (1) or leaves it (-1), with all and with its session's. */
+function countQueued<S>(r: Replica<S>, admission: Admission, request: ClientRequest, by: 1 | -1): void {
+  for (const queued of [r.intake, admission]) {
+    queued.queuedCount += by;
+    queued.queuedBytes += by * requestBytes(request);
+  }
+  assert(
+    admission.queuedCount >= 0 && admission.queuedCount <= r.intake.queuedCount,
+    'a session has its part of the queue',
+  );
+}
+
+function admissionOf<S>(r: Replica<S>, request: ClientRequest): Admission {
+  const key = admissionKey(request);
+  const known = r.intake.admissions.get(key);
+  if (known !== undefined) return known;
+  const entry = r.clientTable.sessions.get(request.client);
+  const executed =
+    entry !== undefined && entry.session === request.session ? Math.max(entry.executed, entry.floor - 1) : 0;
+  const admission: Admission = {
+    next: request.session === 0 ? 0 : executed + 1,
+    inFlight: new Set(),
+    waiting: new Map(),
+    ...nothingQueued,
+  };
+  r.intake.admissions.set(key, admission);
+  return admission;
+}
+
+function admissionOfQueued<S>(r: Replica<S>, request: ClientRequest): Admission {
+  const admission = r.intake.admissions.get(admissionKey(request));
+  assert(admission !== undefined, 'what is queued has been admitted');
+  return admission;
+}
+
+/** Queues the request if it is its session's next; a later one waits for the gap to close, an earlier one is stale. */
+export function admit<S>(r: Replica<S>, request: ClientRequest): void {
+  const admission = admissionOf(r, request);
+  // Numbers below the floor are not wanted any more, so nothing waits for them.
+  if (request.session !== 0) raiseNext(r, admission, request.floor);
+  if (request.number < admission.next) return;
+  countQueued(r, admission, request, 1);
+  if (request.number > admission.next) r.mark('waits-for-predecessor');
+  admission.waiting.set(request.number, request);
+  queueWaiting(r, admission);
+}
+
+/** A request that waits is sent again with a higher floor: its predecessor was given up and will not come. */
+export function stopWaiting<S>(r: Replica<S>, request: ClientRequest, admission: Admission | undefined): void {
+  if (admission === undefined || !admission.waiting.has(request.number)) return;
+  raiseNext(r, admission, request.floor);
+  queueWaiting(r, admission);
+}
+
+/** Queues what has waited for nothing but the requests before it. */
+function queueWaiting<S>(r: Replica<S>, admission: Admission): void {
+  for (;;) {
+    const next = admission.waiting.get(admission.next);
+    if (next === undefined) break;
+    admission.waiting.delete(admission.next);
+    admission.inFlight.add(admission.next);
+    admission.next++;
+    r.intake.queue.push(next);
+  }
+}
+
+function raiseNext<S>(r: Replica<S>, admission: Admission, floor: number): void {
+  if (floor <= admission.next) return;
+  admission.next = floor;
+  for (const [number, request] of admission.waiting) {
+    if (number >= floor) continue;
+    admission.waiting.delete(number);
+    countQueued(r, admission, request, -1);
+  }
+}
+
+export function takeBatch<S>(r: Replica<S>): readonly ClientRequest[] {
+  const { batch, rest } = takeFairBatch(r.intake.queue);
+  r.intake.queue = rest;
+  for (const request of batch) countQueued(r, admissionOfQueued(r, request), request, -1);
+  return batch;
+}
+
+/** Indexes the log above the applied op, inherited ops included, before anything is admitted (pitfall 56). */
+export function openAdmission<S>(r: Replica<S>): void {
+  if (!isNormalPrimary(r) || r.intake.serving || r.applied < r.commit || !r.execution.stateLoaded || mayHaveDiverged(r))
+    return;
+  if (r.head > r.applied) r.mark('inherited-requests-indexed');
+  for (let op = r.applied + 1; op <= r.head; op++) {
+    const prepare = r.wal.bodies.get(op);
+    assert(prepare !== undefined, () => `the primary serves without op ${op}`);
+    const batch = decodeBatch(prepareBody(prepare));
+    assert(batch.ok, () => `op ${op} holds no batch`);
+    for (const request of batch.value) {
+      if (request.client === systemClient) continue;
+      const admission = admissionOf(r, request);
+      admission.inFlight.add(request.number);
+      admission.next = Math.max(admission.next, request.number + 1);
+    }
+  }
+  r.intake.due = createDue();
+  r.intake.serving = true;
+}
+
+/** The request is applied: the session table knows it now. */
+export function releaseRequest<S>(r: Replica<S>, request: ClientRequest): void {
+  if (r.intake.admissions.size === 0) return;
+  const key = admissionKey(request);
+  const admission = r.intake.admissions.get(key);
+  if (admission === undefined) return;
+  admission.inFlight.delete(request.number);
+  if (admission.inFlight.size === 0 && admission.waiting.size === 0) r.intake.admissions.delete(key);
+}
+
+/** Empties the queue and the gaps; none of it was prepared, so all of it is certainly not admitted. */
+export function refuseQueued<S>(r: Replica<S>, reason: RefusalReason): void {
+  if (r.intake.queue.length > 0) r.mark('queued-then-refused');
+  for (const request of r.intake.queue) {
+    refuseRequest(r, request, reason);
+    const admission = admissionOfQueued(r, request);
+    admission.inFlight.delete(request.number);
+    countQueued(r, admission, request, -1);
+    // It was not prepared after all: the session goes on from here.
+    admission.next = Math.min(admission.next, request.number);
+  }
+  r.intake.queue = [];
+  refuseWaiting(r, reason);
+  for (const [key, admission] of r.intake.admissions)
+    if (admission.inFlight.size === 0) r.intake.admissions.delete(key);
+  assert(r.intake.queuedCount === 0 && r.intake.queuedBytes === 0, 'nothing is left of the queue');
+}
+
+/**
+ * Empties the gaps. A predecessor that was refused may never be sent again, for the client may be gone: what waits for
+ * it must not take up the queue for good.
+ */
+export function refuseWaiting<S>(r: Replica<S>, reason: RefusalReason): void {
+  if (r.intake.queuedCount === r.intake.queue.length) return;
+  for (const [key, admission] of r.intake.admissions) {
+    for (const request of admission.waiting.values()) {
+      refuseRequest(r, request, reason);
+      countQueued(r, admission, request, -1);
+    }
+    admission.waiting.clear();
+    if (admission.inFlight.size === 0) r.intake.admissions.delete(key);
+  }
+}

@@ -1,0 +1,58 @@
+import { agreedClockUs, nextTimestamp } from '../clock/agreement.ts';
+import { shouldRecordTime } from '../clock/log-time.ts';
+import { cancelTimer, setTimer } from '../core/timers.ts';
+import { wantRound } from '../reads/state.ts';
+import type { Replica } from '../replica.ts';
+import { whyNotServing } from './serving.ts';
+
+// What the state machine wants without a client's asking: its primary puts that into the log. The state decides what is
+// due and not a timer here, so it does no harm that a new primary proposes again what the last one had in the log.
+
+/** The wall clock may be set meanwhile, so a moment that is farther away is waited for in steps. */
+const stepMs = 1000;
+
+/** Before prepares are started: queues what is due, or what is left to do while nobody else wants anything. */
+export function considerDue<S>(r: Replica<S>): void {
+  if (r.intake.due.proposed || r.wal.diskFull || whyNotServing(r) !== null) return;
+  const first = r.machine.firstCommand?.(r.state) ?? null;
+  const body = first === null ? (dueNow(r) ?? backgroundCommand(r)) : withClock(r, first);
+  if (body === null) return recordTime(r);
+  r.intake.due.proposed = true;
+  r.members.queue = [...r.members.queue, { type: 'command', body }];
+}
+
+/** Without clock agreement no client request is admitted either, so none can overtake the command. */
+function withClock<S>(r: Replica<S>, command: (clockUs: number) => Uint8Array): Uint8Array | null {
+  const clockUs = agreedClockUs(r);
+  return clockUs === null ? null : command(clockUs);
+}
+
+function recordTime<S>(r: Replica<S>): void {
+  if (isIdle(r) && shouldRecordTime(r)) r.members.queue = [{ type: 'nothing' }];
+}
+
+const isIdle = <S>(r: Replica<S>): boolean =>
+  r.intake.queue.length === 0 && r.members.queue.length === 0 && r.head === r.applied;
+
+function dueNow<S>(r: Replica<S>): Uint8Array | null {
+  if (!r.intake.due.changed) return null;
+  r.intake.due.changed = false;
+  const next = r.machine.due?.(r.state) ?? null;
+  if (next === null) {
+    cancelTimer(r, 'due');
+    return null;
+  }
+  const timestamp = nextTimestamp(r);
+  if (timestamp === null) wantRound(r);
+  if (timestamp !== null && timestamp >= next.atUs) {
+    r.mark('timer-due');
+    return next.body;
+  }
+  const awayMs = timestamp === null ? stepMs : Math.ceil((next.atUs - timestamp) / 1000);
+  setTimer(r, 'due', Math.min(awayMs, stepMs));
+  return null;
+}
+
+function backgroundCommand<S>(r: Replica<S>): Uint8Array | null {
+  return isIdle(r) ? (r.machine.unfinished?.(r.state) ?? null) : null;
+}

@@ -1,0 +1,89 @@
+import { requestBodyBytesMax, unreachable } from '@kimberlite/base';
+import { clockVerdict } from '../clock/agreement.ts';
+import { notify, refuseRequest } from '../core/send.ts';
+import type { ClientRequest } from '../protocol/client-messages.ts';
+import { systemClient } from '../protocol/system-op.ts';
+import { wantRound } from '../reads/state.ts';
+import type { Replica } from '../replica.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { replyOutcome, replySession } from '../sessions/replies.ts';
+import { sessionFacts, sessionRow } from '../sessions/rules.ts';
+import { admit, isQueueFull, refuseWaiting, stopWaiting } from './admission.ts';
+import { whyNotServing } from './serving.ts';
+import { admissionKey } from './state.ts';
+
+/** What is wrong with a request whatever the state; null: nothing. */
+function malformed(request: ClientRequest): string | null {
+  if (request.client === systemClient) return 'this client id is reserved';
+  const register = request.session === 0;
+  if (register !== (request.number === 0)) return 'session and request number are 0 together or not at all';
+  if (register && request.body.length > 0) return 'a registration has no body';
+  if (request.body.length > requestBodyBytesMax) return 'the request is too large';
+  return null;
+}
+
+/** Takes everything that one turn of the host brought before it prepares, so that it becomes one batch. */
+export function onClientRequests<S>(r: Replica<S>, requests: readonly ClientRequest[]): void {
+  for (const request of requests) onClientRequest(r, request);
+  startPrepares(r);
+}
+
+function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
+  const wrong = malformed(request);
+  if (wrong !== null) return refuseRequest(r, request, 'invalid', wrong);
+  const reason = whyNotServing(r);
+  if (reason !== null) return refuseRequest(r, request, reason);
+  const admission = r.intake.admissions.get(admissionKey(request));
+  const inFlight = (admission?.inFlight.has(request.number) || admission?.waiting.has(request.number)) ?? false;
+  if (isQueueFull(r.intake, request, admission)) refuseWaiting(r, 'overloaded');
+  const queueFull = isQueueFull(r.intake, request, admission);
+  const { primary } = sessionRow(sessionFacts(r, request, { inFlight, queueFull }));
+  switch (primary) {
+    case 'resend-session':
+      r.mark('session-told-again');
+      return replySession(r, request);
+    case 'resend-outcome': {
+      r.mark('outcome-told-again');
+      const outcome = r.clientTable.sessions.get(request.client)?.outcomes.get(request.number);
+      if (outcome !== undefined) replyOutcome(r, request, outcome);
+      return;
+    }
+    case 'evicted':
+      r.mark('evicted');
+      // Said first: what this transmission came to is certain, and a client that made no other starts over with it.
+      refuseRequest(r, request, 'window-full');
+      return notify(r, request.client, { type: 'evicted', session: request.session });
+    case 'mismatch': {
+      r.mark('mismatch');
+      const { session, number } = request;
+      return notify(r, request.client, { type: 'mismatch', session, number });
+    }
+    case 'window-full':
+    case 'overloaded':
+      r.mark(primary);
+      return refuseRequest(r, request, primary);
+    case 'silence':
+      r.mark(r.applied < request.session ? 'session-unknown-yet' : 'below-floor');
+      return;
+    case 'ignore':
+      return stopWaiting(r, request, admission);
+    case 'admit':
+      if (r.wal.diskFull) {
+        r.mark('disk-full-refused');
+        return refuseRequest(r, request, 'disk-full');
+      }
+      if (clockVerdict(r).type !== 'agreed') {
+        r.mark('clock-unsynchronized');
+        wantRound(r);
+        return refuseRequest(r, request, 'clock-unsynchronized');
+      }
+      return admit(r, request);
+    default:
+      return unreachable(primary);
+  }
+}
+
+export function onDueTimer<S>(r: Replica<S>): void {
+  r.intake.due.changed = true;
+  startPrepares(r);
+}

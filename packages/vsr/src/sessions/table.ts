@@ -1,0 +1,88 @@
+import { assert, type ClientId, type SessionNumber, sessionTableBytesMax } from '@kimberlite/base';
+import type { SessionInfo } from '../protocol/state-machine.ts';
+import { isInForce } from '../protocol/version.ts';
+import type { Replica } from '../replica.ts';
+import { sessionsToEvict, smallSessionTable } from './eviction.ts';
+import { seal } from './seals.ts';
+import type { Outcome, SessionEntry } from './state.ts';
+
+// Client sessions (Table G; VR Revisited, section 4, the client table). The table changes only when ops
+// are applied (pitfall 6), and keeps every outcome the client may still ask for (pitfall 58).
+
+/** What an outcome costs beside its body. */
+const outcomeOverheadBytes = 256;
+export const sizeOfOutcome = (outcome: Outcome): number => outcome.body.length + outcomeOverheadBytes;
+
+/** Apply, first step: the client has said which outcomes it no longer wants. */
+export function raiseFloor<S>(r: Replica<S>, entry: SessionEntry, floor: number): void {
+  if (floor <= entry.floor) return;
+  entry.floor = floor;
+  for (const [number, outcome] of [...entry.outcomes]) {
+    if (number >= floor) continue;
+    entry.outcomes.delete(number);
+    countBytes(r, entry, -sizeOfOutcome(outcome));
+  }
+}
+
+function countBytes<S>(r: Replica<S>, entry: SessionEntry, by: number): void {
+  entry.outcomeBytes += by;
+  r.clientTable.outcomeBytes += by;
+  assert(
+    entry.outcomeBytes >= 0 && r.clientTable.outcomeBytes >= entry.outcomeBytes,
+    'bytes of outcomes are counted exactly',
+  );
+}
+
+function evict<S>(r: Replica<S>, client: ClientId): void {
+  const entry = r.clientTable.sessions.get(client);
+  assert(entry !== undefined, 'a session that is evicted is there');
+  r.mark('evicted-to-make-room');
+  countBytes(r, entry, -entry.outcomeBytes);
+  r.clientTable.sessions.delete(client);
+}
+
+/** Keeps the outcome for as long as the client may ask for it; a full table gives up the session that keeps the most. */
+export function keepOutcome<S>(r: Replica<S>, entry: SessionEntry, number: number, outcome: Outcome): void {
+  const before = entry.outcomes.get(number);
+  if (before !== undefined) countBytes(r, entry, -sizeOfOutcome(before));
+  entry.outcomes.set(number, outcome);
+  entry.executed = Math.max(entry.executed, number);
+  countBytes(r, entry, sizeOfOutcome(outcome));
+  while (r.clientTable.outcomeBytes > sessionTableBytesMax) {
+    let largest: { client: ClientId; bytes: number } | null = null;
+    for (const [client, { outcomeBytes: bytes }] of r.clientTable.sessions) {
+      const more = largest === null || bytes > largest.bytes || (bytes === largest.bytes && client < largest.client);
+      if (more) largest = { client, bytes };
+    }
+    assert(largest !== null, 'bytes belong to a session');
+    evict(r, largest.client);
+  }
+}
+
+/** Inserts a session, after evicting others if the table is full. */
+export function insertSession<S>(r: Replica<S>, client: ClientId, session: SessionNumber): void {
+  const limits = isInForce('large-session-table', r.versions.inForce) ? r.clientTable.limits : smallSessionTable;
+  for (const victim of sessionsToEvict(r.clientTable.sessions, session, limits)) evict(r, victim);
+  const outcomes = new Map<number, Outcome>();
+  const entry: SessionEntry = { session, floor: 1, outcomes, lastOp: session, executed: 0, outcomeBytes: 0, seal: 0 };
+  seal(entry);
+  r.clientTable.sessions.set(client, entry);
+}
+
+/** Hex digits of a client's id that others may see: all of it is what the client proves its session with. */
+const clientShownLength = 12;
+
+/** The table for people: equal on all replicas at equal ops. */
+export function* describeSessions(sessions: ReadonlyMap<ClientId, SessionEntry>): Generator<SessionInfo, undefined> {
+  for (const [client, { session, executed, lastOp, outcomes, outcomeBytes }] of sessions) {
+    yield {
+      session,
+      client: client.slice(0, clientShownLength),
+      requestNumber: executed,
+      lastOp,
+      lastAt: outcomes.get(executed)?.timestamp ?? null,
+      outcomes: outcomes.size,
+      outcomeBytes,
+    };
+  }
+}

@@ -1,0 +1,191 @@
+import { backoffMs, checkpointParts, type CheckpointRef, type Checksum } from '@kimberlite/base';
+import type { CheckpointContent } from '../checkpoint/content.ts';
+import { giveUpWritten, trimTo } from '../checkpoint/retention.ts';
+import { afterCheckpointDurable } from '../checkpoint/stability.ts';
+import { broadcast } from '../core/send.ts';
+import { armTimer, disarm, jittered } from '../core/timers.ts';
+import type { CheckpointOfferMessage, CheckpointPartMessage } from '../protocol/message.ts';
+import {
+  onCheckpointRepairPart,
+  onCheckpointRepairReceiving,
+  onCheckpointRepairStored,
+  onCheckpointRepairTimer,
+} from '../repair/scrub-handlers.ts';
+import type { Replica } from '../replica.ts';
+import { chooseTarget, primarysCheckpoint, roundsMax } from './choose-checkpoint.ts';
+import {
+  askForCheckpoints,
+  beginSync,
+  checkpointHolders,
+  partTimeouts,
+  requestManifest,
+  requestPart,
+} from './fetch.ts';
+import { endSync, installReady } from './install.ts';
+import { beginLoading } from './load.ts';
+import { considerOwnLog, considerOwnParts, loadOwn } from './local-fallback.ts';
+import type { Syncing } from './state.ts';
+
+// State sync: a replica that the others' logs cannot bring up to date, or that lost its state, fetches a checkpoint.
+// Only one whose checksum a replication quorum reports; part by part, each checked, from whoever has it.
+
+/** Parts asked for and not here yet, of all peers: what a client's request may have to wait behind. */
+const partsInFlightMax = 4;
+
+/** Nothing arrives for so many request timeouts: ask again who has what. */
+const stallTimeouts = 32;
+
+export function onSyncTimer<S>(r: Replica<S>): void {
+  disarm(r, 'sync');
+  const s = r.stateSync.syncing;
+  if (s === null) return onCheckpointRepairTimer(r);
+  // Another primary's log reached far enough back.
+  if (r.execution.stateLoaded && s.phase !== 'installing' && r.applied === r.commit) return endSync(r);
+  // What was missing has come meanwhile, and no checkpoint is newer: the log brings the rest.
+  const isLogEnough = r.applied >= r.checkpointing.primaryTrimmed && (!s.isLogDamaged || s.rounds > roundsMax);
+  if (r.execution.stateLoaded && s.phase === 'asking' && isLogEnough) return endSync(r);
+  const silentMs = (r.now - s.heardUs) / 1000;
+  const waitsForPeers = s.phase === 'manifest' || s.phase === 'fetching';
+  if (
+    waitsForPeers &&
+    silentMs > backoffMs(stallTimeouts * r.timing.repairTimeoutMs, s.silences, { doublingsMax: 5 })
+  ) {
+    r.stateSync.syncing = { ...s, silences: s.silences + 1 };
+    return beginSync(r);
+  }
+  if (s.phase === 'asking') {
+    r.stateSync.syncing = { ...s, rounds: s.rounds + 1 };
+    askForCheckpoints(r);
+    considerOwnLog(r);
+    return considerOwnParts(r);
+  }
+  if (s.phase === 'manifest') requestManifest(r, s);
+  if (s.phase === 'fetching') requestAgain(r, s);
+  // Making room for it may take the disk minutes, in which nothing else tells them that it is still wanted.
+  if (s.phase === 'opening') broadcast(r, { type: 'request-checkpoint', from: r.self });
+  if (s.phase === 'ready') installReady(r);
+  armTimer(r, 'sync', jittered(r, r.timing.repairTimeoutMs));
+}
+
+export function onCheckpointOffer<S>(r: Replica<S>, m: CheckpointOfferMessage): void {
+  const s = r.stateSync.syncing;
+  if (s === null) return;
+  // Whoever has replaced the target since goes on giving it, and says so if not.
+  if (s.phase !== 'asking' && checkpointHolders(s).includes(m.from)) return;
+  const offers = new Map(s.offers).set(m.from, m.offers);
+  r.stateSync.syncing = { ...s, offers };
+  if (s.phase !== 'asking') return;
+  const vouched = chooseTarget(r, offers);
+  const target = vouched ?? primarysCheckpoint(r, r.stateSync.syncing);
+  if (target === null) return;
+  r.stateSync.syncing = {
+    ...r.stateSync.syncing,
+    target,
+    vouched: vouched !== null,
+    phase: 'manifest',
+    heardUs: r.now,
+  };
+  requestManifest(r, r.stateSync.syncing);
+}
+
+export function onCheckpointPart<S>(r: Replica<S>, m: CheckpointPartMessage): void {
+  const s = r.stateSync.syncing;
+  if (s === null) return onCheckpointRepairPart(r, m);
+  if (s.target === null || s.target.checksum !== m.checksum || !s.flights.has(m.part)) return;
+  if (s.phase !== 'manifest' && s.phase !== 'fetching') return;
+  if (m.bytes === null) return withoutHolder(r, s, m);
+  const flights = new Map(s.flights);
+  flights.delete(m.part);
+  const isManifest = m.part === checkpointParts(s.target.contentBytes);
+  if (isManifest !== (s.phase === 'manifest')) return;
+  if (isManifest) {
+    r.stateSync.syncing = { ...s, flights, phase: 'opening', heardUs: r.now };
+    r.out.push({ type: 'receive-checkpoint', ref: s.target, manifest: m.bytes });
+    return;
+  }
+  // Not heard of for good before it is stored: a disk that wants none of it is asked to receive anew after a while.
+  r.stateSync.syncing = { ...s, flights, storing: s.storing + 1 };
+  r.out.push({ type: 'store-checkpoint-part', ref: s.target, part: m.part, bytes: m.bytes });
+  requestMore(r);
+}
+
+/** It let go of the checkpoint meanwhile, or cannot read it. */
+function withoutHolder<S>(r: Replica<S>, s: Syncing<S>, m: CheckpointPartMessage): void {
+  const offers = new Map(s.offers);
+  offers.delete(m.from);
+  r.mark('checkpoint-gone-at-peer');
+  requestPart(r, { ...s, offers, turn: s.turn + 1 }, m.part);
+}
+
+/** The disk knows which parts are missing; null: that was no manifest of the target, or there is no space. */
+export function onCheckpointReceiving<S>(r: Replica<S>, checksum: Checksum, missing: readonly number[] | null): void {
+  const s = r.stateSync.syncing;
+  if (s === null) return onCheckpointRepairReceiving(r, checksum, missing);
+  if (s.phase !== 'opening' || s.target?.checksum !== checksum) return;
+  if (missing === null) {
+    r.stateSync.syncing = { ...s, phase: 'manifest', turn: s.turn + 1, flights: new Map() };
+    return giveUpWritten(r);
+  }
+  if (missing.length < checkpointParts(s.target.contentBytes)) r.mark('state-sync-resumed');
+  r.stateSync.syncing = { ...s, phase: 'fetching', missing, flights: new Map(), heardUs: r.now };
+  requestMore(r);
+}
+
+function requestMore<S>(r: Replica<S>): void {
+  for (let s = r.stateSync.syncing; s !== null && s.phase === 'fetching'; s = r.stateSync.syncing) {
+    const [part] = s.missing;
+    if (part === undefined) return loadWhenStored(r, s);
+    if (s.flights.size + s.storing >= partsInFlightMax) return;
+    requestPart(r, { ...s, missing: s.missing.slice(1) }, part);
+  }
+}
+
+/** Parts that nobody answered in time go to the next peer. */
+function requestAgain<S>(r: Replica<S>, s: Syncing<S>): void {
+  for (const [part, { sentUs }] of s.flights) {
+    const now = r.stateSync.syncing;
+    if (now === null || now.phase !== 'fetching') return;
+    if (r.now - sentUs >= partTimeouts * r.timing.repairTimeoutMs * 1000)
+      requestPart(r, { ...now, turn: now.turn + 1 }, part);
+  }
+}
+
+/** False: it is not what the manifest says, or there is no space. */
+export function onCheckpointPartStored<S>(r: Replica<S>, checksum: Checksum, part: number, stored: boolean): void {
+  const s = r.stateSync.syncing;
+  if (s === null) return onCheckpointRepairStored(r, checksum, part, stored);
+  if (s.phase !== 'fetching' || s.target?.checksum !== checksum) return;
+  const storing = s.storing - 1;
+  if (stored) r.stateSync.syncing = { ...s, storing, heardUs: r.now };
+  else r.stateSync.syncing = { ...s, storing, turn: s.turn + 1, missing: [...s.missing, part] };
+  requestMore(r);
+}
+
+function loadWhenStored<S>(r: Replica<S>, s: Syncing<S>): void {
+  if (s.flights.size > 0 || s.storing > 0 || s.target === null) return;
+  if (s.isOwn) return loadOwn(r, s.target);
+  r.stateSync.syncing = { ...s, phase: 'loading' };
+  beginLoading(r, s.target, 'sync');
+}
+
+export function onContentDamaged<S>(r: Replica<S>): void {
+  beginSync(r);
+}
+
+export function onContentLoaded<S>(r: Replica<S>, ref: CheckpointRef, content: CheckpointContent<S>): void {
+  const s = r.stateSync.syncing;
+  if (s === null || s.target?.checksum !== ref.checksum) return;
+  r.stateSync.syncing = { ...s, phase: 'ready', content };
+  installReady(r);
+}
+
+/** The superblock names the checkpoint: this replica counts again. */
+export function onSyncDurable<S>(r: Replica<S>): void {
+  const s = r.stateSync.syncing;
+  // A newer one of its own may be named together with it.
+  if (s === null || s.target === null || s.phase !== 'installing') return;
+  if (r.durable.checkpoint < s.target.header.op) return;
+  trimTo(r, Math.max(r.checkpointing.trimmed, s.target.header.op));
+  endSync(r);
+  afterCheckpointDurable(r);
+}

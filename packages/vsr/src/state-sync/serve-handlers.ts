@@ -1,0 +1,29 @@
+import { checkpointParts, type CheckpointRef, type Checksum } from '@kimberlite/base';
+import { isRecentlyServed, serveRef } from '../checkpoint/retention.ts';
+import { send } from '../core/send.ts';
+import { mayHaveDiverged } from '../divergence/state.ts';
+import type { RequestCheckpointMessage, RequestCheckpointPartMessage } from '../protocol/message.ts';
+import type { Replica } from '../replica.ts';
+
+export function onRequestCheckpoint<S>(r: Replica<S>, m: RequestCheckpointMessage): void {
+  const { damaged, stable, served } = r.checkpointing;
+  r.checkpointing.served = served.filter(isRecentlyServed(r)).map(({ ref }) => ({ ref, atUs: r.now }));
+  if (mayHaveDiverged(r)) return;
+  const offers = r.durable.checkpoints
+    .filter(({ checksum }) => !damaged.has(checksum))
+    .map((ref) => ({ ref, stable: stable !== null && isStable(ref, stable) }));
+  if (offers.length > 0) send(r, m.from, { type: 'checkpoint-offer', from: r.self, offers });
+}
+
+/** A quorum is known to have had just this one. Of an older one than the newest such, nothing is known any more. */
+const isStable = (ref: CheckpointRef, stable: { readonly op: number; readonly checksum: Checksum }): boolean =>
+  ref.header.op === stable.op && ref.checksum === stable.checksum;
+
+export function onRequestCheckpointPart<S>(r: Replica<S>, m: RequestCheckpointPartMessage): void {
+  const ref = mayHaveDiverged(r) ? null : serveRef(r, m.checksum);
+  const isPart = ref !== null && m.part <= checkpointParts(ref.contentBytes);
+  if (!isPart) {
+    return send(r, m.from, { type: 'checkpoint-part', from: r.self, checksum: m.checksum, part: m.part, bytes: null });
+  }
+  r.out.push({ type: 'read-checkpoint-part', ref, part: m.part, to: m.from });
+}

@@ -1,0 +1,80 @@
+import { unreachable } from '@kimberlite/base';
+import { isPrimary, isSettled, isVoter, primaryOf } from '../core/role.ts';
+import { send } from '../core/send.ts';
+import { jittered, setTimer } from '../core/timers.ts';
+import { announceEpoch } from '../membership/epoch-messages.ts';
+import { firstViewOf } from '../protocol/group.ts';
+import type { DoViewChangeMessage } from '../protocol/message.ts';
+import type { Replica } from '../replica.ts';
+import { armViewChangeTimer, enterView } from './enter-view.ts';
+import { finishInstall } from './install-log.ts';
+import { doViewChange, startViewMessage } from './messages.ts';
+import { beginFetching, choose } from './new-primary.ts';
+import { askAllMembers, askNonMembers } from './request-start-view.ts';
+import { voteToLeave } from './votes.ts';
+
+// From leaving a view to a new primary (section 4.2, with the repairs of PROTOCOL.md): Tables A and B.
+
+/** No progress in time: vote to go on (pitfalls 29, 59). The pause grows from view to view. */
+export function onViewChangeTimer<S>(r: Replica<S>): void {
+  if (r.status !== 'view-change') return;
+  if (r.viewChange.progressed) return armViewChangeTimer(r);
+  const { view } = r;
+  if (isPrimary(r) && r.viewChange.phase === 'collecting' && r.viewChange.dvcs.has(r.self)) {
+    choose(r, true);
+    // It forfeits, or has chosen at last.
+    if (r.view > view || isSettled(r)) return;
+  }
+  // Votes expire, so this one is repeated; entering a view sets the timer anew.
+  setTimer(r, 'view-change', jittered(r, r.timing.viewChangeMs / 2));
+  if (isVoter(r)) voteToLeave(r);
+  else askAllMembers(r);
+  askNonMembers(r);
+}
+
+/** The superblock holds what it should: say what waited for that. */
+export function onViewDurable<S>(r: Replica<S>): void {
+  if (r.status !== 'view-change' || r.durable.view !== r.view) return;
+  switch (r.viewChange.phase) {
+    case 'collecting':
+      // A slow disk has used up time in which nobody could have made progress.
+      setTimer(r, 'view-change', r.viewChange.delayMs);
+      sendDoViewChange(r);
+      return;
+    case 'installing':
+      if (r.durable.logView !== r.view) return;
+      if (isPrimary(r)) beginFetching(r);
+      else finishInstall(r);
+      return;
+    case 'fetching':
+      return;
+    default:
+      return unreachable(r.viewChange.phase);
+  }
+}
+
+export function sendDoViewChange<S>(r: Replica<S>): void {
+  if (r.status !== 'view-change' || r.viewChange.phase !== 'collecting' || r.durable.view !== r.view) return;
+  setTimer(r, 'do-view-change', jittered(r, r.timing.doViewChangeResendMs));
+  if (r.logView === firstViewOf(r.group.epoch)) announceEpoch(r);
+  if (!isVoter(r)) return;
+  const message = doViewChange(r);
+  // To itself by a direct call (pitfall 11).
+  if (isPrimary(r)) onDoViewChange(r, message);
+  else send(r, primaryOf(r, r.view), message);
+}
+
+export function onDoViewChange<S>(r: Replica<S>, m: DoViewChangeMessage): void {
+  if (m.view < r.view || r.status === 'recovering-head' || !isVoter(r) || !isVoter(r, m.from)) return;
+  if (m.view > r.view) enterView(r, m.view);
+  if (!isPrimary(r)) return;
+  if (r.status === 'normal') {
+    // Chosen already; the sender has missed start_view.
+    r.mark('late-do-view-change-answered');
+    if (m.from !== r.self) send(r, m.from, startViewMessage(r, ''));
+    return;
+  }
+  if (r.viewChange.phase !== 'collecting') return;
+  r.viewChange.dvcs.set(m.from, m);
+  if (r.durable.view === r.view && r.viewChange.dvcs.has(r.self)) choose(r);
+}

@@ -1,0 +1,56 @@
+import { assert } from '@kimberlite/base';
+import { isSettled } from '../core/role.ts';
+import { backedOff, cancelTimer, setTimer } from '../core/timers.ts';
+import { resetFailureDetector } from '../failure-detection/state.ts';
+import { abandonMemberChanges } from '../membership/system-ops.ts';
+import { resetRounds } from '../reads/state.ts';
+import { refuseQueries } from '../reads/waiting-queries.ts';
+import { stopRepair } from '../repair/fetch.ts';
+import type { Replica } from '../replica.ts';
+import { refuseQueued } from '../requests/admission.ts';
+import { flush } from '../superblock/flush.ts';
+import { suffixOf } from './messages.ts';
+import { stopAsking } from './request-start-view.ts';
+
+/** Table A, rows 1 and 2. */
+export function enterView<S>(r: Replica<S>, view: number): void {
+  assert(view > r.view, 'a view is entered once');
+  assert(r.status !== 'recovering-head', 'a replica unsure of its head takes no part in a view change');
+  // Frozen from here on, across views and restarts, until a new log view is installed (pitfall 52).
+  if (isSettled(r)) r.viewChange.suffix = suffixOf(r, r.commit);
+  else r.mark('suffix-stays-frozen');
+  leaveView(r);
+  r.view = view;
+  r.status = 'view-change';
+  r.viewChange.phase = 'collecting';
+  flush(r);
+  armViewChangeTimer(r);
+  r.viewChange.attempts++;
+}
+
+/** What belonged to the old view is of no use in the next (pitfalls 12, 13). */
+export function leaveView<S>(r: Replica<S>): void {
+  refuseQueued(r, 'view-change');
+  refuseQueries(r, 'view-change');
+  abandonMemberChanges(r);
+  r.intake.admissions.clear();
+  r.replication.acks.clear();
+  r.replication.sent.clear();
+  r.viewChange.votes.clear();
+  r.viewChange.dvcs.clear();
+  r.replication.stash.clear();
+  r.viewChange.voted = false;
+  r.intake.serving = false;
+  resetFailureDetector(r.detector);
+  resetRounds(r.reading);
+  stopAsking(r);
+  stopRepair(r);
+  for (const timer of ['heartbeat', 'heartbeat-timeout', 'do-view-change'] as const) cancelTimer(r, timer);
+}
+
+export function armViewChangeTimer<S>(r: Replica<S>): void {
+  r.viewChange.progressed = false;
+  const { viewChangeMs, viewChangeCeilingMs } = r.timing;
+  r.viewChange.delayMs = backedOff(r, viewChangeMs, viewChangeCeilingMs, r.viewChange.attempts);
+  setTimer(r, 'view-change', r.viewChange.delayMs);
+}

@@ -1,0 +1,27 @@
+import { view as toView } from '@kimberlite/base';
+import { isVoter } from '../core/role.ts';
+import { broadcast } from '../core/send.ts';
+import { sizeOf, withReplica } from '../protocol/replica-set.ts';
+import type { Replica } from '../replica.ts';
+import { enterView } from './enter-view.ts';
+
+// Votes to leave a view (section 4.2): who gave up the primary, and for how long that counts.
+
+/** "I am durably in this view and want to leave it." Said again and again until the view changes or the primary is heard. */
+export function voteToLeave<S>(r: Replica<S>): void {
+  if (r.status === 'recovering-head' || r.durable.view !== r.view || !isVoter(r)) return;
+  r.viewChange.voted = true;
+  broadcast(r, { type: 'start-view-change', from: r.self, view: toView(r.view) });
+  countVotes(r);
+}
+
+/** Live votes for this view, own included, as a set (pitfall 60). */
+export function countVotes<S>(r: Replica<S>): void {
+  let voters = r.viewChange.voted ? withReplica(0, r.self) : 0;
+  for (const [replica, vote] of r.viewChange.votes) {
+    const live = r.now - vote.receivedUs <= r.timing.voteWindowMs * 1000;
+    if (!live && vote.view === r.view) r.mark('vote-expired');
+    if (live && vote.view === r.view) voters = withReplica(voters, replica);
+  }
+  if (sizeOf(voters) >= r.quorums.viewChange) enterView(r, r.view + 1);
+}
