@@ -20,7 +20,7 @@ import { cloneSuperblockState } from './superblock/state.ts';
 import { cloneVersions } from './upgrade/state.ts';
 import { cloneViewChangeState } from './view-change/state.ts';
 
-/** An independent copy. Entries are immutable, so maps are copied one level deep; session outcomes two. */
+/** Returns an independent copy. Immutable values are shared. */
 export function cloneReplica<S>(r: Replica<S>): Replica<S> {
   assert(r.stateSync.loading === null, 'a replica that reads a checkpoint is not cloned');
   return {

@@ -43,30 +43,40 @@ import { createViewChangeState } from './view-change/state.ts';
 export interface ReplicaOptions<S> {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
-  /** With how many the cluster was founded. */
+  /** The number of replicas that the cluster was founded with. */
   readonly replicaCount: number;
   readonly hasher: Hasher;
-  /** For jitter. Different on every replica. */
+  /** Seeds timer jitter. Must differ between replicas. */
   readonly seed: number;
-  /** Different at every boot. */
+  /** Identifies this boot. Must differ between boots. */
   readonly nonce: string;
   readonly stateMachine: StateMachine<S>;
-  /** What the superblock holds. */
+  /** The state read from the superblock. */
   readonly durable: DurableState;
-  /** What the log found in its slots. */
+  /** The result of log recovery. */
   readonly recovered: RecoveredLog;
   /** For simulations, which need a table that they can fill. Must be equal on all replicas. */
   readonly sessionLimits?: SessionLimits | undefined;
+  /**
+   * Overrides for individual timeouts.
+   * @default defaultTiming
+   */
   readonly timing?: Partial<Timing>;
-  /** What it speaks. Left out: the versions of this release. */
+  /**
+   * The protocol versions that this replica supports.
+   * @default the versions of this release
+   */
   readonly versions?: VersionRange;
-  /** Left out: nobody listens. */
+  /**
+   * Receives coverage marks.
+   * @default a function that does nothing
+   */
   readonly mark?: (name: ReplicaMark) => void;
 }
 
 const ignoreMark = (): void => {};
 
-/** A replica that has just booted. Its first event is `start`. */
+/** Builds the initial state from the superblock. The `start` event then loads the log. */
 export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
   const { durable, recovered, hasher, cluster, replicaCount } = options;
   const group = durable.membership?.group ?? foundingGroup(replicaCount);
@@ -79,7 +89,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
   if (unspoken !== null) throw new Error(unspoken);
   const root = rootHeader(cluster, hasher);
   const { checkpoints, stable, checkpointInterval: interval } = durable;
-  // What the state goes on from, and what the log goes back to.
+  // Execution resumes from the newest checkpoint. The log reaches back to the oldest.
   const from = checkpoints[0]?.header ?? root;
   const base = checkpoints.at(-1)?.header ?? root;
   return {

@@ -4,7 +4,7 @@ import type { Replica } from './replica.ts';
 const compareKeys = (a: unknown, b: unknown): number =>
   typeof a === 'number' && typeof b === 'number' ? a - b : compareText(String(a), String(b));
 
-/** One text per value: maps and sets by key, objects by field name (pitfall 39). */
+/** Writes a value deterministically: maps and sets sorted by key, objects by field name. */
 function canonical(value: unknown): string {
   if (value === null || value === undefined) return 'n';
   if (typeof value === 'string') return `"${value.length}:${value}`;
@@ -24,8 +24,8 @@ function canonical(value: unknown): string {
 }
 
 /**
- * The one encoding of everything that decides what the replica does next. The state machine's state is in it by
- * its hash. Not meant to be decoded: equal bytes, equal replicas.
+ * Encodes everything that determines the replica's behaviour, with the state machine represented by its hash. The
+ * result is only for comparison within one release: equal bytes mean equal replicas.
  */
 export function encodeReplica<S>(r: Replica<S>): Uint8Array {
   const { machine, hasher, mark, out, state, last, checkpointing, ...rest } = r;
@@ -67,5 +67,5 @@ export function encodeReplica<S>(r: Replica<S>): Uint8Array {
   return concatBytes([length, text]);
 }
 
-/** A short name for the whole state. */
+/** The hash of `encodeReplica`. */
 export const hashReplica = <S>(r: Replica<S>): Checksum => r.hasher(encodeReplica(r));

@@ -2,7 +2,7 @@ import { assert, pipelineMax } from '@kimberlite/base';
 import { isNormalPrimary } from './core/role.ts';
 import type { Replica } from './replica.ts';
 
-/** Checked on every exit of `step`: cheap, and always on. The fields say the same in words. */
+/** Asserts the invariants documented on `Replica`. They are cheap, so every step checks them, also in production. */
 export function checkInvariants<S>(r: Replica<S>): void {
   const { last } = r;
   assert(r.view >= last.view, 'the view never goes back (pitfall 3)');

@@ -29,62 +29,76 @@ export interface ReplayOptions<S> {
   readonly cluster: ClusterId;
   readonly hasher: Hasher;
   readonly stateMachine: StateMachine<S>;
-  /** Ops between two checkpoints, as the superblock has it; it decides what checkpoints hold. */
+  /**
+   * Ops between checkpoints, from the superblock. It affects checkpoint content.
+   * @default checkpointIntervalOpsDefault
+   */
   readonly checkpointInterval?: number;
-  /** The protocol version before the first op, as the superblock has it. */
+  /**
+   * The protocol version before the first op, from the superblock.
+   * @default foundingVersion
+   */
   readonly foundedIn?: number;
-  /** Those that the log may have risen to. Left out: the versions of this release. */
+  /**
+   * The protocol versions that the log may use.
+   * @default the versions of this release
+   */
   readonly versions?: VersionRange;
   /** The limits that the log's replicas ran with, if not the default. */
   readonly sessionLimits?: SessionLimits;
 }
 
-/** A checkpoint that is read back, part by part. */
+/** Loads a checkpoint into a replay, part by part. */
 export interface Restoring {
-  /** The next bytes of its content. */
+  /** Decodes the next bytes of the content. */
   readonly push: (bytes: Uint8Array) => Result<void, string>;
-  /** From here the replay goes on behind the checkpoint's op. */
+  /** Installs the state. The replay continues after the checkpoint's op. */
   readonly finish: () => Result<void, string>;
 }
 
+/** The initial checkpoint of a restored cluster. */
 export interface Foundation {
-  /** Of a prepare that nobody ever made: it stands for all that happened before. */
+  /** A synthetic header that represents all earlier history. */
   readonly header: PrepareHeader;
   readonly content: () => Iterable<Uint8Array>;
-  /** Of the first state: the position behind which the cluster begins, and its hash. */
+  /** The position of the first state. The cluster's commands come after it. */
   readonly position: number;
   readonly stateHash: string;
-  /** The protocol version in force in `content`. Left out: the one that a new cluster starts with. */
+  /**
+   * The protocol version in force in `content`.
+   * @default foundingVersion
+   */
   readonly version?: number;
 }
 
-/** A log played back, op by op from the first or from a checkpoint, by the very code that executes committed ops on a running replica. */
+/** Replays a log from its first op or a checkpoint, with the same code that a running replica uses. */
 export interface Replay {
   /** The last op applied, its id (the root's before the first), and the position of the last command. */
   readonly op: () => number;
   readonly id: () => Checksum;
   readonly position: () => number;
-  /** Of the last op applied, in microseconds since 1970; 0 before the first. */
+  /** The last applied op's timestamp in microseconds since 1970, or 0 before the first op. */
   readonly timestamp: () => number;
   /** Hex; equals the state hash of every replica that has applied the same op. */
   readonly stateHash: () => string;
-  /** Begins at a checkpoint instead of the first op. Before anything is applied. */
+  /** Starts from a checkpoint. Call it before applying any op. */
   readonly restore: (ref: CheckpointRef) => Restoring;
   /** The bytes of a checkpoint at the op that was applied last. */
   readonly content: () => Iterable<Uint8Array>;
   /**
-   * What another cluster begins with that goes on from here: a checkpoint without sessions, for its clients are others.
-   * The same for every replica of it. With `old` it continues the positions of this log; with `new` it issues none that
-   * another cluster may have issued.
+   * The initial checkpoint for a new cluster that continues from this state, identical for all its replicas. It has no
+   * sessions, because the clients differ. `old` continues this log's positions. `new` avoids positions that another
+   * cluster may have issued.
    */
   readonly foundation: (cluster: ClusterId, positions: 'old' | 'new') => Foundation;
-  /** The next op. The error says why it cannot be that; nothing was applied then. */
+  /** Applies the next op. If the prepare is not a valid successor, returns an error and changes nothing. */
   readonly apply: (prepare: Prepare) => Result<void, string>;
 }
 
+/** Creates a replay positioned before the first op. */
 export function createReplay<S>(options: ReplayOptions<S>): Replay {
   const { cluster, hasher, stateMachine, checkpointInterval, foundedIn = foundingVersion } = options;
-  // Never started: no role, no timers, no peers, so nothing but the state and the sessions moves.
+  // The replica is never started, so it has no role, timers or peers. Only its replicated state changes.
   const r = createReplica({
     cluster,
     replica: replicaId(0),
@@ -94,7 +108,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     sessionLimits: options.sessionLimits,
     nonce: '0'.repeat(32),
     stateMachine,
-    // It is none of the replicas, so no fence in the log is meant for it.
+    // Use the highest incarnation, so that no fence in the log applies to the replay.
     durable: {
       ...initialDurableState(checkpointInterval),
       incarnation: Number.MAX_SAFE_INTEGER,

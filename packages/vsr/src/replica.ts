@@ -25,6 +25,7 @@ import type { SuperblockState } from './superblock/state.ts';
 import type { Versions } from './upgrade/state.ts';
 import type { ViewChangeState } from './view-change/state.ts';
 
+/** One replica's complete state. `step` mutates it. docs/internals/protocol.md defines the terms and rules. */
 export interface Replica<S> {
   // Configuration. Never changes.
   readonly cluster: ClusterId;
@@ -33,37 +34,42 @@ export interface Replica<S> {
   readonly machine: StateMachine<S>;
   readonly timing: Timing;
   readonly root: PrepareHeader;
-  /** Drawn at this boot; an answer to an earlier boot's question does not carry it. */
+  /** Identifies this boot, to distinguish answers to requests from earlier boots. */
   readonly nonce: string;
-  /** Hears which of the branches in coverage.ts are taken. No part of the state. */
+  /** Receives the marks of protocol/coverage.ts. It does not affect behaviour. */
   readonly mark: (name: ReplicaMark) => void;
 
   // The protocol variables that all sub-protocols share.
   /**
-   * normal: the log is that of `view`, both durable. view-change: `view` was joined, its log not yet installed.
-   * recovering-head: after a boot, unsure of the own head: no ack, vote, do_view_change or confirmation.
+   * `normal`: the log of `view` is installed and durable. `view-change`: `view` was entered and has not started here.
+   * `recovering-head`: the head is uncertain after a boot, so the replica sends no ack, vote, do_view_change or read
+   * confirmation.
    */
   status: 'normal' | 'view-change' | 'recovering-head';
-  /** Never goes back. `durable.view <= view`. */
+  /** The current view. Never decreases, and `durable.view <= view`. */
   view: number;
-  /** `logView <= view`; equal in status normal. Never goes back. */
+  /** The latest view whose log was installed. Never decreases, is at most `view`, and equals it in normal status. */
   logView: number;
-  /** Highest op of the log. `commit <= head <= commit + P`. Shrinks only when a new log view is installed. */
+  /**
+   * The highest op in the log. `commit <= head <= commit + P`, where P is `pipelineMax`. It decreases only when a log
+   * is installed.
+   */
   head: number;
-  /** Highest op known committed. Never goes back. */
+  /** The highest op known to be committed. Never decreases. */
   commit: number;
   /** Highest op the state machine has executed. `applied <= commit`. */
   applied: number;
-  /** Op of the newest checkpoint. Never goes back. */
+  /** The op of the newest checkpoint. Never decreases. */
   checkpoint: number;
-  /** Who the cluster is, in the epoch of `view`. */
+  /** The members in the epoch of `view`. */
   group: Group;
-  /** The op that made the group, the last of the epoch before. Null: founded. */
+  /** The last op of the previous epoch, which created `group`. Null for the founding group. */
   boundary: PrepareHeader | null;
-  /** Of the group. */
+  /** The quorum sizes of `group`. */
   quorums: Quorums;
-  /** What the superblock holds for certain. */
+  /** The content of the last completed superblock write. */
   durable: DurableState;
+  /** The state machine's state at the applied op. */
   state: S;
 
   // State owned by one sub-protocol, defined in the state.ts of its folder.
@@ -86,16 +92,16 @@ export interface Replica<S> {
   readonly checkpointing: Checkpointing<S>;
   readonly members: Members;
   readonly versions: Versions;
-  /** What all say of their states, and whether this one is still believed. */
   divergence: Divergence;
 
   // Bookkeeping of `step`.
+  /** The monotonic clock at the start of this step, in microseconds. */
   now: number;
   /** Timers that are armed only while there is something to do. */
   armed: Set<string>;
   random: RandomState;
   /** Effects of the step that is running. */
   out: Effect[];
-  /** The numbers that never go back, as they were when the last step ended. */
+  /** The monotonic counters at the end of the previous step, for the invariant check. */
   last: { view: number; logView: number; commit: number; checkpoint: number };
 }

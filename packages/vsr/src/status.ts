@@ -16,36 +16,40 @@ export interface ReplicaStatus {
   readonly checkpoint: number;
   /** Position of the last command applied. */
   readonly position: number;
-  /** Hex, of the state at `stateHashOp`: the applied op, or 0 until a checkpoint has been read. */
+  /** The hex hash of the state at `stateHashOp`, which is the applied op, or 0 while a checkpoint is loading. */
   readonly stateHash: string;
   readonly stateHashOp: number;
-  /** The protocol version in force, as far as this replica knows, and the newest that its release speaks. */
+  /** The newest protocol version that this replica knows to be in force. */
   readonly versionInForce: number;
+  /** The newest protocol version that this release supports. */
   readonly versionNewest: number;
-  /** The state machine goes on with something whenever no client wants anything. */
+  /** The state machine has background work, which runs while the primary is idle. */
   readonly hasUnfinishedWork: boolean;
-  /** Microseconds; null without agreement. */
+  /** The local wall clock minus the agreed time, in microseconds. Null without clock agreement. */
   readonly clockOffsetUs: number | null;
-  /** Null while this replica's state is believed. */
+  /** Null while the replica's state is trusted. */
   readonly divergence: DivergenceStatus | null;
 }
 
-/** Why a replica is quarantined, and how far it has come with making its state anew. */
+/** Why a replica is quarantined, and the progress of its rebuild. */
 export interface DivergenceStatus {
-  /** no-majority: it stands still, for nobody can say who is right. restart: it had diverged before it booted. */
+  /**
+   * `no-majority`: no majority agrees on a state, so the replica has stopped serving. `restart`: it diverged before
+   * this boot.
+   */
   readonly cause: QuarantineCause | 'no-majority';
-  /** Where it differs, or what was applied when the damage was found. */
+  /** The op at which the state differs, or the applied op when corruption was found. */
   readonly op: number;
-  /** The own hash there; what is damaged; or empty. */
+  /** The local hash at `op`, a description of the corrupt data, or empty. */
   readonly own: string;
-  /** What a majority has there; empty where nobody was asked. */
+  /** The majority's hash at `op`. Empty if there is none to compare with. */
   readonly majority: string;
   /**
-   * standing-still: nobody can say who is right. diverged-again: the state came out the same when it was made anew.
-   * Nothing can be done about these two without an operator.
+   * Two values need an operator. `standing-still`: no majority agrees on a state. `diverged-again`: the rebuilt state
+   * diverged identically.
    */
   readonly progress: 'standing-still' | 'diverged-again' | 'fetching-checkpoint' | 'reading-checkpoint' | 'replaying';
-  /** Applied when it diverged: it is normal again there. */
+  /** The quarantine ends when this op has been applied again. */
   readonly untilOp: number;
 }
 
@@ -66,7 +70,10 @@ function divergenceStatus<S>(r: Replica<S>): DivergenceStatus | null {
   return { cause: 'no-majority', op, own, majority: '', progress: 'standing-still', untilOp: r.applied };
 }
 
-/** What `status` prints. `quarantined`: whatever else it is, its state is not believed. `recovering`: normal, but still replaying what its log held at the boot. */
+/**
+ * Summarizes the replica for `kimberlite status`. `quarantined` overrides any other status. `recovering` means normal,
+ * but still loading a state or replaying the log.
+ */
 export function replicaStatus<S>(r: Replica<S>): ReplicaStatus {
   const behind = !r.execution.stateLoaded || r.stateSync.syncing !== null || r.applied < r.execution.replayUntil;
   const replaying = r.status === 'normal' && behind;
@@ -82,9 +89,9 @@ export function replicaStatus<S>(r: Replica<S>): ReplicaStatus {
     checkpoint: r.durable.checkpoint,
     position: r.machine.position(r.state),
     stateHash: r.machine.stateHash(r.state),
-    // While its checkpoint is read the state is still the first one.
+    // After a boot, `state` is the initial state until the checkpoint is loaded.
     stateHashOp: r.execution.stateLoaded ? r.applied : 0,
-    // After a boot the superblock knows before the log has been replayed.
+    // During replay, the superblock can be ahead of the applied log.
     versionInForce: Math.max(r.versions.inForce, r.durable.versionInForce),
     versionNewest: r.versions.range.newest,
     hasUnfinishedWork: (r.machine.unfinished?.(r.state) ?? null) !== null,

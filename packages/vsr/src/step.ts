@@ -52,9 +52,9 @@ import { onRequestStartView, onRequestStartViewTimer, onStartView } from './view
 import { onStartViewChange } from './view-change/vote-handlers.ts';
 
 /**
- * One replica's reaction to one event: mutates `replica` and returns what the host has to do. Deterministic: the
- * event, the clock reading and the replica decide everything. Throws only when an invariant is broken, or when a
- * replica without peers finds damage; the replica must not be used after that.
+ * Handles one event: mutates `replica` and returns the effects for the host. The result depends only on the arguments.
+ * Throws on a broken invariant, irreparable damage, an unsupported protocol version, or if the replica was replaced.
+ * The replica must not be used after a throw.
  */
 export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading): Effect[] {
   if (replica.shutdown.stopped) return [];

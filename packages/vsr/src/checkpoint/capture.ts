@@ -5,14 +5,15 @@ import { copySessions } from '../sessions/state.ts';
 import { encodeContent } from './content.ts';
 import { dueMax } from './state.ts';
 
-/** After an op was applied: a checkpoint at fixed distances, and where the state machine asked for one. */
+/** Captures a checkpoint after an applied op if a regular one is due or the op requested an extra one. */
 export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extra: boolean): void {
   const c = r.checkpointing;
   const bytes = c.schedule.bytes + header.bodyLengthBytes;
   const due = header.op - c.schedule.op >= c.interval || bytes >= checkpointIntervalBytes;
   c.schedule = due ? { op: header.op, bytes: 0 } : { op: c.schedule.op, bytes };
   if (due) c.passedSinceStable += 1;
-  // One that comes past what others have long since, as a new primary may, waits for nobody.
+  // A checkpoint that a quorum has already passed must not block prepares. A new primary can meet one while catching
+  // up.
   if (due && header.op > c.coveredTo) c.due = [...c.due, header.op].slice(-dueMax);
   if (due || extra) captureCheckpoint(r, header);
 }
@@ -20,7 +21,7 @@ export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extr
 function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
   const c = r.checkpointing;
   const [newest] = c.refs;
-  // Passed again while the log is replayed: written again only if what is there is damaged.
+  // During replay, rewrite an existing checkpoint only if it is damaged.
   if (newest !== undefined && header.op <= newest.header.op && !isDamagedAt(r, header.op)) return;
   if (c.waiting !== null) r.mark('checkpoint-overtaken');
   const { living, applied: membership } = r.members;
@@ -43,7 +44,7 @@ export function writeNext<S>(r: Replica<S>): void {
   r.out.push({ type: 'write-checkpoint', header, content: encodeContent(content, r.machine) });
 }
 
-/** The state was wrong, and so is everything that has been captured of it and is not on the disk yet. */
+/** Discards all unfinished checkpoints, because they were captured from a diverged state. */
 export function discardWriting<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   c.waiting = null;

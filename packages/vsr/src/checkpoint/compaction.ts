@@ -3,11 +3,14 @@ import { checkpointsKept } from '../protocol/durable-codec.ts';
 import type { Replica } from '../replica.ts';
 import { setRefs, trimTo } from './retention.ts';
 
-// Compaction: with a checkpoint that a quorum has, the one before it and the log up to it are only a second way to what is
-// there already. They are let go of at once where the state machine says so, instead of with the next checkpoint. Applied
-// again after a boot it finds nothing to do, or does what was left undone.
+// Once a quorum has a checkpoint, the previous checkpoint and the log up to the new one are redundant. Compaction
+// deletes them when the state machine asks, without waiting for the next checkpoint. Replaying the request after a boot
+// does nothing, or finishes the interrupted work.
 
-/** After an op, and after a checkpoint. One that is captured already is waited for: whoever asks for a checkpoint and a compaction means that one. */
+/**
+ * Starts a requested compaction if possible. It waits for a checkpoint that is already captured, because an operator
+ * who requests both means that checkpoint.
+ */
 export function considerCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   if (c.compaction !== 'wanted') return;
@@ -18,19 +21,19 @@ export function considerCompaction<S>(r: Replica<S>): void {
     c.compaction = 'none';
     return;
   }
-  // Nobody else could give it back.
+  // Keep the redundant copy unless a peer could replace the newest checkpoint.
   if (isSoleVoter(r) || c.damaged.size > 0 || r.durable.stable?.checksum !== newest.checksum) return;
   c.compaction = 'naming';
   if (c.refs.length > 1) setRefs(r, [newest]);
   else finishCompaction(r);
 }
 
-/** After each write of the superblock: what it no longer names may go. */
+/** Trims the log once the superblock no longer names the older checkpoint. */
 export function finishCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   if (c.compaction !== 'naming') return;
   const [newest] = c.refs;
-  // The next checkpoint is here already, and lets the log go just as far.
+  // A newer checkpoint already exists and trims the log just as far.
   if (newest === undefined || c.refs.length === checkpointsKept) {
     c.compaction = 'none';
     return;

@@ -21,44 +21,44 @@ import { seal, sealedOutcome } from '../sessions/seals.ts';
 import type { SessionEntry } from '../sessions/state.ts';
 import { sizeOfOutcome } from '../sessions/table.ts';
 
-// What a checkpoint holds: what every replica derives from the log alike, as one stream of canonical bytes.
+// A checkpoint holds everything that replicas derive from the log, as one stream of canonical bytes.
 // Little-endian: form u32 · schedule (op u64, bytes u64) · living: six times u32 ·
-// membership length u32 (0: the founding group), membership as in group.ts · sessions u32, then by client
+// membership length u32 (0: the founding group), membership as in protocol/group.ts · sessions u32, then by client
 //   client 16 · session u64 · floor u64 · last op u64 · executed u64 · outcomes u32, then by request number
 //     number u64 · checksum 16 · op u64 · timestamp u64 · length u32 · body;
 // then the state machine's own bytes to the end.
 //
-// In form 3 the version in force, u32, stands behind the form: it is written where that version has the feature, so
-// that nodes of different releases make the same bytes.
+// In form 3 the version in force, u32, follows the form. It is written only once that version has the feature, so
+// that nodes of different releases produce the same bytes.
 
-/** Where the next regular checkpoint falls: counted from the last one, so that an extra one does not move it. */
+/** Progress towards the next regular checkpoint. Extra checkpoints do not change it. */
 export interface CheckpointSchedule {
   /** Op of the last regular checkpoint; 0 for none. */
   readonly op: number;
-  /** Bytes of the bodies applied since. */
+  /** Bytes of prepare bodies applied since that op. */
   readonly bytes: number;
 }
 
-/** All that a checkpoint is made of. Immutable. */
+/** The decoded content of a checkpoint. Immutable. */
 export interface CheckpointContent<S> {
   readonly state: S;
   readonly sessions: ReadonlyMap<ClientId, SessionEntry>;
   readonly schedule: CheckpointSchedule;
-  /** By replica, of as many as a cluster may have: the lowest incarnation that may speak. */
+  /** The lowest accepted incarnation for each possible replica id. */
   readonly living: readonly number[];
-  /** The group, as the log up to here says. Null: as founded. */
+  /** The membership at the checkpoint's op. Null for the founding group. */
   readonly membership: Membership | null;
-  /** The protocol version in force, as the log up to here says. */
+  /** The protocol version in force at the checkpoint's op. */
   readonly inForce: number;
 }
 
-/** 1 had no membership, 2 no version: that was the first one. */
+/** Readable formats. Form 1 has no membership. Forms 1 and 2 have no version field and imply version 1. */
 const forms: readonly number[] = [1, 2, 3];
 const headBytes = 4 + 8 + 8 + replicasMax * 4;
 const membershipBytesMax = 4096;
 const sessionBytes = 16 + 8 * 4 + 4;
 const outcomeHeadBytes = 8 + 16 + 8 + 8 + 4;
-/** Pieces are gathered to about this size. */
+/** Small pieces are concatenated to about this size. */
 const pieceBytes = 65_536;
 
 function* sessionPieces(sessions: ReadonlyMap<ClientId, SessionEntry>): Generator<Uint8Array> {
@@ -90,7 +90,7 @@ function* gathered(pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
   if (bytes > 0) yield concatBytes(waiting);
 }
 
-/** The bytes of a checkpoint, drawn lazily: equal contents give equal bytes. */
+/** Encodes a checkpoint lazily. Equal contents produce equal bytes. */
 export function* encodeContent<S>(content: CheckpointContent<S>, machine: StateMachine<S>): Generator<Uint8Array> {
   const { schedule, sessions, state, living, inForce } = content;
   const saysVersion = isInForce('version-in-checkpoints', inForce);
@@ -109,11 +109,11 @@ export function* encodeContent<S>(content: CheckpointContent<S>, machine: StateM
 interface SessionRead {
   readonly client: ClientId;
   readonly entry: SessionEntry;
-  /** Outcomes still to come. */
+  /** Outcomes that remain to be decoded. */
   left: number;
 }
 
-/** Gives a content back, from pieces of any size. Total. */
+/** Decodes checkpoint content from pieces of any size. Invalid input returns an error and never throws. */
 export class ContentDecoder<S> {
   private readonly states: StateDecoder<S>;
   private rest: Uint8Array = new Uint8Array(0);
@@ -129,7 +129,7 @@ export class ContentDecoder<S> {
     this.states = machine.decoder();
   }
 
-  /** `given`: see `StateDecoder`. */
+  /** Decodes the next piece. `given` transfers ownership of it, as in `StateDecoder`. */
   push(piece: Uint8Array, given = false): Result<void, string> {
     if (this.isPastSessions) return this.states.push(piece, given);
     this.rest = this.rest.length === 0 ? piece : concatBytes([this.rest, piece]);
@@ -163,7 +163,7 @@ export class ContentDecoder<S> {
     return this.schedule !== null && this.sessionsLeft === 0 && this.current === null;
   }
 
-  /** One head, session or outcome off `rest`; bytes taken, 0 when it is not all here. */
+  /** Decodes one head, session or outcome from `rest`. Returns the bytes consumed, or 0 if the item is incomplete. */
   private takeOne(): Result<number, string> {
     const reader = new FixedReader(this.rest);
     const read =
@@ -235,7 +235,7 @@ export class ContentDecoder<S> {
     return null;
   }
 
-  /** Marks the reader as short: the rest comes with the next piece. */
+  /** Marks the reader as exhausted, so that decoding resumes with the next piece. */
   private wait(reader: FixedReader): null {
     reader.raw(reader.remaining + 1);
     return null;

@@ -9,7 +9,7 @@ import { keepWritten, setRefs, trimLog } from './retention.ts';
 import { isVouchedFor, recordCheckpoint } from './stability.ts';
 import { type Capture, reportedMark } from './state.ts';
 
-/** It is on stable storage; null: there was no space for it. */
+/** Handles a finished checkpoint write. `ref` is null if the disk was full. */
 export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: CheckpointRef | null): void {
   const c = r.checkpointing;
   const capture = c.writing;
@@ -29,7 +29,7 @@ export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: Checkpoin
   writeNext(r);
 }
 
-/** Tried again after a while, or a newer one in its place: the primary may be waiting for just this one. */
+/** Retries later with this capture or a newer one. It cannot be dropped, because the primary may be waiting for it. */
 function waitForSpace<S>(r: Replica<S>, capture: Capture<S>): void {
   r.mark('checkpoint-without-space');
   r.checkpointing.waiting ??= capture;
@@ -41,7 +41,7 @@ export function onCheckpointTimer<S>(r: Replica<S>): void {
   writeNext(r);
 }
 
-/** Not above the newest there is: written again, or overtaken by one that came from a peer. */
+/** Whether the checkpoint is a rewrite, or was overtaken by one fetched from a peer. */
 const isKnown = <S>(r: Replica<S>, ref: CheckpointRef): boolean =>
   ref.header.op <= (r.checkpointing.refs[0]?.header.op ?? 0);
 
@@ -50,7 +50,8 @@ function keepRewritten<S>(r: Replica<S>, ref: CheckpointRef): void {
   const same = c.refs.find(({ header }) => header.op === ref.header.op);
   if (same === undefined) return trimLog(r, true);
   if (same.checksum !== ref.checksum) {
-    // One of the two is of a wrong state; which one, those who have the same know. Alone it is the one that cannot be read.
+    // One of the two comes from a diverged state, and the peers' checksums show which. A sole voter assumes that it is
+    // the unreadable one.
     if (isVouchedFor(r, same) && !isSoleVoter(r)) return quarantineForCheckpoint(r, ref, same.checksum);
     r.mark('diverged-checkpoint-replaced');
     return setRefs(

@@ -5,9 +5,9 @@ import type { Replica } from '../replica.ts';
 import { flush } from '../superblock/flush.ts';
 import { lowestKept, markOfRef, setStable } from './state.ts';
 
-// Checkpoints: when one is due, what is kept of them, and how far the log may be let go of.
+// Decides which checkpoints are kept and how far the log is trimmed.
 
-/** A peer that asks for no part for so long has given up, or has all of them. */
+/** A peer that requests no part for this long has finished or abandoned its fetch. */
 const servedUs = 10_000_000;
 const servedMax = 2;
 
@@ -16,7 +16,7 @@ export const isRecentlyServed =
   ({ atUs }: { readonly atUs: number }): boolean =>
     r.now - atUs < servedUs;
 
-/** A checkpoint that a peer may fetch: one that the superblock names, or named when the peer began. */
+/** Finds and pins a checkpoint for a peer. The superblock must name it, or have named it when the fetch began. */
 export function serveRef<S>(r: Replica<S>, checksum: string): CheckpointRef | null {
   const c = r.checkpointing;
   const named = r.durable.checkpoints.find((ref) => ref.checksum === checksum);
@@ -26,7 +26,10 @@ export function serveRef<S>(r: Replica<S>, checksum: string): CheckpointRef | nu
   return ref;
 }
 
-/** On a full disk the op of it may never become durable, and it takes the room of the one that would end that. */
+/**
+ * Deletes a checkpoint that waits for its op on a full disk. The op may never become durable, and the file occupies the
+ * space needed to fetch a newer checkpoint.
+ */
 export function giveUpWritten<S>(r: Replica<S>): void {
   if (!r.wal.diskFull || r.checkpointing.written === null) return;
   r.checkpointing.written = null;
@@ -34,8 +37,8 @@ export function giveUpWritten<S>(r: Replica<S>): void {
 }
 
 /**
- * Once its op is durable in the own log, which a commit does not need. Beside it stays the one that a quorum has alike, until
- * it has a newer one alike: should states come to differ, that is what everybody can go back to.
+ * Keeps the written checkpoint once its op is durable in the local log, which a commit alone does not imply. The stable
+ * checkpoint stays until a newer one is stable, because replicas return to it if their states diverge.
  */
 export function keepWritten<S>(r: Replica<S>): void {
   const c = r.checkpointing;
@@ -47,7 +50,7 @@ export function keepWritten<S>(r: Replica<S>): void {
   setRefs(r, older === undefined || older.header.op < c.rotten ? [ref] : [ref, older]);
 }
 
-/** The superblock names them before anything that they replace is let go of. */
+/** Sets the kept checkpoints. The superblock names them before anything that they replace is deleted. */
 export function setRefs<S>(r: Replica<S>, refs: readonly CheckpointRef[]): void {
   const c = r.checkpointing;
   const [newest] = refs;
@@ -60,8 +63,8 @@ export function setRefs<S>(r: Replica<S>, refs: readonly CheckpointRef[]): void 
 }
 
 /**
- * It was fetched from peers, and takes the place of all that were here. The same write says that a quorum has it: the log begins
- * there from now on, and must not be taken for a longer one after a restart.
+ * Replaces all local checkpoints with a fetched one. The same write records that it is stable, because the log now
+ * starts there and must not appear longer after a restart.
  */
 export function setFetched<S>(r: Replica<S>, ref: CheckpointRef, isVouched: boolean): void {
   const c = r.checkpointing;
@@ -70,13 +73,16 @@ export function setFetched<S>(r: Replica<S>, ref: CheckpointRef, isVouched: bool
   setRefs(r, [ref]);
 }
 
-/** Checkpoints that the superblock names, or will once the write that is under way has ended. */
+/** Checkpoints that the superblock names, or will name after the write in flight. */
 const namedBySuperblock = <S>(r: Replica<S>): readonly CheckpointRef[] => [
   ...r.durable.checkpoints,
   ...(r.superblock.flushing?.state.checkpoints ?? []),
 ];
 
-/** Of what is gone. One that was replaced is not: until the superblock says so, it would be reported and offered again. */
+/**
+ * Clears the damage marks of deleted checkpoints. A replaced checkpoint keeps its mark while the superblock names it,
+ * or it would be reported and offered again.
+ */
 export function forgetDamaged<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   const named = [...c.refs, ...namedBySuperblock(r)];
@@ -84,12 +90,12 @@ export function forgetDamaged<S>(r: Replica<S>): void {
   if (damaged.length < c.damaged.size) c.damaged = new Set(damaged);
 }
 
-/** Lets go of what the superblock no longer names, and of the log below. */
+/** Deletes checkpoints that the superblock no longer names, and the log below those it does. */
 export function trimLog<S>(r: Replica<S>, files: boolean): void {
   const c = r.checkpointing;
-  // A second checkpoint first: with one alone, damage to it would need a peer.
+  // Trim only with two checkpoints. With one, recovering from damage to it would need a peer.
   const kept = r.durable.checkpoints.length < checkpointsKept ? 0 : lowestKept(r.durable.checkpoints, r.durable.stable);
-  // Extra ones must not leave others, who are a little behind, without a log to catch up from.
+  // Stop at the last regular checkpoint, so that extra ones do not remove ops that slightly lagging peers need.
   const low = Math.min(kept, c.schedule.op);
   if (low <= c.trimmed && !files) return;
   trimTo(r, Math.max(low, c.trimmed));
@@ -103,7 +109,7 @@ export function trimTo<S>(r: Replica<S>, op: number): void {
   r.out.push({ type: 'trim-log', op: toOp(op + 1), keep: wantedRefs(r) });
 }
 
-/** Whatever the superblock names, is about to name, a peer is sending, or is being sent to one. Kept by its op. */
+/** Checkpoints that the superblock names or is about to name, and those in transfer. The log retains them by op. */
 function wantedRefs<S>(r: Replica<S>): readonly CheckpointRef[] {
   const { refs, written, writing, served } = r.checkpointing;
   const target = r.stateSync.syncing?.target ?? null;
@@ -112,7 +118,7 @@ function wantedRefs<S>(r: Replica<S>): readonly CheckpointRef[] {
   for (const ref of [...namedBySuperblock(r), ...refs, ...recent, written, target]) {
     if (ref !== null) wanted.set(ref.checksum, ref);
   }
-  // It may have its name already, and this replica has not been told.
+  // The file may already have its final name although the completion event has not arrived.
   if (writing !== null) wanted.set('', { header: writing.header, contentBytes: 0, checksum: writing.header.id });
   return [...wanted.values()];
 }

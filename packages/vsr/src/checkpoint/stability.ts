@@ -9,19 +9,23 @@ import { considerCompaction } from './compaction.ts';
 import { trimLog } from './retention.ts';
 import { forgetDue, reportedMark, setStable } from './state.ts';
 
-/** So many regular checkpoints may pass while the log reaches back to the one that a quorum had. */
+// A checkpoint is stable once a replication quorum reports it with the same checksum.
+
+/** How many regular checkpoints may pass while the log is retained back to an older stable one. */
 const passedMax = 4;
-/** Marks kept of each replica: it may have moved on to the next while another still has the last. */
+/**
+ * Reports kept per replica. One replica may report the next checkpoint while another still reports the previous one.
+ */
 const marksKept = 2;
 
-/** What the superblock names now counts: a newer checkpoint, or that a quorum has one. */
+/** Acts on a new or newly stable checkpoint once the superblock records it. */
 export function afterCheckpointDurable<S>(r: Replica<S>): void {
   recordCheckpoint(r, r.self, reportedMark(r));
   trimLog(r, false);
   considerCompaction(r);
 }
 
-/** What a replica says of its newest durable checkpoint. */
+/** Records a replica's report of its newest durable checkpoint. */
 export function recordCheckpoint<S>(r: Replica<S>, from: number, mark: CheckpointMark | null): void {
   const c = r.checkpointing;
   const before = c.reported[from];
@@ -32,10 +36,10 @@ export function recordCheckpoint<S>(r: Replica<S>, from: number, mark: Checkpoin
   considerStable(r);
 }
 
-/** The primary hears everybody, and tells the others what it found out. */
+/** Checks for a newly stable checkpoint. The primary receives all reports and announces the result in heartbeats. */
 export const considerStable = <S>(r: Replica<S>): void => noteStable(r, stableMark(r));
 
-/** The newest checkpoint that a replication quorum reports alike. */
+/** The newest checkpoint that a replication quorum reports with the same checksum. */
 function stableMark<S>(r: Replica<S>): CheckpointMark | null {
   let best: CheckpointMark | null = null;
   for (const marks of r.checkpointing.reported) {
@@ -59,18 +63,19 @@ export function noteStable<S>(r: Replica<S>, mark: CheckpointMark | null): void 
   const c = r.checkpointing;
   if (mark === null || mark.op <= (c.stable?.op ?? 0)) return;
   const isHere = (known: CheckpointMark | null) => c.refs.some(({ checksum }) => checksum === known?.checksum);
-  // After a boot nothing else vouches for the one that is here: it counts until the new one is here as well. Not for ever:
-  // a slow disk always ends one that the others have replaced long since, and the log would never be let go of.
+  // Keep the old stable mark until the new checkpoint exists locally, because after a boot nothing else confirms the
+  // local one. Limit the wait: a slow disk may always finish checkpoints that its peers have replaced, and its log
+  // would never be trimmed.
   if (isHere(c.stable) && !isHere(mark) && c.passedSinceStable <= passedMax) forgetDue(c, mark);
   else {
     setStable(c, mark);
-    // Durable before anything is let go of for its sake: after a restart the log must not be taken for a longer one.
+    // Persist the mark before trimming, so that the log does not appear longer after a restart.
     flush(r);
   }
   startPrepares(r);
 }
 
-/** Another replica has the same checkpoint, or had it when a quorum did. */
+/** Whether the checkpoint is the stable one, or a replication quorum including this replica reports its checksum. */
 export function isVouchedFor<S>(r: Replica<S>, ref: CheckpointRef): boolean {
   const { stable, reported } = r.checkpointing;
   if (stable?.checksum === ref.checksum) return true;

@@ -3,7 +3,7 @@ import type { CheckpointMark } from '../protocol/durable-state.ts';
 import type { Replica } from '../replica.ts';
 import type { CheckpointContent, CheckpointSchedule } from './content.ts';
 
-/** A state kept to be written: the immutable state, and a copy of the sessions. */
+/** A checkpoint waiting to be written: the immutable state and a copy of the sessions. */
 export interface Capture<S> extends CheckpointContent<S> {
   readonly header: PrepareHeader;
 }
@@ -12,39 +12,43 @@ export interface Checkpointing<S> {
   /** Ops between two regular checkpoints. Never changes. */
   readonly interval: number;
   schedule: CheckpointSchedule;
-  /** Regular checkpoints that were passed here and are not known stable, ascending. At most `dueMax`. */
+  /** Ops of applied regular checkpoints that are not known to be stable, ascending. At most `dueMax`. */
   due: readonly number[];
-  /** Waits for the one that is being written; a newer one takes its place. */
+  /** The next capture to write. A newer capture replaces it. */
   waiting: Capture<S> | null;
   writing: Capture<S> | null;
-  /** What is being written is of a state that turned out to be wrong: it is of no use. */
+  /** The write in flight comes from a diverged state, so its result will be deleted. */
   isDiscarded: boolean;
-  /** Written, and waits for its op to be durable in the own log too: a log never ends below what the superblock names. */
+  /**
+   * A written checkpoint whose op is not yet durable locally. It waits, because the log must never end below a
+   * checkpoint that the superblock names.
+   */
   written: CheckpointRef | null;
-  /** On stable storage, newest first; in the superblock, or about to be. At most `checkpointsKept`. */
+  /** Durable checkpoints that the superblock names or is about to name, newest first. At most `checkpointsKept`. */
   refs: readonly CheckpointRef[];
-  /** Checksums of those of `refs`, or of the superblock, that could not be read or are of a wrong state. */
+  /** Checksums of kept checkpoints that are unreadable or may come from a diverged state. */
   damaged: ReadonlySet<string>;
+  /** The newest checkpoint recorded as shared by a replication quorum. */
   stable: CheckpointMark | null;
-  /** Highest op of a checkpoint that a quorum is known to have: of `stable`, or of one that is still to take its place. */
+  /** The highest checkpoint op that a quorum is known to have. It can be ahead of `stable`. */
   coveredTo: number;
-  /** Regular checkpoints that were passed here since `stable` became what it is. */
+  /** Regular checkpoints passed since `stable` last changed. */
   passedSinceStable: number;
-  /** wanted: asked for, and waits for a checkpoint that a quorum has. naming: the superblock is to name that one alone. */
+  /** `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that checkpoint. */
   compaction: 'none' | 'wanted' | 'naming';
-  /** By replica, the newest first: what it said last of its checkpoints. */
+  /** Each replica's latest checkpoint reports, newest first. */
   reported: readonly (readonly CheckpointMark[])[];
-  /** What peers fetch just now: it stays until they are done with it, or go on with a newer one. */
+  /** Checkpoints that peers are fetching. They are kept until the peers finish or move to a newer one. */
   served: readonly { readonly ref: CheckpointRef; readonly atUs: number }[];
-  /** This replica's log begins behind this op; what lies below may be gone from the disk. */
+  /** The local log starts after this op. Earlier ops may be deleted. */
   trimmed: number;
-  /** The same of the primary's, as it said last. */
+  /** The primary's `trimmed`, from its last heartbeat. */
   primaryTrimmed: number;
-  /** Highest op that has rotted in the log of a replica alone: from a checkpoint below it there is no way on. 0: none. */
+  /** The highest corrupt op of a replica without peers, or 0. Checkpoints below it cannot be used for recovery. */
   rotten: number;
 }
 
-/** A primary prepares nothing beyond so many regular checkpoints that no quorum has yet: bounds every log. */
+/** The primary stops preparing when this many regular checkpoints lack a quorum. This bounds every log. */
 export const dueMax = 2;
 
 export function createCheckpointing<S>(options: {
@@ -71,7 +75,7 @@ export function createCheckpointing<S>(options: {
     compaction: 'none',
     served: [],
     reported: Array.from({ length: replicasMax }, () => []),
-    // What no quorum was known to have when it was fetched says nothing of where the log begins.
+    // A checkpoint fetched without a known quorum does not show where the log starts, so also use `missingTo`.
     trimmed: isWhole ? 0 : Math.max(lowestKept(refs, stable), missingTo),
     primaryTrimmed: 0,
     rotten: 0,
@@ -82,7 +86,7 @@ export const cloneCheckpointing = <S>(checkpointing: Checkpointing<S>): Checkpoi
 
 export const markOfRef = (ref: CheckpointRef): CheckpointMark => ({ op: ref.header.op, checksum: ref.checksum });
 
-/** What this replica says of its newest checkpoint: nothing while it cannot read it, or fetches another. */
+/** The checkpoint to report to the primary. Null if it is damaged, or during state sync or quarantine. */
 export const reportedMark = <S>(r: Replica<S>): CheckpointMark | null => {
   const mark = ownMark(r);
   const counts = mark !== null && r.stateSync.syncing === null && !r.checkpointing.damaged.has(mark.checksum);
@@ -95,7 +99,7 @@ export const ownMark = <S>(r: Replica<S>): CheckpointMark | null => {
   return newest === undefined ? null : markOfRef(newest);
 };
 
-/** It was fenced off: what it had, nobody has any more. */
+/** Removes a replica from checkpoint quorums, because its copies no longer count. */
 export function forgetReported<S>(r: Replica<S>, replica: number): void {
   const c = r.checkpointing;
   c.reported = c.reported.map((marks, i) => (i === replica ? [] : marks));
@@ -107,19 +111,19 @@ export function setStable<S>(c: Checkpointing<S>, mark: CheckpointMark): void {
   forgetDue(c, mark);
 }
 
-/** A quorum has that one. */
+/** Records that a quorum has this checkpoint, so earlier ones no longer block prepares. */
 export function forgetDue<S>(c: Checkpointing<S>, { op }: CheckpointMark): void {
   c.coveredTo = Math.max(c.coveredTo, op);
   c.due = c.due.filter((due) => due > op);
 }
 
-/** How far back a log has to reach: to the oldest checkpoint kept, and above what no quorum's checkpoint covers. */
+/** The log must reach back to both the oldest kept checkpoint and the stable one. */
 export function lowestKept(refs: readonly CheckpointRef[], stable: CheckpointMark | null): number {
   const oldest = refs.at(-1)?.header.op ?? 0;
   return Math.min(oldest, stable?.op ?? 0);
 }
 
-/** Too many regular checkpoints have no quorum yet: the logs would grow beyond their bound. */
+/** Whether prepares must wait for a checkpoint quorum to keep the logs within their bound. */
 export const checkpointsLag = <S>(r: Replica<S>): boolean => r.checkpointing.due.length >= dueMax;
 
 export function noteCheckpointDamage<S>(r: Replica<S>, { checksum }: CheckpointRef): void {

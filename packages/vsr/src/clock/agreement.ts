@@ -3,14 +3,14 @@ import { type Group, quorumsOfGroup } from '../protocol/group.ts';
 import type { Replica } from '../replica.ts';
 import { extrapolatedUs } from './log-time.ts';
 
-// Clock agreement: offsets sampled by ping and pong, and the interval that most clocks share (Marzullo's algorithm).
+// Clock agreement. Pings sample each peer's offset, and Marzullo's algorithm finds the interval that most clocks share.
 
 export interface Interval {
   readonly lowUs: number;
   readonly highUs: number;
 }
 
-/** The interval shared by the most sources, the lowest of equals, and how many share it. */
+/** Returns the interval shared by the most sources, and their count. The lowest interval wins a tie. */
 export function marzullo(
   intervals: readonly Interval[],
 ): { readonly shared: Interval; readonly sources: number } | null {
@@ -18,7 +18,7 @@ export function marzullo(
     { at: lowUs, opens: 1 },
     { at: highUs, opens: -1 },
   ]);
-  // At one place openings come first: intervals that touch do overlap.
+  // Sort starts before ends, so that touching intervals overlap.
   edges.sort((a, b) => a.at - b.at || b.opens - a.opens);
   let open = 0;
   let sources = 0;
@@ -35,8 +35,8 @@ export function marzullo(
 }
 
 /**
- * agreed: a majority, self included, shares the interval. outvoted: a majority agrees without this clock.
- * unknown: no majority agrees on anything (yet).
+ * `agreed`: a majority including this replica shares the interval. `outvoted`: a majority agrees without this replica.
+ * `unknown`: no majority agrees yet.
  */
 export type ClockVerdict =
   | { readonly type: 'agreed'; readonly interval: Interval }
@@ -53,7 +53,7 @@ export const toleranceUs = <S>(r: Replica<S>): number => (r.timing.clockToleranc
 function peerIntervals<S>(r: Replica<S>, group: Group): Interval[] {
   const peers: Interval[] = [];
   for (const [replica, sample] of r.clock.samples) {
-    // Standbys have no say in what time it is.
+    // Standbys do not count towards clock agreement.
     if (!group.voters.includes(replica)) continue;
     if (r.now - sample.takenUs > r.timing.clockSampleLifeMs * 1000) continue;
     peers.push(around(sample.offsetUs, sample.errorUs + toleranceUs(r)));
@@ -61,12 +61,12 @@ function peerIntervals<S>(r: Replica<S>, group: Group): Interval[] {
   return peers;
 }
 
-/** `group`: whose clocks are asked. Left out: the group of now. */
+/** Compares the local clock with those of the voters in `group`. */
 export function clockVerdict<S>(r: Replica<S>, group: Group = r.group): ClockVerdict {
   const own = around(r.clock.realtime - r.now, toleranceUs(r));
   const peers = peerIntervals(r, group);
   const { majority } = quorumsOfGroup(group);
-  // With itself: only what overlaps the own interval counts.
+  // A majority that includes this replica must overlap the local interval.
   const overlapping = peers
     .filter((p) => p.lowUs <= own.highUs && p.highUs >= own.lowUs)
     .map((p) => ({ lowUs: Math.max(p.lowUs, own.lowUs), highUs: Math.min(p.highUs, own.highUs) }));
@@ -89,20 +89,20 @@ export function agreedClockUs<S>(r: Replica<S>): number | null {
   return Math.floor(Math.min(Math.max(r.clock.realtime, Math.ceil(r.now + lowUs)), r.now + highUs));
 }
 
-/** The timestamp for the next prepare, strictly above every one ever seen (pitfall 17); null without agreement. */
+/** The next prepare's timestamp, above all known ones so that time never goes back. Null without clock agreement. */
 export function nextTimestamp<S>(r: Replica<S>): number | null {
   const clockUs = agreedClockUs(r);
   return clockUs === null ? null : timestamp(Math.max(clockUs, extrapolatedUs(r), r.clock.timestamp + 1));
 }
 
-/** The latest that log time can be now, microseconds since 1970: by what a majority agrees on, or else by the own clock. */
+/** An upper bound on log time, in microseconds since 1970. It uses the local clock if there is no agreement. */
 export function latestUs<S>(r: Replica<S>): number {
   const verdict = clockVerdict(r);
   const clockUs = verdict.type === 'agreed' ? Math.floor(r.now + verdict.interval.highUs) : r.clock.realtime;
   return Math.max(clockUs, extrapolatedUs(r));
 }
 
-/** Own wall clock minus the middle of what a majority agrees on, microseconds. */
+/** The local wall clock minus the middle of the agreed interval. Null without agreement. */
 export function clockOffsetUs<S>(r: Replica<S>): number | null {
   const verdict = clockVerdict(r);
   if (verdict.type !== 'agreed') return null;

@@ -14,7 +14,7 @@ export function sendPings<S>(r: Replica<S>): void {
   const [reports, checkpoint] = [reportsToSend(r), markToSend(r)];
   broadcast(r, { type: 'ping', from: r.self, sentAtUs: r.now, reports, checkpoint });
   const agreed = clockVerdict(r).type === 'agreed';
-  // What is missing is asked for again once a later ping has been answered.
+  // Ping faster while fetching, because a request is resent only after a later ping has been answered.
   const isWaiting = r.repair.fetches.size > 0 || r.repair.headerFetch !== null || r.stateSync.syncing !== null;
   setTimer(r, 'ping', agreed && !isWaiting ? r.timing.pingMs : r.timing.pingUnsynchronizedMs);
 }
@@ -31,7 +31,7 @@ export function onPong<S>(r: Replica<S>, m: PongMessage): void {
   const errorUs = roundTripUs / 2;
   const sample: ClockSample = { offsetUs: m.realtimeUs - (m.sentAtUs + errorUs), errorUs, takenUs: r.now };
   const old = r.clock.samples.get(m.from);
-  // A quick answer says more than a slow one, for as long as it is fresh and the peer's clock was not set since.
+  // Keep a more precise sample while it is fresh and the peer's clock has not been stepped.
   const fresh = old !== undefined && r.now - old.takenUs < (r.timing.clockSampleLifeMs * 1000) / 4;
   if (fresh && old.errorUs < errorUs && Math.abs(sample.offsetUs - old.offsetUs) <= errorUs + toleranceUs(r)) return;
   r.clock.samples.set(m.from, sample);

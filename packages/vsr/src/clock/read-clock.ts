@@ -14,7 +14,7 @@ const idleStepUsMax = 60_000_000;
 
 /** Sets `now` and `realtime` at the start of a step. */
 export function readClock<S>(r: Replica<S>, { monotonicUs, realtimeUs }: ClockReading): void {
-  // The contract says it never goes back; a host that errs must not make time run backwards here.
+  // Guard against a host whose monotonic clock goes back.
   const nowUs = Math.max(r.now, monotonicUs);
   // The first reading is trusted: a replica cannot distinguish a jump from the time it was down.
   const expectedUs = r.clock.logTime.anchor === null ? realtimeUs : r.clock.realtime + (nowUs - r.now);

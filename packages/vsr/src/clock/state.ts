@@ -1,6 +1,6 @@
-/** One measurement of a peer's wall clock against the own monotonic clock. */
+/** One measurement of a peer's wall clock against the local monotonic clock. */
 export interface ClockSample {
-  /** Peer's wall clock minus own monotonic clock, microseconds; right to within `errorUs`. */
+  /** The peer's wall clock minus the local monotonic clock, accurate to `errorUs`. */
   readonly offsetUs: number;
   readonly errorUs: number;
   readonly takenUs: number;
@@ -8,18 +8,18 @@ export interface ClockSample {
 
 /** One replica's estimate of log time. Not replicated: it only affects which timestamps this replica would assign. */
 export interface LogTime {
-  /** The value of `Replica.timestamp` that `offsetUs` was derived from. Null before the first clock reading. */
+  /** The value of `ClockState.timestamp` that `offsetUs` was derived from. Null before the first clock reading. */
   anchor: number | null;
   /** `anchor` minus the monotonic time at which this replica learned of it, less any slowdown since. */
   offsetUs: number;
-  /** The machine's wall clock minus `Replica.realtime`: a forward jump that is being ignored, or 0. */
+  /** The machine's wall clock minus `ClockState.realtime`: a forward jump that is being ignored, or 0. */
   ignoredUs: number;
 }
 
 export interface ClockState {
   /** The wall clock, without a forward jump that is being ignored (read-clock.ts). */
   realtime: number;
-  /** Greatest timestamp of any prepare ever seen here, truncated ones included (pitfall 17). */
+  /** The greatest timestamp of any prepare seen, including truncated ones. New timestamps must exceed it. */
   timestamp: number;
   logTime: LogTime;
   samples: Map<number, ClockSample>;

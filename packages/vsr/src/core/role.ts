@@ -2,9 +2,9 @@ import { epochOf, replicaId, type ReplicaId, viewsPerEpoch } from '@kimberlite/b
 import { membersOf, primaryIn } from '../protocol/group.ts';
 import type { Replica } from '../replica.ts';
 
-// What a replica is in its view: primary, backup, voter, member.
+// Queries about a replica's role in its group and view.
 
-/** Of a view of the current epoch; for one of an earlier epoch, whoever begins the current one. */
+/** The primary of `view`. A view of an earlier epoch maps to the first primary of the current epoch. */
 export const primaryOf = <S>(r: Replica<S>, view: number): ReplicaId =>
   replicaId(primaryIn(r.group, epochOf(view) < r.group.epoch ? r.group.epoch * viewsPerEpoch : view));
 
@@ -13,7 +13,7 @@ export const isVoter = <S>(r: Replica<S>, replica: number = r.self): boolean => 
 export const isMember = <S>(r: Replica<S>, replica: number = r.self): boolean =>
   isVoter(r, replica) || r.group.standbys.includes(replica);
 
-/** No other replica has a say. */
+/** Whether this replica is the only voter. It may still have standbys. */
 export const isSoleVoter = <S>(r: Replica<S>): boolean => isVoter(r) && r.group.voters.length === 1;
 
 export const isPrimary = <S>(r: Replica<S>): boolean => primaryOf(r, r.view) === r.self;
@@ -22,10 +22,10 @@ export const isNormalPrimary = <S>(r: Replica<S>): boolean => r.status === 'norm
 
 export const isNormalBackup = <S>(r: Replica<S>): boolean => r.status === 'normal' && !isPrimary(r);
 
-/** The log is that of the current view. */
+/** Whether the log of the current view is installed. */
 export const isSettled = <S>(r: Replica<S>): boolean => r.logView === r.view;
 
-/** The others of the group, standbys included. */
+/** The other members, including standbys. */
 export const otherReplicas = <S>(r: Replica<S>): readonly ReplicaId[] =>
   membersOf(r.group).flatMap((i) => (i === r.self ? [] : [replicaId(i)]));
 

@@ -12,7 +12,7 @@ import type { Message } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 import { otherReplicas, primaryOf } from './role.ts';
 
-// What a replica says, and to whom.
+// Emits messages to peers and replies to clients.
 
 export function send<S>(r: Replica<S>, to: number, message: Message): void {
   if (to !== r.self) r.out.push({ type: 'send-message', to: replicaId(to), message });
@@ -28,9 +28,9 @@ export function notify<S>(r: Replica<S>, client: ClientId, reply: ClientReply): 
 }
 
 /**
- * Where clients are sent: the durable log view and its primary. A quorum has been in that view, so no lower one can
- * commit any more. A view that is durable here and only joined may be one that nobody else will reach: a client that
- * waits for its primary would pass by the one that serves (pitfall 32).
+ * The view and primary to direct clients to. It is the durable log view: a quorum has entered it, so no lower view can
+ * commit. A view that was only entered may never form, and a client waiting for its primary would ignore the one that
+ * is serving.
  */
 export function settledView<S>(r: Replica<S>): { readonly view: View; readonly primary: ReplicaId } {
   const view = toView(r.durable.logView);

@@ -10,7 +10,7 @@ export function cancelTimer<S>(r: Replica<S>, timer: TimerName): void {
   r.out.push({ type: 'cancel-timer', timer });
 }
 
-/** Sets a timer unless it runs already; the handler calls `disarm` first. Saves a timer per message. */
+/** Sets a timer unless it is running, which avoids one timer effect per message. Its handler must call `disarm`. */
 export function armTimer<S>(r: Replica<S>, timer: TimerName, delayMs: number): void {
   if (r.armed.has(timer)) return;
   r.armed.add(timer);
@@ -21,7 +21,7 @@ export const disarm = <S>(r: Replica<S>, timer: TimerName): void => {
   r.armed.delete(timer);
 };
 
-/** Up to a quarter longer, so that replicas never act in step (pitfall 30). */
+/** Adds up to 25% so that replicas do not act in lockstep. */
 export function jittered<S>(r: Replica<S>, delayMs: number): number {
   return Math.ceil(delayMs * (1 + randomFloat(r.random) / 4));
 }

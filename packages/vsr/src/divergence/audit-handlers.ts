@@ -6,14 +6,14 @@ import type { SessionEntry } from '../sessions/state.ts';
 import { sizeOfOutcome } from '../sessions/table.ts';
 import { noteMemoryDamage } from './state.ts';
 
-// Memory rots too. A value that changes by itself changes no hash that was taken before, so the replica looks through
-// its state all the time, a slice at a time, and compares what is there with what was hashed when it was put there.
+// Detects memory corruption. A flipped bit does not change an incrementally maintained hash, so the replica
+// continuously rechecks its state, one slice at a time, against the hashes taken when it was written.
 
 export function startAudit<S>(r: Replica<S>): void {
   if (r.audit.auditor !== null) setTimer(r, 'audit', r.timing.auditRestMs);
 }
 
-/** First the sessions, then the state machine's own state. */
+/** Audits one slice. Each pass covers the sessions, then the state machine's state. */
 export function onAuditTimer<S>(r: Replica<S>): void {
   const looks = r.execution.stateLoaded && r.divergence.quarantine === null;
   const found = looks ? nextSlice(r) : null;
@@ -28,7 +28,7 @@ function nextSlice<S>(r: Replica<S>): AuditStep | null {
   return found;
 }
 
-/** Bytes of outcomes looked at in one slice, and sessions. */
+/** Limits on the outcome bytes and sessions in one slice. */
 const sliceBytes = 131_072;
 const sliceSessions = 256;
 

@@ -14,7 +14,7 @@ import { markToSend, noteReports } from './reports.ts';
 import { type Dispute, isQuarantined, type Quarantine } from './state.ts';
 import { findings } from './verdict.ts';
 
-/** At the end of each step: looks at what was said, and whether a replica that made its state anew is there again. */
+/** Runs after each event. Evaluates new reports and memory damage, and ends a quarantine once the state is rebuilt. */
 export function checkDivergence<S>(r: Replica<S>): void {
   const { damage } = r.divergence;
   if (damage !== null) r.divergence = { ...r.divergence, damage: null };
@@ -38,7 +38,7 @@ export function checkDivergence<S>(r: Replica<S>): void {
   setDispute(r, dispute);
 }
 
-/** The replica found damage in its own memory: it needs nobody to tell it that it is wrong. */
+/** Quarantines a replica that detected memory corruption itself. No majority is needed. */
 function quarantineForDamage<S>(r: Replica<S>, where: string): void {
   if (isSoleVoter(r)) {
     throw new Error(
@@ -49,7 +49,7 @@ function quarantineForDamage<S>(r: Replica<S>, where: string): void {
   quarantine(r, { cause: 'memory', op: r.applied, own: where, majority: null });
 }
 
-/** Its checkpoint came out otherwise than the one that a quorum has alike. */
+/** Quarantines a replica whose rewritten checkpoint differs from a quorum's. */
 export function quarantineForCheckpoint<S>(r: Replica<S>, own: CheckpointRef, majority: string): void {
   const { op } = own.header;
   assert(!isSoleVoter(r), () => `the checkpoint at op ${op} came out different this time`);
@@ -59,7 +59,7 @@ export function quarantineForCheckpoint<S>(r: Replica<S>, own: CheckpointRef, ma
 function quarantine<S>(r: Replica<S>, why: Omit<Quarantine, 'until' | 'isLasting'>): void {
   if (isQuarantined(r)) return;
   const { healed } = r.divergence;
-  // Memory that fails again in the same place is made anew again.
+  // A rebuild that diverges identically is not retried. Memory corruption is, even in the same place.
   const isLasting = why.cause !== 'memory' && healed?.op === why.op && healed.own === why.own;
   r.divergence = { ...r.divergence, quarantine: { ...why, until: r.applied, isLasting }, dispute: null };
   suspendService(r);
@@ -69,7 +69,7 @@ function quarantine<S>(r: Replica<S>, why: Omit<Quarantine, 'until' | 'isLasting
   if (isNormalPrimary(r)) voteToLeave(r);
 }
 
-/** Nothing that was asked of it is answered from this state, and its own word no longer commits anything. */
+/** Refuses all pending work and withdraws this replica's own acks, because its state is not trusted. */
 function suspendService<S>(r: Replica<S>): void {
   refuseQueued(r, 'quarantined');
   refuseEveryQuery(r, 'quarantined');
@@ -91,14 +91,15 @@ function setDispute<S>(r: Replica<S>, dispute: Dispute | null): void {
   if (before === null && dispute === null) return;
   r.divergence = { ...r.divergence, dispute };
   if (before !== null && dispute !== null) return;
-  // Started again, it goes back to what all had alike: its newest checkpoint may be of the state that is in doubt.
+  // Persist the dispute. After a restart the replica must return to the stable checkpoint, because its newest one may
+  // hold the disputed state.
   flush(r);
   if (dispute === null) return resumeService(r);
   r.mark('no-majority');
   suspendService(r);
 }
 
-/** What was held back: acks, and requests. */
+/** Sends the withheld acks and resumes admitting requests. */
 function resumeService<S>(r: Replica<S>): void {
   for (let op = r.commit + 1; op <= r.head; op++) acknowledge(r, op);
   openAdmission(r);

@@ -13,9 +13,9 @@ import { beginSync } from '../state-sync/fetch.ts';
 import { beginLoading } from '../state-sync/load.ts';
 import { forgetReports } from './reports.ts';
 
-// A diverged replica makes its state anew: from a checkpoint that a quorum vouches for and its own log, as after a boot.
-// The log was never in doubt. Its own checkpoints are: what was wrong in memory is wrong in them, whatever the hashes
-// said of the ops around. One is good when another replica wrote the very same bytes.
+// A diverged replica rebuilds its state from a checkpoint and its own log, as after a boot. The log is trusted. Local
+// checkpoints are not, because they copy any memory corruption even if nearby state hashes matched. A checkpoint is
+// trusted only if a quorum wrote the same bytes.
 
 export function rebuildState<S>(r: Replica<S>): void {
   const c = r.checkpointing;
@@ -29,7 +29,7 @@ export function rebuildState<S>(r: Replica<S>): void {
   r.audit.report = null;
   disarm(r, 'sync');
   forgetReports(r, r.self);
-  // Not served, not reported, and written again when the log has been applied so far once more.
+  // Treat untrusted checkpoints as damaged: they are not served or reported, and replay rewrites them.
   c.damaged = new Set([...c.damaged, ...inDoubt]);
   if (trusted !== undefined) {
     stepBackTo(r, trusted.header);
@@ -39,7 +39,7 @@ export function rebuildState<S>(r: Replica<S>): void {
   replayFromFirstOp(r);
 }
 
-/** It had diverged before the boot: what is committed now is what it has to come to. */
+/** Resumes a quarantine recorded in the superblock. It lasts until the current commit number is applied. */
 export function rebuildAfterBoot<S>(r: Replica<S>): void {
   const { quarantine } = r.divergence;
   assert(quarantine !== null, 'the superblock says that it had diverged');
@@ -48,8 +48,8 @@ export function rebuildAfterBoot<S>(r: Replica<S>): void {
 }
 
 /**
- * Where nothing of the log was let go of, the state before its first op is as good as a checkpoint. True: it can start over.
- * In a view change too: should nobody have a state, there will be no primary before somebody has made one.
+ * Prepares to replay an untrimmed log from the initial state. Returns true once replay can start. This also runs during
+ * a view change, because no replica can become primary until one has a state.
  */
 export function goBackToFirstOp<S>(r: Replica<S>): boolean {
   if (r.execution.stateLoaded || r.checkpointing.trimmed > 0 || r.durable.replaced) return false;
@@ -57,7 +57,7 @@ export function goBackToFirstOp<S>(r: Replica<S>): boolean {
   return traceToFirstOp(r);
 }
 
-/** From the first op of the log. A replica alone finds out in reading whether it goes back so far. */
+/** Resets the state and replays the log. A sole voter discovers while reading whether its log reaches back that far. */
 export function replayFromFirstOp<S>(r: Replica<S>): void {
   assert(r.checkpointing.trimmed === 0 || isSoleVoter(r), 'nothing of the log was let go of');
   r.checkpointing.trimmed = 0;
@@ -74,14 +74,17 @@ export function replayFromFirstOp<S>(r: Replica<S>): void {
   advanceApply(r);
 }
 
-/** All that was applied before is applied again. */
+/** Whether every op applied before the quarantine has been applied again. */
 export const isRebuilt = <S>(r: Replica<S>): boolean => {
   const { quarantine } = r.divergence;
   const isWhole = r.execution.stateLoaded && r.stateSync.loading === null && r.stateSync.syncing === null;
   return isWhole && quarantine !== null && !quarantine.isLasting && r.applied >= quarantine.until;
 };
 
-/** Of the checkpoints in doubt only the newest stays, until it is written again: the superblock never names an older one. */
+/**
+ * Drops untrusted checkpoints except the newest. That one stays until it is rewritten, because the superblock's
+ * checkpoint op never decreases.
+ */
 export function dropUntrustedCheckpoints<S>(r: Replica<S>): void {
   const { refs, damaged } = r.checkpointing;
   const [newest, ...older] = refs;

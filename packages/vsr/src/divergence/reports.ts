@@ -7,16 +7,16 @@ import type { Replica } from '../replica.ts';
 import { sessionsHash } from '../sessions/hash.ts';
 import { isQuarantined, noReports, type PeerReports } from './state.ts';
 
-// Divergence: a replica whose state is not what the log makes of it, by damage to its memory or by a bug. Everybody
-// tells everybody the hash of its state at fixed ops and at rest, and the checksums of its checkpoints. Where a majority agrees
-// against a replica, the primary included (pitfall 65), it has diverged; where no majority is possible, all stand still.
+// A replica has diverged if memory corruption or a bug made its state differ from the result of its log. Replicas
+// exchange checkpoint checksums, and state hashes at fixed ops and when idle. A replica that differs from a majority
+// has diverged, even if it is the primary. If no majority is possible, all replicas stop serving.
 
-/** Distances at which reports are kept and told, in intervals: replicas far apart still find an op they both know. */
+/** Report spacings, in multiples of `stateHashInterval`. They let replicas that are far apart find a common op. */
 const levels = [1, 4, 16, 64, 256, 1024] as const;
 const keptPerLevel = 4;
-/** Reports in one message: the newest of each level, and the last of a state at rest. */
+/** The most reports in one message: the newest of each level, and one of an idle state. */
 export const reportsMax: number = levels.length + 1;
-/** A state that nothing was applied to for so long is at rest, and compared as it is: the next 64th op may be days away. */
+/** A state unchanged for this long is compared at its current op, because the next regular report may be days away. */
 const idleMs = 500;
 const marksKept = 4;
 
@@ -26,14 +26,14 @@ const reportAt = <S>(r: Replica<S>, op: Op): StateReport => ({
   sessions: sessionsHash(r.clientTable.sessions, op, r.hasher),
 });
 
-/** After an op was applied. */
+/** Hashes the state after an applied op if a regular report is due. */
 export function reportState<S>(r: Replica<S>, op: Op): void {
   if (op % stateHashInterval !== 0) return;
   r.audit.report = reportAt(r, op);
   noteReports(r, r.self, [r.audit.report], []);
 }
 
-/** Before peers are told. All come to rest at the same op, so that they have something to compare there. */
+/** Hashes an idle state. All replicas become idle at the same op, so their reports are comparable. */
 export function reportIfIdle<S>(r: Replica<S>): void {
   const isAtRest =
     r.execution.stateLoaded && r.applied === r.commit && logTimeUs(r) - r.execution.appliedTimestamp >= idleMs * 1000;
@@ -41,14 +41,14 @@ export function reportIfIdle<S>(r: Replica<S>): void {
   noteReports(r, r.self, [reportAt(r, toOp(r.applied))], []);
 }
 
-/** The newest of each level, and the one of a state at rest; descending. */
+/** The newest report of each level and the idle report, descending by op. */
 export function reportsToSend<S>(r: Replica<S>): readonly StateReport[] {
   const { reports } = reportsOf(r, r.self);
   const told = new Set(levels.map((level) => reports.find(({ op }) => isOfLevel(op, level))));
   return reports.filter((report) => told.has(report) || isOffInterval(report.op));
 }
 
-/** Of the newest checkpoint, unless it is in doubt. */
+/** The newest checkpoint's mark, unless it is damaged or untrusted. */
 export function markToSend<S>(r: Replica<S>): CheckpointMark | null {
   const mark = ownMark(r);
   const isSound = mark !== null && !isQuarantined(r) && !r.checkpointing.damaged.has(mark.checksum);
@@ -60,10 +60,10 @@ export const reportsOf = <S>(r: Replica<S>, replica: number): PeerReports =>
 
 const isOfLevel = (op: number, level: number): boolean => op % (level * stateHashInterval) === 0;
 
-/** Of a state at rest, at whatever op that was. */
+/** Whether `op` lies between regular reports, so that only an idle replica reports it. */
 const isOffInterval = (op: number): boolean => !isOfLevel(op, 1);
 
-/** A few of every level, and the latest of a state at rest. */
+/** Keeps `keptPerLevel` reports of each level, and the latest idle report. */
 function thinned(reports: readonly StateReport[]): readonly StateReport[] {
   const counts = levels.map(() => 0);
   const aside = reports.find(({ op }) => isOffInterval(op));
@@ -95,7 +95,7 @@ export function noteReports<S>(
     (mark) => !known.marks.some((other) => other.op === mark.op && other.checksum === mark.checksum),
   );
   if (news.length === 0 && newMarks.length === 0) return;
-  // Said again of the same op it takes the place of what was said before: that replica has made its state anew.
+  // A new report for the same op replaces the old one, because the sender has rebuilt its state.
   const kept = known.reports.filter(({ op }) => !news.some((report) => report.op === op));
   const keptMarks = known.marks.filter(({ op }) => !newMarks.some((mark) => mark.op === op));
   const testimony: PeerReports = {
@@ -110,5 +110,5 @@ function setReports<S>(r: Replica<S>, from: number, testimony: PeerReports): voi
   r.divergence = { ...r.divergence, testimonies, isFresh: true };
 }
 
-/** That machine is gone, and what it said of its state with it; or what this one said was said of another state. */
+/** Drops a replica's reports after its machine or its state was replaced. */
 export const forgetReports = <S>(r: Replica<S>, replica: number): void => setReports(r, replica, noReports);

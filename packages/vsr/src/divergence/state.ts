@@ -4,61 +4,64 @@ import type { StateReport } from '../protocol/message.ts';
 import type { StateAuditor, StateMachine } from '../protocol/state-machine.ts';
 import type { Replica } from '../replica.ts';
 
-/** What one replica said of its state, and said again may have corrected. */
+/** One replica's latest state-hash and checkpoint reports. */
 export interface PeerReports {
-  /** Descending by op, thinned out. */
+  /** Descending by op. Older reports are kept at wider spacings. */
   readonly reports: readonly StateReport[];
-  /** Of checkpoints, descending by op. */
+  /** Checkpoint reports, descending by op. */
   readonly marks: readonly CheckpointMark[];
 }
 
-/** Why a replica is not to be believed. `restart`: it was so before it booted. `memory`: it found the damage itself. */
+/**
+ * The kind of hash that differed. `memory`: the replica detected corruption itself. `restart`: the quarantine began
+ * before this boot.
+ */
 export type QuarantineCause = 'state' | 'sessions' | 'checkpoint' | 'memory' | 'restart';
 
-/** A replica that has diverged: it acks, confirms, leads and answers nothing until its state is made anew. */
+/** A diverged replica does not ack, confirm reads, act as primary or answer clients until its state is rebuilt. */
 export interface Quarantine {
   readonly cause: QuarantineCause;
-  /** Where it differs, or what was applied when the damage was found. */
+  /** The op at which the state differs, or the applied op when corruption was found. */
   readonly op: number;
-  /** The own hash there, or what is damaged. */
+  /** The local hash at `op`, or a description of the corrupt data. */
   readonly own: string;
-  /** What a majority has there. Null: nobody was asked. */
+  /** The majority's hash at `op`. Null if no comparison was made. */
   readonly majority: string | null;
-  /** Applied before; it is over when that op is applied again, on a state that a quorum vouches for. */
+  /** The quarantine ends when this op has been applied again on a trusted state. */
   readonly until: number;
-  /** Made anew, its state came out the same: it is not damage, and nothing this replica can do would help. */
+  /** The rebuilt state diverged identically. The cause is not corruption, so another rebuild would not help. */
   readonly isLasting: boolean;
 }
 
-/** No majority agrees, and none can: nobody knows who is right, so nobody goes on. */
+/** No majority can agree on a hash. The correct state is unknown, so the replicas stop serving. */
 export interface Dispute {
   readonly cause: 'state' | 'sessions' | 'checkpoint';
   readonly op: number;
   readonly own: string;
 }
 
-/** Immutable: replaced as a whole. */
+/** The state of divergence detection. Immutable: every change replaces the object. */
 export interface Divergence {
-  /** By replica, self included. */
+  /** Reports by replica id, including this replica's. */
   readonly testimonies: readonly PeerReports[];
-  /** Something was said that nobody has looked at yet. */
+  /** Some reports have not been evaluated yet. */
   readonly isFresh: boolean;
   readonly quarantine: Quarantine | null;
   readonly dispute: Dispute | null;
-  /** Damage to the own memory that was found in this step. */
+  /** Memory corruption found during this step. */
   readonly damage: string | null;
-  /** What the last quarantine that ended was for. */
+  /** The op and hash of the last quarantine that ended. */
   readonly healed: Pick<Quarantine, 'op' | 'own'> | null;
   /** Highest op at which a majority, this replica included, was seen to agree. */
   readonly agreed: number;
 }
 
 export interface AuditState<S> {
-  /** The newest of the own ones. */
+  /** This replica's newest regular report. */
   report: StateReport | null;
-  /** Looks for damage to the state in memory, a little at a time. Null: the state machine cannot tell. No part of the state. */
+  /** Checks the state for memory corruption. Null if the state machine has no auditor. Not encoded. */
   auditor: StateAuditor<S> | null;
-  /** How many sessions this round has audited, in table order. Null: the state's turn. */
+  /** How many sessions this pass has audited, in table order. Null while it audits the state machine. */
   cursor: number | null;
 }
 
@@ -91,33 +94,35 @@ export const createAuditState = <S>(machine: StateMachine<S>): AuditState<S> => 
 
 export const cloneAuditState = <S>(audit: AuditState<S>): AuditState<S> => ({ ...audit });
 
-/** What it says counts for nothing, and it says nothing to clients. */
+/**
+ * Whether the replica is quarantined or in a dispute. It then counts in no commit or read quorum and answers no client.
+ */
 export const mayHaveDiverged = <S>(r: Replica<S>): boolean =>
   r.divergence.quarantine !== null || r.divergence.dispute !== null;
 
-/** The state as it is now, to be shown to clients; null while it is not here, or not believed. */
+/** The current state, or null if it is not loaded or may have diverged. */
 export const trustedState = <S>(r: Replica<S>): S | null =>
   r.execution.stateLoaded && !mayHaveDiverged(r) ? r.state : null;
 
 export const isQuarantined = <S>(r: Replica<S>): boolean => r.divergence.quarantine !== null;
 
 /**
- * The own memory is damaged there. Looked at when the step is over, and not sooner: a state that is small is made anew at
- * once, and a quarantine that ended in the step in which it began would be told to nobody.
+ * Records memory corruption for the end of the step. A small state is rebuilt at once, so acting sooner could start and
+ * end a quarantine within one step, where the host would not see it.
  */
 export function noteMemoryDamage<S>(r: Replica<S>, where: string): void {
   r.divergence = { ...r.divergence, damage: r.divergence.damage ?? where };
 }
 
 /**
- * What the superblock says: not 0 while this replica has diverged, or may have, or has a checkpoint of that time. A boot then
- * begins as one that has.
+ * The superblock's `quarantined` field. It is nonzero while the replica may have diverged or keeps a checkpoint from
+ * that time, so that a boot starts in quarantine.
  */
 export function quarantinedOp<S>(r: Replica<S>): Op {
   const { refs, damaged } = r.checkpointing;
   const inDoubt = r.divergence.quarantine ?? r.divergence.dispute;
   if (inDoubt !== null) return toOp(Math.max(1, inDoubt.op));
-  // It may have ended before a superblock said that it had begun.
+  // The quarantine may have ended before the superblock recorded its start.
   const last = Math.max(r.durable.quarantined, r.divergence.healed?.op ?? 0);
   return toOp(refs.some(({ checksum }) => damaged.has(checksum)) ? last : 0);
 }

@@ -7,7 +7,7 @@ export type Verdict =
   | { readonly type: 'agreed' | 'open' | 'split' }
   | { readonly type: 'against'; readonly majority: string };
 
-/** Of one op: what each of those that count said of it; null: nothing. A standby judges itself, and does not count. */
+/** Compares `own` with each voter's hash for one op, null if unreported. A standby checks itself but is not counted. */
 export function verdictOn(said: readonly (string | null)[], own: string, majority: number): Verdict {
   const counts = new Map<string, number>();
   let unheard = 0;
@@ -26,7 +26,7 @@ interface Finding {
   readonly verdict: Verdict;
 }
 
-/** The newest op on which there is a verdict: what came before it has been made good, or has come to light since. */
+/** The verdict for the newest op that has one. Any earlier divergence is either repaired or visible there too. */
 function newestVerdict<S, T extends { readonly op: Op }>(
   r: Replica<S>,
   of: (testimony: PeerReports) => readonly T[],

@@ -29,17 +29,17 @@ import { sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
 import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
 
-// Executing committed ops, in order, each once per boot.
+// Executes committed ops in order, each once per boot.
 
 /**
- * Ops applied in one turn: as many as a primary can have committed at once. So a primary that serves has applied what is
- * committed whenever a step ends, and a replica that is behind hears the others in between.
+ * Ops applied per slice: as many as a primary can commit at once. A serving primary therefore ends every step with all
+ * commits applied, and a lagging replica handles messages between slices.
  */
 const appliedAtOnceMax = pipelineMax;
-/** And bytes of their bodies, where nobody waits for an answer: some milliseconds of work. */
+/** Body bytes applied per slice when no client is waiting: a few milliseconds of work. */
 const appliedBytesMax = 65_536;
 
-/** True: it was enough for one turn. */
+/** Applies one slice of committed ops. Returns false if it stopped at an op that is not available. */
 export function applyReady<S>(r: Replica<S>): boolean {
   const last = Math.min(r.commit, r.applied + appliedAtOnceMax);
   let bytes = 0;
@@ -53,7 +53,7 @@ export function applyReady<S>(r: Replica<S>): boolean {
   return r.applied === last;
 }
 
-/** One committed op. The replay of a log goes through it too. */
+/** Applies one committed op. Offline replay uses this too. */
 export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
   assert(header.op === r.applied + 1, 'ops are applied in order');
@@ -89,7 +89,7 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   forgetBehind(r, header.op);
 }
 
-/** Table G, column apply. True: the state machine asks for a checkpoint at this op. */
+/** Applies a request by the session rules (Table G). Returns true if it asks for a checkpoint at this op. */
 function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): boolean {
   const { op, timestamp } = header;
   if (request.client === systemClient) return applySystemRequest(r, header, request, effects);
@@ -101,9 +101,9 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
     seal(entry);
   }
   const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
-  // When the log is replayed, kept and not sent: a registration of then may have been evicted since.
+  // Send no replies during replay, because a replayed registration may have been evicted since.
   const answers = isNormalPrimary(r) && op > r.execution.replayUntil && !mayHaveDiverged(r);
-  // The same for a new primary that catches up with what others have applied; whoever asks it is refused until then.
+  // The same holds for a new primary that is catching up. It refuses clients until it serves.
   const tellsSessions = answers && r.intake.serving;
   switch (apply) {
     case 'insert':
@@ -116,7 +116,7 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
     case 'run': {
       assert(entry !== undefined, 'a request runs in a session');
       const applied = execute(r, header, request, effects);
-      // A rejection is an outcome like any other and uses up its number (pitfall 37).
+      // A rejection is stored like any other outcome and consumes its request number.
       const body = applied.storedReply ?? applied.reply;
       const outcome = sealedOutcome({ checksum: request.checksum, op, timestamp, body });
       keepOutcome(r, entry, request.number, outcome);

@@ -6,7 +6,7 @@ import { setIncarnations } from '../membership/state.ts';
 import type { Replica } from '../replica.ts';
 import { putInForce } from '../upgrade/version-in-force.ts';
 
-/** The state at `ref`: everything above it is applied from the log. */
+/** Replaces the replicated state with a checkpoint's. Later ops are applied from the log. */
 export function adoptCheckpoint<S>(r: Replica<S>, ref: CheckpointRef, content: CheckpointContent<S>): void {
   const { header } = ref;
   putInForce(r, content.inForce);
@@ -17,7 +17,7 @@ export function adoptCheckpoint<S>(r: Replica<S>, ref: CheckpointRef, content: C
   r.checkpointing.schedule = content.schedule;
   setIncarnations(r, content.living);
   r.members.applied = content.membership;
-  // Taken at the last op of an epoch, which is then never applied here.
+  // The checkpoint covers the last op of this epoch, so this replica will never apply that op.
   if (content.membership !== null && content.membership.group.epoch > r.group.epoch) {
     r.members.next = content.membership;
   }
@@ -25,15 +25,13 @@ export function adoptCheckpoint<S>(r: Replica<S>, ref: CheckpointRef, content: C
   r.execution.appliedId = header.id;
   r.execution.appliedTimestamp = header.timestamp;
   r.execution.stateLoaded = true;
-  // Read on the way back to an earlier state, and never applied: a primary would wait for the end of that epoch for ever.
+  // Forget system ops that the checkpoint covers. They will never be applied, so a primary would wait forever for their
+  // epoch to end.
   for (const known of [r.members.fences, r.members.boundaries])
     for (const op of known.keys()) if (op <= header.op) known.delete(op);
 }
 
-/**
- * Another state than before, and not one that followed from it: what was being looked through is not in use any more, and
- * what was said of the old one is no word about this one.
- */
+/** Installs an unrelated state. Restarts the audit and drops the local reports, which describe the old state. */
 export function replaceState<S>(r: Replica<S>, state: S): void {
   r.state = state;
   r.audit.report = null;
@@ -42,13 +40,13 @@ export function replaceState<S>(r: Replica<S>, state: S): void {
   r.audit.cursor = 0;
 }
 
-/** The state at `header` is to come: what follows it is applied from there. */
+/** Moves the applied op back to `header`, whose state is about to be loaded. */
 export function stepBackTo<S>(r: Replica<S>, header: PrepareHeader): void {
   assert(!r.execution.stateLoaded, 'there is no state that has come further');
   r.applied = header.op;
   r.execution.appliedId = header.id;
   r.execution.appliedTimestamp = header.timestamp;
-  // What was applied and let go of in memory is linked to anew, from the lowest header that is there.
+  // Ops evicted from memory must be linked again, starting at the lowest header in memory.
   r.wal.linkedLow = Math.max(r.wal.linkedLow, r.wal.low);
   extendLinks(r);
 }

@@ -2,7 +2,7 @@ import type { Checksum, PrepareHeader } from '@kimberlite/base';
 import type { DurableState } from '../protocol/durable-state.ts';
 
 export interface ExecutionState {
-  /** False while the checkpoint that `applied` belongs to is being read or fetched: nothing is applied or served. */
+  /** False while the checkpoint for the applied op is being read or fetched. Nothing is applied or served meanwhile. */
   stateLoaded: boolean;
   /** Id and timestamp of the applied op: the next one must link to it. */
   appliedId: Checksum;

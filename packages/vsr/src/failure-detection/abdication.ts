@@ -5,7 +5,10 @@ import { resendPrepares } from '../replication/resend.ts';
 import { sendHeartbeat } from './heartbeat.ts';
 import { heardSince } from './reachability.ts';
 
-/** Notes that a replica in this view can be heard. False when the message is of no use to this primary (pitfall 12). */
+/**
+ * Records contact with a voter, and ends the primary's silence once a quorum is reachable. Returns false if the message
+ * must not count, for example because it is from another view.
+ */
 export function noteBackupContact<S>(r: Replica<S>, from: number, view: number): boolean {
   if (!isNormalPrimary(r) || view !== r.view || from === r.self || !isVoter(r, from)) return false;
   r.detector.heardUs[from] = r.now;
@@ -20,9 +23,10 @@ export function noteBackupContact<S>(r: Replica<S>, from: number, view: number):
   return true;
 }
 
-/** Something waits for backups: an uncommitted op or a read round. An idle primary waits for nothing (pitfall 61). */
+/** Whether an op or read round is waiting for backups. An idle primary expects no replies and must not abdicate. */
 const waits = <S>(r: Replica<S>): boolean => r.head > r.commit || r.reading.confirmedRound < r.reading.startedRound;
 
+/** Keeps the abdication timer running while the primary waits for backups. */
 export function watchWaiting<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r) || isSoleVoter(r)) return;
   if (!waits(r)) {

@@ -23,12 +23,15 @@ import { sendHeartbeat } from './heartbeat.ts';
 import { heardSince, hearsOthers } from './reachability.ts';
 import { handOverIfDiskLags, probeIfDiskFull } from './slow-disk.ts';
 
+// Failure detection. A backup votes for a view change when heartbeats stop. A primary gives up its view when it loses
+// its quorum or cannot make progress.
+
 export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
   if (m.view < r.view || m.from !== primaryOf(r, m.view)) return;
   if (m.view > r.view || r.status !== 'normal') return askForStartView(r, m.view);
   if (!isNormalBackup(r)) return;
   r.reading.roundSeen = Math.max(r.reading.roundSeen, m.round);
-  // Only a new heartbeat proves a live primary and cancels the vote (pitfalls 28, 60).
+  // Only a new heartbeat resets the timeout and cancels the vote. A duplicate does not prove that the primary is alive.
   if (m.number > r.detector.heartbeatSeen) {
     r.detector.heartbeatSeen = m.number;
     r.viewChange.voted = false;
@@ -40,7 +43,7 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
     from: r.self,
     view: toView(r.view),
     number: m.number,
-    // A replica that is not believed confirms no read (Table F).
+    // A replica that may have diverged must not confirm reads.
     round: mayHaveDiverged(r) ? 0 : r.reading.roundSeen,
     commit: toOp(r.commit),
     applied: toOp(canAcknowledge(r) ? r.applied : 0),
@@ -58,7 +61,7 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
   else startRepair(r);
 }
 
-/** Its acks may be counted on: the members do not change so that nothing could be committed without them. */
+/** Whether this replica can send acks. The primary refuses a membership change that would depend on one that cannot. */
 const canAcknowledge = <S>(r: Replica<S>): boolean =>
   r.stateSync.syncing === null && r.execution.stateLoaded && !mayHaveDiverged(r) && !r.wal.diskFull;
 
@@ -92,7 +95,7 @@ export function onHeartbeatTimer<S>(r: Replica<S>): void {
 }
 
 /**
- * True if the primary hears a replication quorum, so it never falls silent, but no majority answers it. Its clock
+ * True if the primary reaches a replication quorum, so it never abdicates, but no majority answers it. Its clock
  * samples will expire and it will refuse writes, while its heartbeats keep too many backups from voting. The window is
  * half a sample's life, so that the hand-over can finish before writes stop.
  */
@@ -106,14 +109,15 @@ function isPartlyIsolated<S>(r: Replica<S>): boolean {
 
 /**
  * Asks for a view change when another replica may serve and this primary cannot: it is partly isolated, or it lacks a
- * committed op that no peer supplies (Table B, row 5, found out late). It stays primary until a quorum has voted.
+ * committed op that no peer supplies. The latter is the forfeit rule of log selection (Table B.5), applied late. The
+ * replica stays primary until a quorum has voted.
  */
 function forfeitIfStuck<S>(r: Replica<S>): void {
   const isApplying = (r.applied === r.commit && r.execution.stateLoaded) || r.applied !== r.detector.progress.applied;
   if (isApplying && !isPartlyIsolated(r)) {
     r.detector.progress = { applied: r.applied, atUs: r.now };
     if (!r.shutdown.stopping) r.viewChange.voted = false;
-    // There is nobody to leave the view to; a standby may have a checkpoint behind what is missing.
+    // A sole voter cannot hand over, but a standby may have a checkpoint after the missing op.
   } else if (isSoleVoter(r)) watchForTrimmedLog(r);
   else if (r.now - r.detector.progress.atUs >= r.timing.forfeitMs * 1000) {
     r.mark('primary-stuck-forfeits');
@@ -121,7 +125,7 @@ function forfeitIfStuck<S>(r: Replica<S>): void {
   }
 }
 
-/** Gives up when it waited in vain and a quorum was not heard all the while (pitfall 31). */
+/** Silences a primary that has waited `abdicateMs` without contact with a quorum, so that its backups vote. */
 export function onAbdicateTimer<S>(r: Replica<S>): void {
   disarm(r, 'abdicate');
   if (!isNormalPrimary(r)) return;
@@ -130,7 +134,8 @@ export function onAbdicateTimer<S>(r: Replica<S>): void {
   const windowUs = r.timing.abdicateMs * 1000;
   const waitedLong = r.now - r.detector.waitingSinceUs >= windowUs;
   if (!waitedLong || heardSince(r, r.now - windowUs) >= r.quorums.replication) return;
-  // Two that gave up, each in a view of its own, would wait for each other for ever: so each says where it is.
+  // A silent primary also votes, which announces its view. Otherwise two silent primaries of different views would wait
+  // for each other forever.
   if (r.detector.silent) {
     r.mark('silent-primary-votes');
     return voteToLeave(r);
@@ -143,10 +148,10 @@ export function onHeartbeatTimeout<S>(r: Replica<S>): void {
   if (!isNormalBackup(r)) return;
   const { heartbeatMs, voteResendMs } = r.timing;
   const slept = r.now - r.detector.heartbeatDueUs > heartbeatMs * 1000;
-  // Once a silence, or a machine that is always late would never vote.
+  // Extend the timeout only once between heartbeats. Otherwise a backup whose timers always fire late would never vote.
   r.detector.heartbeatDueUs = Number.MAX_SAFE_INTEGER;
   if (slept) r.mark('slept-through-heartbeats');
-  // It was this replica that slept: heartbeats may be waiting to be read, and they come after the timers.
+  // This process stalled. Heartbeats may be waiting unread, because timers run before I/O.
   if (slept) return setTimer(r, 'heartbeat-timeout', jittered(r, 2 * heartbeatMs));
   setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));
   if (isVoter(r)) voteToLeave(r);

@@ -2,8 +2,9 @@ import { jittered, setTimer } from '../core/timers.ts';
 import type { Replica } from '../replica.ts';
 
 /**
- * A prepare of a view that was left: its primary was alive, but a large prepare on a slow line kept its heartbeats back. The client
- * sends the same to the next primary, so that one is given more time. Nothing else comes of it: the old one may hear nobody.
+ * Raises the timeout to its ceiling after a prepare from an earlier view. That primary was alive, but a large prepare
+ * on a slow link delayed its heartbeats, and the client will send the same request to the next primary. The prepare has
+ * no other effect, because its sender may be unable to receive.
  */
 export function extendHeartbeatTimeout<S>(r: Replica<S>): void {
   const { heartbeatTimeoutCeilingMs, heartbeatGapFactor } = r.timing;
@@ -21,14 +22,14 @@ export function noteHeartbeatGap<S>(r: Replica<S>): void {
   r.detector.primaryHeardUs = r.now;
 }
 
-/** Adaptive: a machine that stalls now and then is not taken for a dead one, within the ceiling. */
+/** The timeout adapts to recent heartbeat gaps, so that a primary that sometimes stalls is not declared dead. */
 export function heartbeatTimeoutMs<S>(r: Replica<S>): number {
   const { heartbeatTimeoutFloorMs, heartbeatTimeoutCeilingMs, heartbeatGapFactor } = r.timing;
   const wanted = (r.detector.heartbeatGapUs / 1000) * heartbeatGapFactor;
   return jittered(r, Math.min(heartbeatTimeoutCeilingMs, Math.max(heartbeatTimeoutFloorMs, wanted)));
 }
 
-/** From here on the primary has so long to be heard. */
+/** Gives the primary `delayMs` to send its next heartbeat. */
 export function setHeartbeatTimeout<S>(r: Replica<S>, delayMs: number): void {
   r.detector.heartbeatDueUs = r.now + delayMs * 1000;
   setTimer(r, 'heartbeat-timeout', delayMs);

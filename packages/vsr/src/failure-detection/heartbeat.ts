@@ -7,7 +7,7 @@ import { noteHeartbeat } from '../retransmission/policy.ts';
 
 export function sendHeartbeat<S>(r: Replica<S>): void {
   if (r.detector.silent || !hasPeers(r) || clockVerdict(r).type === 'outvoted') return;
-  // One that has diverged gives up its view: heartbeats would keep the others from taking it.
+  // A diverged primary must lose its view, and heartbeats would keep the backups from voting.
   if (r.divergence.quarantine !== null) return;
   r.detector.heartbeatNumber++;
   noteHeartbeat(r);

@@ -1,30 +1,33 @@
 import { isNormalPrimary, isVoter } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 
-/** Many heartbeats long, and soon enough for who watches. */
+/** Spans many heartbeats, but is short enough for a watching client to move on promptly. */
 const othersHeardMs = 1_000;
 
-/** Replicas heard since, self included. */
+/** Counts the voters in contact since `sinceUs`, including this replica. */
 export const heardSince = <S>(r: Replica<S>, sinceUs: number): number =>
   1 + r.detector.heardUs.filter((atUs, replica) => replica !== r.self && atUs > 0 && atUs >= sinceUs).length;
 
-/** Whether what others commit reaches this replica: a backup hears its primary, a primary a replication quorum. */
+/**
+ * Whether new commits can reach this replica: a backup needs recent contact with its primary, and a primary with a
+ * replication quorum.
+ */
 export function hearsOthers<S>(r: Replica<S>): boolean {
   const sinceUs = r.now - othersHeardMs * 1000;
   if (isNormalPrimary(r)) return heardSince(r, sinceUs) >= r.quorums.replication;
   return r.status === 'normal' && r.detector.primaryHeardUs !== null && r.detector.primaryHeardUs >= sinceUs;
 }
 
-/** Whether it had all of that a short while ago. One that hears its primary and is not heard may lag for ever. */
+/** Whether the replica recently had all commits applied. One that can receive but not send may lag forever. */
 export function isCaughtUp<S>(r: Replica<S>): boolean {
   if (isNormalPrimary(r)) return r.applied === r.commit;
   return r.detector.caughtUpUs !== null && r.detector.caughtUpUs >= r.now - othersHeardMs * 1000;
 }
 
-/** Whoever was heard within this time is not lost. */
+/** A replica counts as reachable for this long after its last message. */
 export const silenceMs = 1500;
 
-/** Whether the primary has heard from it of late. */
+/** Whether the primary received a message from the replica within `silenceMs`. */
 export function isReachable<S>(r: Replica<S>, replica: number): boolean {
   if (replica === r.self) return true;
   const heardUs = isVoter(r, replica) ? (r.detector.heardUs[replica] ?? 0) : (r.members.heard.get(replica)?.atUs ?? 0);

@@ -3,12 +3,12 @@ import { slotAt } from '../log/entries.ts';
 import type { Replica } from '../replica.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 
-// A disk that has no room, or takes very long. To the protocol both are writes that have not ended yet: nothing is
-// acknowledged, the others go on, and the primary must not be the one that everybody waits for.
+// To the protocol, full and slow disks both mean unfinished writes. The replica acknowledges nothing and its peers
+// continue. A primary with such a disk hands over so that it does not delay the cluster.
 
 /**
- * Requests are refused, so nothing is prepared by which one could see whether the others have room: an op of nothing is.
- * Where they have, it is committed ahead of the own disk; where they have not, it waits with everything else.
+ * Prepares an empty op to learn whether the backups have disk space, since no client request is being prepared. If they
+ * do, the op commits ahead of the local write and triggers a hand-over. Otherwise it waits.
  */
 export function probeIfDiskFull<S>(r: Replica<S>): void {
   const { members } = r;
@@ -17,9 +17,9 @@ export function probeIfDiskFull<S>(r: Replica<S>): void {
 }
 
 /**
- * The others have committed what the own disk still has not taken: they can do without this replica, and what is
- * prepared here would pile up in its memory. Where all disks are full, or slow alike, nothing is committed ahead of the
- * own, and the view stays.
+ * Hands over if a committed op stays unwritten locally for `diskLagMs`. The backups can continue without this replica,
+ * and prepares would accumulate in its memory. If all disks are full or equally slow, nothing commits ahead of the
+ * local write and the view stays.
  */
 export function handOverIfDiskLags<S>(r: Replica<S>): void {
   const lag = r.detector.diskLag;

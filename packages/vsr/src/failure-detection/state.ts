@@ -2,23 +2,23 @@ import { replicasMax } from '@kimberlite/base';
 
 export interface FailureDetector {
   heartbeatNumber: number;
-  /** When each replica was last heard in this view, by id; 0: not yet. */
+  /** Primary: the time of each voter's last message in this view, or 0. */
   heardUs: number[];
-  /** Since when something has waited for backups; null: nothing does (pitfall 61). */
+  /** Primary: when it began waiting for backups. Null while idle. */
   waitingSinceUs: number | null;
-  /** Gave up: sends neither heartbeats nor retransmissions until a quorum is heard (pitfall 31). */
+  /** The primary has abdicated. It sends no heartbeats or retransmissions until a quorum is reachable again. */
   silent: boolean;
-  /** The applied op as a heartbeat last saw it, and since when (Table B, row 5). */
+  /** Primary: the applied op and the time of its last progress, which decide when it forfeits. */
   progress: { readonly applied: number; readonly atUs: number };
-  /** An op that is committed and not durable here, and since when; null: none was seen. */
+  /** Primary: a committed op that is not durable locally, and when that was noticed. */
   diskLag: { readonly op: number; readonly atUs: number } | null;
   /** Greatest heartbeat number seen in this view. */
   heartbeatSeen: number;
-  /** When a primary was last heard; null: not since the boot. */
+  /** The time of the last contact with a primary. Null if there was none since boot. */
   primaryHeardUs: number | null;
-  /** When this backup last had applied all that its primary said was committed; null: not since the boot. */
+  /** When this backup last had every announced commit applied. Null if never since boot. */
   caughtUpUs: number | null;
-  /** When the heartbeat timeout was to fire: a late one says that this replica slept, not that the primary did. */
+  /** When the heartbeat timeout is due. If it fires late, this process stalled rather than the primary. */
   heartbeatDueUs: number;
   /** Decaying maximum of the gaps between heartbeats, microseconds. */
   heartbeatGapUs: number;

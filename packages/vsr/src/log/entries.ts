@@ -2,9 +2,9 @@ import { assert, type Checksum, type Prepare, type PrepareHeader } from '@kimber
 import type { Replica } from '../replica.ts';
 import { emptySlot, type Slot } from './state.ts';
 
-// What the log wants at each op, and what is on disk there.
+// Accessors for log entries, which say which prepare belongs at an op, and slots, which say what the disk holds.
 
-/** Table A, row 4, "faulty for w": that prepare may have been here. */
+/** Whether the damaged slot may have held this prepare, which forbids a nack (Table A.4). */
 export const isFaultyFor = (slot: Slot, header: PrepareHeader | null): boolean =>
   slot.faulty && (header === null || header.view < (slot.olderThan ?? Number.MAX_SAFE_INTEGER));
 
@@ -18,18 +18,18 @@ export const headId = <S>(r: Replica<S>): Checksum => {
   return entry.id;
 };
 
-/** The prepare the log wants at `op` is intact and synced here. */
+/** Whether the log's prepare for `op` is intact and synced locally. */
 export const isDurableAt = <S>(r: Replica<S>, op: number): boolean => {
-  // Below it nothing is looked at any more, but by a replica that goes back to an earlier state.
+  // Evicted ops count as durable unless a replica that rebuilds its state has found them damaged.
   if (op < r.wal.low) return !slotAt(r, op).faulty;
   const id = idAt(r, op);
   return id !== null && slotAt(r, op).durable === id;
 };
 
-/** The body the log wants at `op`, if it is in memory. */
+/** The log's prepare for `op`, if it is in memory. */
 export const bodyAt = <S>(r: Replica<S>, op: number): Prepare | null => r.wal.bodies.get(op) ?? null;
 
-/** Puts an entry into the log and lets go of a body that no longer belongs there. */
+/** Sets a log entry, and drops a body with a different id. */
 export function setEntry<S>(r: Replica<S>, op: number, id: Checksum, header: PrepareHeader | null): void {
   const body = r.wal.bodies.get(op);
   if (body !== undefined && body.header.id !== id) r.wal.bodies.delete(op);
@@ -40,7 +40,7 @@ export function setEntry<S>(r: Replica<S>, op: number, id: Checksum, header: Pre
   if (known !== null) r.clock.timestamp = Math.max(r.clock.timestamp, known.timestamp);
 }
 
-/** A blank slot that gets its name, and holds just that prepare: row "wanted, intact" of the slot recovery table. */
+/** Marks a slot durable when its id becomes known and matches the intact prepare found there at boot. */
 function recognize<S>(r: Replica<S>, op: number, id: Checksum): PrepareHeader | null {
   const found = r.wal.slots.get(op)?.found;
   if (found === undefined || found.id !== id) return null;
@@ -49,13 +49,13 @@ function recognize<S>(r: Replica<S>, op: number, id: Checksum): PrepareHeader | 
   return found;
 }
 
-/** That prepare is on the disk, whether the log wants it or not. */
+/** Whether the prepare is on disk, even if the log does not contain it. */
 export function isOnDisk<S>(r: Replica<S>, op: number, id: Checksum): boolean {
   const { durable, found } = slotAt(r, op);
   return durable === id || found?.id === id;
 }
 
-/** Forgets what the log wanted at `op`. What is on disk there stays known. */
+/** Removes the entry for `op`. The slot still describes the disk. */
 export function dropEntry<S>(r: Replica<S>, op: number): void {
   r.wal.entries.delete(op);
   r.wal.bodies.delete(op);
@@ -64,7 +64,7 @@ export function dropEntry<S>(r: Replica<S>, op: number): void {
   forgetSystemOp(r, op);
 }
 
-/** What the op there said of the members holds no more: another takes its place, or none. */
+/** Cancels the membership effects of an op that is replaced or truncated. */
 function forgetSystemOp<S>(r: Replica<S>, op: number): void {
   r.members.fences.delete(op);
   r.members.boundaries.delete(op);

@@ -1,24 +1,24 @@
 import type { Replica } from '../replica.ts';
 import { isDurableAt, slotAt } from './entries.ts';
 
-/** Committed prepares that stay in memory to be sent again. */
+/** Applied prepares kept in memory for retransmission. */
 const bodiesKept = 64;
 /** Committed prepares above the applied op that stay in memory. */
 const bodiesAhead = 256;
 /** Headers below the applied op that stay in memory for peers that ask. */
 export const headersKept = 8192;
 
-/** A damaged op that nobody could bring all the while is left to the next boot, or memory would grow without end. */
+/** Whether an old op can be evicted. One that is still damaged is left for the next boot, to keep memory bounded. */
 function mayForget<S>(r: Replica<S>, op: number): boolean {
   if (op === 0 || isDurableAt(r, op)) return true;
   const { faulty, writing } = slotAt(r, op);
   return faulty && writing === null && !r.wal.unwritten.has(op);
 }
 
-/** Lets go of bodies and headers that only a replica far behind could ask for; the log on disk has them. */
+/** Evicts old bodies and headers from memory. Only a peer that lags far behind needs them, and they remain on disk. */
 export function forgetApplied<S>(r: Replica<S>, op: number): void {
   if (op <= r.applied - bodiesKept && isDurableAt(r, op)) r.wal.bodies.delete(op);
-  // Read once more by a replica that went back.
+  // This op was read back to rebuild the state.
   if (op < r.wal.low && isDurableAt(r, op)) {
     r.wal.entries.delete(op);
     r.wal.slots.delete(op);
@@ -33,10 +33,10 @@ export function forgetApplied<S>(r: Replica<S>, op: number): void {
   }
 }
 
-/** Committed prepares far ahead of the applied op stay on the disk alone: while a state is fetched there may be many. */
+/** Evicts a committed, durable body far above the applied op. Many can arrive during state sync. */
 export function forgetAhead<S>(r: Replica<S>, op: number): void {
   if (op <= r.commit && op > r.applied + bodiesAhead && isDurableAt(r, op)) r.wal.bodies.delete(op);
 }
 
-/** After applying `op`: the body that just left the window. */
+/** Evicts the body that left the retention window when `op` was applied. */
 export const forgetBehind = <S>(r: Replica<S>, op: number): void => forgetApplied(r, op - bodiesKept);

@@ -14,7 +14,8 @@ export function onLogWritten<S>(r: Replica<S>, op: number, id: Checksum): void {
   if (slot.faulty) r.mark('faulty-slot-rewritten');
   r.wal.slots.set(op, { durable: id, writing: null, faulty: false });
   r.wal.unwritten.delete(op);
-  // The log may want something else here by now (pitfalls 13, 45): then that is written, and nothing is acknowledged.
+  // A view change may have replaced the entry during the write. Write the new prepare, and do not acknowledge the old
+  // one.
   if (idAt(r, op) !== id) {
     r.mark('written-but-unwanted');
     writeBody(r, op);
@@ -28,7 +29,7 @@ export function onLogWritten<S>(r: Replica<S>, op: number, id: Checksum): void {
   forgetAhead(r, op);
 }
 
-/** New requests are refused while there is no room; what is in the log already may still be committed by the others. */
+/** Refuses queued requests when the disk fills. The backups may still commit ops that are already in the log. */
 export function onDiskFull<S>(r: Replica<S>, full: boolean): void {
   r.wal.diskFull = full;
   if (full && isNormalPrimary(r)) refuseQueued(r, 'disk-full');

@@ -1,45 +1,51 @@
 import type { Checksum, Prepare, PrepareHeader } from '@kimberlite/base';
 
-/** One op of the log as this replica believes it: what belongs at that op, wherever the body may be. */
+/** Identifies the prepare that belongs at an op, whether or not this replica has its body. */
 export interface LogEntry {
   readonly id: Checksum;
   /** Null while only the id is known, from the parent link of the op above. */
   readonly header: PrepareHeader | null;
 }
 
-/** One op's place on disk: what is really there, whatever the log now wants there. */
+/** What the disk holds for an op. It can differ from the log entry. */
 export interface Slot {
   /** The prepare that is intact and synced here. */
   readonly durable: Checksum | null;
-  /** The one write in flight (pitfall 46). Its start made `durable` null. */
+  /** The slot's only write in flight. Starting it sets `durable` to null. */
   readonly writing: Checksum | null;
   /**
-   * Held something that may have been acknowledged and is damaged, or that cannot be named. Cleared by rewriting
-   * (pitfall 48), or when what is there turns out to be what is wanted.
+   * The slot may have been acknowledged, and its content is damaged or unidentified. Only rewriting or identifying the
+   * content clears this; a view change does not.
    */
   readonly faulty: boolean;
-  /** Nothing made in this view or later was ever here: of such a prepare the damage says nothing. Left out: not known. */
+  /**
+   * The slot never held a prepare from this view or later, so those may be nacked despite the damage. Absent if
+   * unknown.
+   */
   readonly olderThan?: number;
-  /** Intact and synced here since before the boot, under a break in the chain: durable once links lead to it. */
+  /**
+   * An intact prepare found at boot below a break in the hash chain. It becomes durable when a parent link names it.
+   */
   readonly found?: PrepareHeader;
 }
 
+/** The in-memory view of the write-ahead log. */
 export interface LogState {
-  /** Entries of `logLow..head`, without those not known yet. None above `head`; 0 is the root. */
+  /** The known entries from `low` to the head. Op 0 is the root. */
   entries: Map<number, LogEntry>;
   /**
-   * Everything below was applied and is durable, and no longer in memory; of a replica that goes back to an earlier
-   * state, what it has read again, and the slots that turned out damaged.
+   * Ops below this were applied, made durable and evicted from memory. A replica that rebuilds its state also holds the
+   * ops it has read back and the slots it found damaged.
    */
   low: number;
-  /** Hash links lead from the head down to here without a gap; entries below and above `applied` are not trusted. */
+  /** Parent links lead from the head down to this op without a gap. Unapplied entries below it are not trusted. */
   linkedLow: number;
   slots: Map<number, Slot>;
-  /** Whole prepares in memory. The id is that of the log's entry. */
+  /** Complete prepares in memory. Each has the id of its log entry. */
   bodies: Map<number, Prepare>;
   /** Ops whose body waits for its write: the log view is not durable yet, or an older write is in flight. */
   unwritten: Set<number>;
-  /** Writes to the log wait for room on the disk. */
+  /** Log writes are waiting for disk space. */
   diskFull: boolean;
 }
 

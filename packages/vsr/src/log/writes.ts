@@ -3,12 +3,15 @@ import { noteSystemOp } from '../membership/system-ops.ts';
 import type { Replica } from '../replica.ts';
 import { bodyAt, isDurableAt, setEntry, slotAt } from './entries.ts';
 
-// Getting prepares onto the disk, and acknowledging them once they are there.
+// Writes prepares to their slots.
 
-/** Slots may change only once the log view that wants it is in the superblock (pitfall 50). */
+/**
+ * Slots may change only once the log view is durable. Otherwise a crash could leave the old log view with overwritten
+ * ops.
+ */
 const slotsOpen = <S>(r: Replica<S>): boolean => r.durable.logView === r.logView;
 
-/** Takes a body the log wants, and writes it unless it is there already. */
+/** Accepts a prepare that belongs in the log, and writes it unless it is already durable. */
 export function takeBody<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
   setEntry(r, header.op, header.id, header);
@@ -24,7 +27,7 @@ export function writeBody<S>(r: Replica<S>, op: number): void {
   if (prepare === null || isDurableAt(r, op)) return;
   const slot = slotAt(r, op);
   if (slot.writing === prepare.header.id) return;
-  // One write in flight per slot, or the older could land last (pitfall 46).
+  // Allow one write per slot at a time, or the older write could land last.
   if (slot.writing !== null || !slotsOpen(r)) {
     r.mark('write-waits-its-turn');
     r.wal.unwritten.add(op);
@@ -35,7 +38,7 @@ export function writeBody<S>(r: Replica<S>, op: number): void {
   r.out.push({ type: 'write-to-log', prepare });
 }
 
-/** The superblock now names the log view: what waited for it is written. */
+/** Starts the writes that waited for the log view to become durable. */
 export function writeWaiting<S>(r: Replica<S>): void {
   if (!slotsOpen(r)) return;
   for (const op of [...r.wal.unwritten].sort((a, b) => a - b)) writeBody(r, op);

@@ -11,7 +11,10 @@ import { beginEpoch } from '../view-change/install-log.ts';
 import { newEpoch } from './epoch-messages.ts';
 import { throwIfReplaced } from './system-ops.ts';
 
-/** Told by an op that was applied, or by a replica that is there already. At the end of a step, when nothing else is half done. */
+/**
+ * Enters an epoch learned from an applied op or a peer. It runs after the event's handler, when no other change is in
+ * progress.
+ */
 export function enterNextEpoch<S>(r: Replica<S>): void {
   const { next } = r.members;
   r.members.next = null;
@@ -28,18 +31,18 @@ export function enterNextEpoch<S>(r: Replica<S>): void {
   r.boundary = boundary;
   r.quorums = quorumsOfGroup(group);
   r.members.former = before.filter((replica) => !membersOf(group).includes(replica));
-  // Its own checkpoints are in no quorum any more.
+  // A non-voter's checkpoints count in no quorum.
   if (!isVoter(r)) forgetReported(r, r.self);
   beginEpoch(r, boundary);
-  // What too few had for the larger group may be enough for a smaller one.
+  // A checkpoint may have a quorum now that the group is smaller.
   considerStable(r);
-  // It may have been alone before.
+  // A replica that had no peers has no ping timer running.
   sendPings(r);
   r.out.push({ type: 'group-changed', membership: next });
   r.out.push({ type: 'broadcast', to: told.map(replicaId), message: newEpoch(r, next) });
 }
 
-/** Whoever comes or goes, or is another machine now: what was said under that number is nobody's word any more. */
+/** Drops the data about replicas that joined, left or were replaced, because it describes other machines. */
 function forgetOthers<S>(r: Replica<S>, group: Group): void {
   for (let replica = 0; replica < replicasMax; replica++) {
     const isOther = (group.incarnations[replica] ?? 0) > (r.group.incarnations[replica] ?? 0);

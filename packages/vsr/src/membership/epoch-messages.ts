@@ -4,9 +4,9 @@ import { type Membership, membersOf } from '../protocol/group.ts';
 import type { NewEpochMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 
-// From one group to the next (VRR section 7). The last op of an epoch is committed by the group of that epoch, and
-// names the next. Whoever knows that enters the new epoch in a view change of its own, with a log that ends at that op:
-// so its first primary is chosen by a view-change quorum of the new group, like every other.
+// Epoch changes (VR Revisited, section 7). The old group commits the last op of its epoch, which names the next group.
+// A replica that learns this starts a view change with a log that ends at that op. The first primary of the epoch is
+// therefore chosen like any other, by a view-change quorum of the new group.
 
 export const newEpoch = <S>(r: Replica<S>, membership: Membership): NewEpochMessage => ({
   type: 'new-epoch',
@@ -14,29 +14,29 @@ export const newEpoch = <S>(r: Replica<S>, membership: Membership): NewEpochMess
   membership,
 });
 
-/** Somebody speaks for an epoch that is over. */
+/** Sends the current membership to a replica that is in an earlier epoch. */
 export function answerOldEpoch<S>(r: Replica<S>, to: number): void {
   if (r.boundary === null) return;
   r.mark('old-epoch-answered');
   send(r, to, newEpoch(r, { group: r.group, boundary: r.boundary }));
 }
 
-/** Until a view of this epoch is installed here, others may not have heard that it has begun. */
+/** Announces the epoch to current and former members, which may not know of it until its first view is installed. */
 export function announceEpoch<S>(r: Replica<S>): void {
   const told = new Set([...membersOf(r.group), ...r.members.former]);
   for (const replica of told) if (replica !== r.self) answerOldEpoch(r, replica);
 }
 
 /**
- * A machine speaks whose number another one has. It is not heard; where that came with an epoch it is told, for it may not
- * know that it was removed, and would go on for ever as a backup that misses its primary.
+ * Answers a dropped message from a previous incarnation. If an epoch change replaced the sender, it is notified:
+ * otherwise it could run forever as a backup without a primary.
  */
 export function answerOldIncarnation<S>(r: Replica<S>, to: number, incarnation: number): void {
   r.mark('dead-incarnation-unheard');
   if (incarnation < (r.group.incarnations[to] ?? 0)) answerOldEpoch(r, to);
 }
 
-/** Somebody speaks for an epoch that this replica does not know: its answer to any message of this one says all. */
+/** Requests a later epoch's membership. The peer answers any message from an old view with new-epoch. */
 export function askForEpoch<S>(r: Replica<S>, from: number): void {
   send(r, from, { type: 'request-start-view', from: r.self, view: toView(r.durable.view), nonce: r.nonce });
 }

@@ -10,8 +10,8 @@ import { whyNotServing } from '../requests/serving.ts';
 import { hasEpochPrefix } from './epoch-prefix.ts';
 import { isChanging, lowestIncarnation } from './state.ts';
 
-// Changing the group, at its primary: what is asked for is checked against what the primary knows, and refused with the
-// reason and what to do first. What passes is one op of the log, and the last of its epoch.
+// The primary validates each membership change. A refusal gives the reason and the fix. An accepted change becomes the
+// last op of its epoch.
 
 type Refused = { readonly ok: false; readonly reason: string; readonly again: boolean };
 type Proposal = { readonly ok: true; readonly group: Group } | Refused;
@@ -19,13 +19,13 @@ type Proposal = { readonly ok: true; readonly group: Group } | Refused;
 const refuse = (reason: string): Refused => ({ ok: false, reason, again: false });
 const refuseForNow = (reason: string): Refused => ({ ok: false, reason, again: true });
 
-/** Ops that a standby may be behind the primary when it gets its vote. */
+/** The most ops by which a replica may lag and still count as caught up. */
 const lagMax = 256;
 
 export function onChangeMembers<S>(r: Replica<S>, change: MemberChange, ticket: number, dryRun: boolean): void {
   const proposal = propose(r, change);
   if (!proposal.ok) {
-    // The fault may be with this primary, if it hears nobody.
+    // The cause may be that this primary is isolated, which a read round reveals.
     wantRound(r);
     r.out.push({ type: 'members-changed', ticket, result: proposal });
     return;
@@ -56,7 +56,7 @@ function propose<S>(r: Replica<S>, change: MemberChange): Proposal {
   }
 }
 
-/** The primary of now comes first, so that it goes on. */
+/** Builds the next epoch's group. The current primary comes first so that it stays primary. */
 function nextGroup<S>(r: Replica<S>, voters: readonly number[], standbys: readonly number[]): Group {
   const { epoch, incarnations, addresses } = r.group;
   const at = Math.max(0, voters.indexOf(r.self));
@@ -84,13 +84,13 @@ function add<S>(r: Replica<S>, replica: number, address: string): Proposal {
     return refuse(`another member has the address ${address}`);
   }
   const group = nextGroup(r, r.group.voters, [...r.group.standbys, replica]);
-  // Whoever had this id before is another machine.
+  // A new incarnation fences any machine that had this id before.
   const incarnations = group.incarnations.map((lowest, i) => (i === replica ? lowest + 1 : lowest));
   const addresses = group.addresses.map((known, i) => (i === replica ? address : known));
   return checkAvailability(r, { ...group, incarnations, addresses });
 }
 
-/** Null: it may vote. */
+/** Why the standby cannot become a voter, or null if it can. */
 function whyNotReady<S>(r: Replica<S>, replica: number): Refused | null {
   if (!r.group.standbys.includes(replica)) {
     return refuse(
@@ -120,7 +120,7 @@ function promote<S>(r: Replica<S>, replica: number): Proposal {
   );
 }
 
-/** What has to come before this primary can leave. */
+/** The steps that an operator must take before removing this primary. */
 const whyPrimaryCannotLeave = <S>(r: Replica<S>): string =>
   isSoleVoter(r)
     ? 'nobody else has a vote; give one to another replica first: `kimberlite member promote`, then `kimberlite transfer`'
@@ -173,7 +173,7 @@ const isDamaged = <S>(r: Replica<S>): boolean =>
   r.checkpointing.damaged.size > 0 ||
   !hasEpochPrefix(r);
 
-/** Whether it would acknowledge soon in the next epoch: nobody does who lacks anything from before it. */
+/** Whether the replica could soon send acks in the next epoch, which requires all earlier ops. */
 function hasCaughtUp<S>(r: Replica<S>, replica: number): boolean {
   if (replica === r.self) return !r.wal.diskFull;
   const applied = r.members.heard.get(replica)?.applied ?? 0;
@@ -181,8 +181,8 @@ function hasCaughtUp<S>(r: Replica<S>, replica: number): boolean {
 }
 
 /**
- * Those that would vote and are heard must be a quorum, for every decision there is: or the next epoch never begins. Also where
- * the voters stay the same: of four, two are enough to commit, and a new epoch takes three.
+ * Requires the reachable voters to form every kind of quorum, or the next epoch could never start. This applies even if
+ * the voters do not change: two of four can commit, but a new epoch needs three.
  */
 function checkAvailability<S>(r: Replica<S>, group: Group): Proposal {
   const { replication, viewChange } = quorumsOfGroup(group);
@@ -197,7 +197,7 @@ function checkAvailability<S>(r: Replica<S>, group: Group): Proposal {
         'start it, or recover or replace it first',
     );
   }
-  // Without the time nothing is prepared, and so no change either that would end this.
+  // Without clock agreement the new group could prepare nothing, not even a change that reverts this one.
   if (clockVerdict(r, group).type !== 'agreed') {
     return refuseForNow(
       'the clocks of those who would vote do not agree yet, and nothing could be written: if it stays so, set the one ' +

@@ -9,7 +9,7 @@ import { whyNotServing } from '../requests/serving.ts';
 import { isChanging, lowestIncarnation } from './state.ts';
 import { answerReplacement } from './system-ops.ts';
 
-/** Table H, row 2: the fence, P ops of nothing, and a checkpoint for the new one to begin with. */
+/** Starts a replica replacement (Table H.2): a fence, P empty ops, and a checkpoint for the new incarnation. */
 export function onReplaceMember<S>(r: Replica<S>, replica: number, ticket: number): void {
   const { members } = r;
   const refuse = (reason: string): void => answerReplacement(r, ticket, { ok: false, reason });
@@ -22,7 +22,7 @@ export function onReplaceMember<S>(r: Replica<S>, replica: number, ticket: numbe
   if (replica === r.self) return refuse('it is the primary; it is not lost');
   if (isReachable(r, replica)) return refuse('the others hear it: it is not lost');
   if (isChanging(r)) return refuse('another change of the members is under way; try again');
-  // From its fence on the replica is not heard, committed or not: should it come back after all, nobody could do with it.
+  // Require a quorum without the replica. Even an uncommitted fence excludes it, so it could not help if it returned.
   const others = r.group.voters.filter((voter) => voter !== replica && isReachable(r, voter));
   if (others.length < r.quorums.replication) {
     wantRound(r);

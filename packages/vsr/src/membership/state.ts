@@ -8,59 +8,59 @@ export interface Fence {
   readonly incarnation: number;
 }
 
-/** A replacement that somebody asked this primary for. */
+/** A replica replacement in progress on this primary. */
 export interface Replacing extends Fence {
-  /** Names the question in the answer. */
+  /** Matches the result to the operator's request. */
   readonly ticket: number;
   /** The last of its ops, once it is prepared. */
   lastOp: number | null;
 }
 
-/** A change of the group that somebody asked this primary for. */
+/** A membership change in progress on this primary. */
 export interface Changing {
   readonly ticket: number;
   /** Its op, once it is prepared. */
   op: number | null;
 }
 
-/** What another replica said of itself, with a vote or without. */
+/** The last heartbeat reply of a voter or standby. */
 export interface Heard {
   readonly atUs: number;
-  /** 0 while it acknowledges nothing. */
+  /** Its applied op, or 0 while it cannot send acks. */
   readonly applied: number;
 }
 
 export interface Members {
-  /** Of this replica. Never changes. */
+  /** This replica's incarnation. Never changes. */
   readonly incarnation: number;
   /**
-   * Lowest incarnation of each replica that may speak, as the applied log says. Part of every checkpoint, so it does not
-   * depend on how many replicas there are just now.
+   * The lowest accepted incarnation of each replica at the applied op. Checkpoints include it, so its length does not
+   * depend on the size of the group.
    */
   living: readonly number[];
-  /** The highest that `living` ever was: a replica that goes back to an earlier state does not hear the dead again. */
+  /** The highest values of `living` so far. They keep old incarnations fenced while the state is rebuilt. */
   livingKnown: readonly number[];
-  /** Fences in the log above the applied op, by op: they hold for as long as they are in it. */
+  /** Unapplied fences by op. Each is in effect for as long as it is in the log. */
   readonly fences: Map<number, Fence>;
-  /** The group, as the applied log says; part of every checkpoint. Null: as founded. */
+  /** The membership at the applied op, included in checkpoints. Null for the founding group. */
   applied: Membership | null;
-  /** Ops of the log above the applied op that end their epoch: nothing is prepared behind one. */
+  /** Unapplied ops that end their epoch. Nothing is prepared after one. */
   readonly boundaries: Set<number>;
-  /** The group this replica has learnt of: it is entered when the step ends. */
+  /** A newly learned membership, which the replica enters at the end of the step. */
   next: Membership | null;
-  /** The last epoch for which everything up to its beginning was seen to be durable here: only then do acks of it count. */
+  /** The last epoch for which `hasEpochPrefix` held. The replica sends acks only in that epoch. */
   wholeEpoch: number;
-  /** Left the group with the latest change: they have what its new members may lack. */
+  /** Replicas that left in the latest change. They may have ops that new members lack. */
   former: readonly number[];
-  /** The others, by id. Primary. */
+  /** Primary: the last heartbeat reply of each peer. */
   readonly heard: Map<number, Heard>;
   replacing: Replacing | null;
   changing: Changing | null;
-  /** System ops to be prepared, each by itself, before any request. */
+  /** System ops waiting to be prepared. Each gets its own op, ahead of client requests. */
   queue: readonly SystemOp[];
 }
 
-/** As a log begins. */
+/** The incarnations before the first op. */
 const initialIncarnations: readonly number[] = Array.from({ length: replicasMax }, () => 0);
 
 export const createMembers = (incarnation: number, epoch: number): Members => ({
@@ -71,7 +71,7 @@ export const createMembers = (incarnation: number, epoch: number): Members => ({
   applied: null,
   boundaries: new Set(),
   next: null,
-  // After a boot it has to be seen again, but for the first epoch, which began with nothing.
+  // The prefix must be checked again after a boot. Epoch 0 has none.
   wholeEpoch: epoch === 0 ? 0 : -1,
   former: [],
   heard: new Map(),
@@ -89,13 +89,13 @@ export const cloneMembers = (members: Members): Members => ({
   replacing: members.replacing === null ? null : { ...members.replacing },
 });
 
-/** What the log says of them at the applied op. */
+/** Sets the lowest accepted incarnations at the applied op. */
 export function setIncarnations<S>({ members }: Replica<S>, living: readonly number[] = initialIncarnations): void {
   members.living = living;
   members.livingKnown = members.livingKnown.map((known, replica) => Math.max(known, living[replica] ?? 0));
 }
 
-/** The lowest incarnation of a replica that may speak, as far as this one knows. */
+/** The lowest incarnation of a replica whose messages are accepted. */
 export function lowestIncarnation<S>(r: Replica<S>, replica: number): number {
   let lowest = Math.max(r.members.livingKnown[replica] ?? 0, r.group.incarnations[replica] ?? 0);
   for (const fence of r.members.fences.values()) {
@@ -108,9 +108,9 @@ export function lowestIncarnation<S>(r: Replica<S>, replica: number): number {
 export const isFenced = <S>(r: Replica<S>, from: number, incarnation: number): boolean =>
   incarnation < lowestIncarnation(r, from);
 
-/** A change of who belongs to the cluster is asked for, in the log, or applied and not yet entered. */
+/** Whether a membership change is requested, in the log, or applied but not yet entered. */
 export const isChanging = <S>({ members }: Replica<S>): boolean =>
   members.replacing !== null || members.changing !== null || members.boundaries.size > 0 || members.next !== null;
 
-/** Behind the last op of an epoch nothing is prepared. */
+/** Whether the log contains the epoch's last op, after which nothing may be prepared. */
 export const epochEnds = <S>({ members }: Replica<S>): boolean => members.boundaries.size > 0 || members.next !== null;

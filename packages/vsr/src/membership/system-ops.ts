@@ -8,12 +8,13 @@ import type { Replica } from '../replica.ts';
 import { applyUpgrade, forgetPeerVersions } from '../upgrade/version-in-force.ts';
 import { type Fence, setIncarnations } from './state.ts';
 
-// Who the replicas are, as the log says: its fences (Table H) and its reconfigurations (VRR section 7). A machine that
-// comes back without its memory is another incarnation of its replica: from its fence on nobody hears the one before.
+// Tracks and applies the system ops that change membership: fences for replica replacement (Table H) and
+// reconfigurations. A replica that lost its disk returns as a new incarnation, and its fence makes peers ignore the
+// previous one.
 
 /**
- * A prepare is in the log. A fence in it holds from now on, and what its replica said before is forgotten; behind a
- * reconfiguration nothing more is prepared.
+ * Takes note of a system op as it enters the log. A fence takes effect at once and discards the fenced replica's
+ * earlier messages. A reconfiguration stops further prepares.
  */
 export function noteSystemOp<S>(r: Replica<S>, prepare: Prepare): void {
   const { op } = prepare.header;
@@ -39,7 +40,7 @@ function forgetReplica<S>(r: Replica<S>, { replica }: Fence): void {
   for (const [op, acks] of r.replication.acks) r.replication.acks.set(op, acks & ~(1 << replica));
 }
 
-/** Another machine has this replica's identity now: this one must never speak again. */
+/** Throws if a newer incarnation has this replica's id, because the old one must never send again. */
 export function throwIfReplaced<S>(r: Replica<S>, replica: number, incarnation: number): void {
   if (replica !== r.self || incarnation <= r.members.incarnation) return;
   throw new Error(
@@ -48,7 +49,7 @@ export function throwIfReplaced<S>(r: Replica<S>, replica: number, incarnation: 
   );
 }
 
-/** A system op is applied. True: it asks for a checkpoint. */
+/** Applies a protocol op. Returns true if it asks for a checkpoint. */
 export function applySystem<S>(r: Replica<S>, header: PrepareHeader, system: ProtocolOp): boolean {
   const { members } = r;
   switch (system.type) {
@@ -90,7 +91,7 @@ export function answerReplacement<S>(r: Replica<S>, ticket: number, result: Answ
   r.out.push({ type: 'member-replaced', ticket, result });
 }
 
-/** The next system op, if one waits. */
+/** Dequeues the next system op, to be prepared as `op`. */
 export function takeSystemOp<S>(r: Replica<S>, op: number): ClientRequest | null {
   const { members } = r;
   const [next, ...rest] = members.queue;
@@ -113,7 +114,7 @@ export function answerMemberChanges<S>(r: Replica<S>, op: number): void {
   r.out.push({ type: 'members-changed', ticket: changing.ticket, result: { ok: true, membership: next } });
 }
 
-/** The view was left: whether all of it was committed is for the next primary to be asked anew. */
+/** Fails pending membership requests when the view ends. Only the next primary knows whether they committed. */
 export function abandonMemberChanges<S>(r: Replica<S>): void {
   const { replacing, changing } = r.members;
   r.members.queue = [];
@@ -124,7 +125,7 @@ export function abandonMemberChanges<S>(r: Replica<S>): void {
   const reason = 'the view changed meanwhile; see whether it was done (`kimberlite member list`), or try again';
   if (replacing !== null) answerReplacement(r, replacing.ticket, { ok: false, reason });
   if (changing === null) return;
-  // What was prepared may be committed by the next primary; the rest certainly is not.
+  // The next primary may commit a prepared change. An unprepared one is safe to retry.
   const unknown = { ok: false, reason } as const;
   const result = changing.op === null ? { ...unknown, again: true } : unknown;
   r.out.push({ type: 'members-changed', ticket: changing.ticket, result });

@@ -35,7 +35,7 @@ export function encodeBatch(requests: readonly ClientRequest[]): Uint8Array {
   return writer.bytes;
 }
 
-/** Total: strange bytes give an error, never a throw. The bodies are views of the input. */
+/** Decodes a prepare body. Invalid bytes return an error and never throw. Request bodies are views of the input. */
 export function decodeBatch(bytes: Uint8Array): Result<readonly ClientRequest[], string> {
   const reader = new FixedReader(bytes);
   const count = reader.u32();

@@ -9,7 +9,7 @@ import type {
   View,
 } from '@kimberlite/base';
 
-// What passes between a replica and its clients. The bodies are opaque here.
+// Messages between a replica and its clients. The protocol treats their bodies as opaque.
 
 /** Registers a session when `session` and `number` are 0 and the body is empty. */
 export interface ClientRequest {
@@ -18,14 +18,14 @@ export interface ClientRequest {
   readonly number: RequestNumber;
   /** The lowest request number whose outcome the client may still ask for. */
   readonly floor: RequestNumber;
-  /** Over the body; tells a retry from a different request under the same number. */
+  /** The body's checksum. It distinguishes a retry from a different request with the same number. */
   readonly checksum: Checksum;
   readonly body: Uint8Array;
 }
 
 /**
- * linearizable: confirmed with a quorum. atLeast: answered by any replica once it has applied that
- * position. local: answered at once by any replica, its staleness reported.
+ * `linearizable`: the primary confirms its view with a quorum. `at-least`: any replica answers once it has applied the
+ * position. `local`: any replica answers at once and reports its staleness.
  */
 export type ReadLevel =
   | { readonly type: 'linearizable' }
@@ -37,13 +37,15 @@ export interface ClientQuery {
   readonly session: SessionNumber;
   /** The client's own number for this query; the answer carries it. */
   readonly query: number;
-  /** The query takes effect after this request of the same session, and before any later one; 0: no such request. */
+  /** The query takes effect after this request of its session and before any later one. 0 if there is none. */
   readonly after: RequestNumber;
   readonly level: ReadLevel;
   readonly body: Uint8Array;
 }
 
-/** Why this transmission was not taken. A refused request was certainly not admitted by this transmission. */
+/**
+ * Why a transmission was refused. It was not admitted, though another transmission of the same request may have been.
+ */
 export type RefusalReason =
   | 'not-primary'
   | 'view-change'
@@ -54,7 +56,7 @@ export type RefusalReason =
   | 'quarantined'
   | 'stopping'
   | 'unavailable'
-  /** The primary's disk has no room. Of requests alone: queries are answered. */
+  /** The primary's disk is full. Queries are still answered. */
   | 'disk-full'
   /** Some commands of the request would exhaust a replica's heap. Since protocol version 2. */
   | 'heap-full'
@@ -104,7 +106,7 @@ export type ClientReply =
       readonly op: Op;
       readonly timestamp: Timestamp;
       readonly body: Uint8Array;
-      /** For level `local`: microseconds since this replica last heard from a primary, or null if it never did. */
+      /** For level `local`: microseconds since the replica last had all known commits applied. Null if it never had. */
       readonly staleForUs?: number | null;
     }
   | { readonly type: 'query-refused'; readonly query: number; readonly refusal: Refusal };

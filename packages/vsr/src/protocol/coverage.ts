@@ -1,9 +1,9 @@
 /**
- * Branches of the protocol that tests must not miss: seldom taken, and wrong in many systems. A replica says at a port
- * which of them it takes; nobody listens in a running node, and what it does never depends on it.
+ * Rare, error-prone branches that tests must reach. A replica reports each one to its `mark` callback. Production nodes
+ * ignore the marks, and behaviour never depends on them.
  */
 export const replicaMarks = [
-  // Tables A and B: entering a view, and choosing its log.
+  // Entering a view and log selection (Tables A and B).
   'suffix-stays-frozen',
   'held-in-memory-only',
   'damaged-neither-held-nor-nacked',
@@ -18,13 +18,13 @@ export const replicaMarks = [
   'vote-expired',
   'slept-through-heartbeats',
   'hand-over',
-  // Table C: start_view.
+  // Receiving start_view (Table C).
   'late-start-view-ignored',
   'start-view-extends',
   'start-view-replaces-normal-log',
   'start-view-for-this-boot',
   'start-view-ends-uncertainty',
-  // Tables D and E: after a boot.
+  // Slot recovery and restart (Tables D and E).
   'restarted-as-primary',
   'restarted-in-view-change',
   'restarted-unsure-of-head',
@@ -46,12 +46,12 @@ export const replicaMarks = [
   'inherited-requests-indexed',
   'clock-outvoted',
   'clock-unsynchronized',
-  // Table F: reads.
+  // Read confirmation (Table F).
   'read-ordered-behind-request',
   'read-waits-for-state',
   'read-left-with-its-view',
   'read-expired',
-  // Table G: sessions.
+  // Client sessions (Table G).
   'session-told-again',
   'outcome-told-again',
   'session-unknown-yet',
@@ -87,11 +87,11 @@ export const replicaMarks = [
   'diverged-checkpoint-replaced',
   'healed',
   'diverged-again',
-  // A machine that came back without its memory.
+  // Replica replacement (Table H).
   'fenced',
   'dead-incarnation-unheard',
   'restarted-without-memory',
-  // From one group to the next.
+  // Upgrades and epoch changes.
   'upgrade-proposed',
   'epoch-entered',
   'epoch-told-by-another',

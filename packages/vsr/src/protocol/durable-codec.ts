@@ -29,23 +29,23 @@ import { firstVersion, foundingVersion } from './version.ts';
 // The replica's part of the superblock, in bytes. The superblock itself carries the checksum.
 // view u64 · log view u64 · commit u64 · checkpoint u64 · P u32 · count u32, then per entry
 // op u64 · flags u8 (1: id, 2: header) · id 16 · header 92.
-// Then, unless it was written before there were checkpoints: interval u32 · stable op u64, checksum 16 (0: none) ·
+// Then, except in formats that predate checkpoints: interval u32 · stable op u64, checksum 16 (0: none) ·
 // incarnation u32 · replaced u8 · count u8, then per checkpoint header 92 · content bytes u64 · checksum 16.
-// Then, unless it was written before there was a quarantine: op u64 (0: none).
+// Then, except in formats that predate quarantine: quarantined op u64 (0: none).
 // Then, unless the group is the founding one: the membership, as in group.ts.
 // Then, unless both are 1: the version the cluster was founded in u32 · the version in force u32. With no membership
-// before them, a u32 of 0 stands in its place: no group but the founding one has epoch 0.
+// before them, a u32 of 0 takes its place, because only the founding group has epoch 0.
 
 const headBytes = 8 * 4 + 4 + 4;
 const entryBytes = 8 + 1 + 16 + headerBytes;
 const checkpointsHeadBytes = 4 + 8 + 16 + 4 + 1 + 1;
 const checkpointBytes = headerBytes + 8 + 16;
 const quarantineBytes = 8;
-/** The newest and the one it may be replaced by. */
+/** The newest checkpoint and one fallback. */
 export const checkpointsKept = 2;
 const zeros = '0'.repeat(32);
 
-/** What a freshly formatted replica knows: nothing. */
+/** The durable state of a newly formatted replica. */
 export const initialDurableState = (checkpointInterval: number = checkpointIntervalOpsDefault): DurableState => ({
   view: view(0),
   logView: view(0),
@@ -63,7 +63,7 @@ export const initialDurableState = (checkpointInterval: number = checkpointInter
   versionInForce: foundingVersion,
 });
 
-/** What an empty machine knows that joins as a standby: the group that it is one of. It waits for a view of that. */
+/** The durable state of a new standby. It has only the membership, and waits for a view of that epoch. */
 export const joiningDurableState = (options: {
   readonly membership: Membership;
   readonly replica: number;
@@ -77,8 +77,8 @@ export const joiningDurableState = (options: {
 });
 
 /**
- * What an empty machine knows that takes the place of a lost one (Table H, row 4): two views above the one in which its
- * predecessor was fenced off, so that nothing said of that one counts.
+ * The durable state of a replacement for a lost replica (Table H.4). It starts two views above the view of its fence,
+ * so that no message from the previous incarnation counts in its quorums.
  */
 export const replacedDurableState = (options: {
   readonly replica: number;
@@ -89,14 +89,14 @@ export const replacedDurableState = (options: {
   readonly membership?: Membership | null;
 }): DurableState => ({
   ...initialDurableState(options.checkpointInterval),
-  // Without a vote it cannot bring the others there, and need not: nothing it says counts.
+  // A standby cannot move its peers to a higher view. It does not need to, because it counts in no quorum.
   view: view(options.membership?.group.standbys.includes(options.replica) ? options.view : options.view + 2),
   incarnation: options.incarnation,
   replaced: true,
   membership: options.membership ?? null,
 });
 
-/** What a replica of a cluster knows that begins with a checkpoint: nothing but that. */
+/** The durable state of a replica in a cluster that starts from a restored checkpoint. */
 export const restoredDurableState = (ref: CheckpointRef, checkpointInterval: number): DurableState => {
   const { header, checksum } = ref;
   return {
@@ -147,7 +147,7 @@ function encodeVersions({ membership, foundedIn, versionInForce }: DurableState)
   return writer.u32(foundedIn).u32(versionInForce).bytes;
 }
 
-/** Everything behind the checkpoints. */
+/** Reads the optional fields at the end. */
 function readMembershipAndVersions(
   reader: FixedReader,
 ): Result<VersionsHeld & Pick<DurableState, 'membership'>, string> {
@@ -166,7 +166,7 @@ function readMembershipAndVersions(
 type Checkpoints = Pick<DurableState, 'checkpoints' | 'stable' | 'checkpointInterval' | 'incarnation' | 'replaced'>;
 
 function readCheckpoints(reader: FixedReader): Result<Checkpoints, string> {
-  // A superblock from before there were checkpoints ends here.
+  // The format that predates checkpoints ends here.
   if (reader.remaining === 0) {
     const { checkpoints, stable, checkpointInterval, incarnation, replaced } = initialDurableState();
     return ok({ checkpoints, stable, checkpointInterval, incarnation, replaced });
@@ -201,7 +201,7 @@ function readEntry(reader: FixedReader): DurableSuffixEntry | null {
   return { op: entryOp, id: (flags & 1) === 0 ? null : id, header: (flags & 2) === 0 ? null : header };
 }
 
-/** Total. Checks what the protocol relies on: order, bounds, the same P. */
+/** Decodes the durable state and checks its ordering, bounds and pipeline limit. Invalid bytes return an error. */
 export function decodeDurableState(bytes: Uint8Array): Result<DurableState, string> {
   const reader = new FixedReader(bytes);
   const stateView = reader.u64() as View;
@@ -223,7 +223,7 @@ export function decodeDurableState(bytes: Uint8Array): Result<DurableState, stri
   }
   const checkpoints = readCheckpoints(reader);
   if (!reader.failed && !checkpoints.ok) return checkpoints;
-  // A superblock from before there was a quarantine ends here.
+  // The format that predates quarantine ends here.
   const quarantined = reader.remaining === 0 ? op(0) : (reader.u64() as Op);
   const behind = readMembershipAndVersions(reader);
   if (reader.failed || reader.remaining !== 0) return err('wrong length');

@@ -1,52 +1,55 @@
 import type { CheckpointRef, Checksum, Op, PrepareHeader, View } from '@kimberlite/base';
 import type { Membership } from './group.ts';
 
-/** One id of the suffix as the superblock keeps it. */
+/** One op of the log suffix, as stored in the superblock. */
 export interface DurableSuffixEntry {
   readonly op: Op;
-  /** Null: blank. */
+  /** Null if the id is unknown (blank). */
   readonly id: Checksum | null;
   readonly header: PrepareHeader | null;
 }
 
-/** A checkpoint as messages speak of it: the same op with another checksum is another state. */
+/** Identifies a checkpoint in messages. Different checksums at the same op mean different states. */
 export interface CheckpointMark {
   readonly op: Op;
   readonly checksum: Checksum;
 }
 
-/** The replica's part of the superblock: what it must never forget. None of its numbers ever goes back. */
+/** The replica's part of the superblock. The view, log view, commit number and checkpoint op never decrease. */
 export interface DurableState {
   readonly view: View;
-  /** Latest view in which this replica's log was settled. */
+  /** The latest view whose log this replica installed. */
   readonly logView: View;
   /** Highest op known committed. */
   readonly commit: Op;
   /** Op of the newest durable checkpoint; 0 for none. */
   readonly checkpoint: Op;
-  /** Ids of the undecided end: of a settled log as of its installation, of an unsettled one frozen at leaving. Ascending, at most P + 1. */
+  /**
+   * The possibly uncommitted end of the log, recorded when the log was installed or its view was left. Ascending, at
+   * most `pipelineMax` + 1 ops.
+   */
   readonly suffix: readonly DurableSuffixEntry[];
   /** Durable checkpoints, newest first, at most two; the log reaches back to the last of them. */
   readonly checkpoints: readonly CheckpointRef[];
-  /** The newest checkpoint that a replication quorum is known to have alike. Null: none yet. */
+  /** The newest checkpoint that a replication quorum is known to share. Null if there is none yet. */
   readonly stable: CheckpointMark | null;
   /** Ops between two checkpoints. Fixed at format, the same on all replicas. */
   readonly checkpointInterval: number;
-  /** Which of the machines that had this identity: rises when one comes back without its memory (Table H). */
+  /** Distinguishes the machines that have had this replica id. It increases with each replacement. */
   readonly incarnation: number;
-  /** It came back without its memory and has no checkpoint yet: it acknowledges nothing, and applies nothing. */
+  /** The replica started with an empty disk and has no checkpoint yet, so it acknowledges and applies nothing. */
   readonly replaced: boolean;
-  /** Who the cluster is, in the epoch of `view`. Null: as founded. */
+  /** The membership in the epoch of `view`. Null for the founding group. */
   readonly membership: Membership | null;
-  /** Op at which it diverged from the majority; its own checkpoints are in doubt until this is 0 again. */
+  /** The op at which the replica diverged, or 0. Its own checkpoints are untrusted while this is nonzero. */
   readonly quarantined: Op;
-  /** The protocol version in which the cluster began: that of the log before its first op. */
+  /** The protocol version in force before the first op. */
   readonly foundedIn: number;
-  /** The newest version that was in force here: a release without it must not start. Never goes back. */
+  /** The newest version that has been in force here. A release that lacks it must not start. Never decreases. */
   readonly versionInForce: number;
 }
 
-/** What the log must know of: the suffix, and the op of the newest checkpoint where that lies above it. */
+/** The ids that log recovery needs: the suffix, plus the newest checkpoint's op if that is higher. */
 export function wantedIds({ suffix, checkpoints }: DurableState): DurableState['suffix'] {
   const [newest] = checkpoints;
   if (newest === undefined || suffix.some(({ op }) => op >= newest.header.op)) return suffix;

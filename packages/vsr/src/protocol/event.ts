@@ -25,31 +25,32 @@ export type TimerName =
 
 /** The clocks as the host read them just before the event. */
 export interface ClockReading {
-  /** Microseconds; never goes back; its origin means nothing. */
+  /** Microseconds from an arbitrary origin. Never decreases. */
   readonly monotonicUs: number;
-  /** Microseconds since 1970, as this machine believes; may jump. */
+  /** The machine's wall clock in microseconds since 1970. It may jump. */
   readonly realtimeUs: number;
 }
 
+/** An input to `step`. */
 export type Event =
   /** The first event after a boot. */
   | { readonly type: 'start' }
-  /** `incarnation` of the sender; left out: the first. */
+  /** A peer's message. `incarnation` is the sender's, and defaults to 0. */
   | { readonly type: 'message'; readonly message: Message; readonly incarnation?: number }
-  /** Everything one turn of the host received, in order: admitted one by one, then prepared together as far as bounds allow. */
+  /** The requests of one event-loop iteration. They are admitted in order, then batched as far as the limits allow. */
   | { readonly type: 'client-requests'; readonly requests: readonly ClientRequest[] }
-  /** Everything one turn brought: it shares a confirmation round. */
+  /** The queries of one event-loop iteration. They share a confirmation round. */
   | { readonly type: 'client-queries'; readonly queries: readonly ClientQuery[] }
   | { readonly type: 'timer'; readonly timer: TimerName }
   /** The prepare is on stable storage. */
   | { readonly type: 'log-written'; readonly op: Op; readonly id: Checksum }
   /** The superblock write with this sequence number is on stable storage. */
   | { readonly type: 'superblock-written'; readonly sequence: number }
-  /** Null: the slot does not hold an intact prepare with that id. */
+  /** `prepare` is null if the slot holds no intact prepare with that id. */
   | { readonly type: 'prepare-read'; readonly op: Op; readonly id: Checksum; readonly prepare: Prepare | null }
-  /** Null: there was no space for it, and nothing is left of it. */
+  /** `ref` is null if the disk was full. No partial file remains. */
   | { readonly type: 'checkpoint-written'; readonly op: Op; readonly ref: CheckpointRef | null }
-  /** Null: that part is not here intact. `to` is the effect's. */
+  /** `bytes` is null if the part is missing or damaged. `to` echoes the effect. */
   | {
       readonly type: 'checkpoint-part-read';
       readonly ref: CheckpointRef;
@@ -57,28 +58,28 @@ export type Event =
       readonly to: ReplicaId | null;
       readonly bytes: Uint8Array | null;
     }
-  /** Parts not here yet. Null: that was not the manifest of that checkpoint, or there is no space. */
+  /** `missing` lists the parts to fetch. It is null if the manifest is wrong or the disk is full. */
   | {
       readonly type: 'checkpoint-receiving';
       readonly checksum: Checksum;
       readonly missing: readonly number[] | null;
     }
-  /** False: it is not what the manifest says, or there is no space. */
+  /** `stored` is false if the part does not match the manifest or the disk is full. */
   | {
       readonly type: 'checkpoint-part-stored';
       readonly checksum: Checksum;
       readonly part: number;
       readonly stored: boolean;
     }
-  /** A scrub found the prepare damaged that the log had under that id: it is not there any more. */
+  /** The scrubber found this prepare damaged, so the log no longer holds it. */
   | { readonly type: 'damage-found'; readonly op: Op; readonly id: Checksum }
-  /** A scrub found a part of it damaged. */
+  /** The scrubber found a damaged part in this checkpoint. */
   | { readonly type: 'checkpoint-damaged'; readonly ref: CheckpointRef }
-  /** Writes to the log wait for room on the disk; or go on again. */
+  /** Log writes have started or stopped waiting for disk space. */
   | { readonly type: 'disk-full'; readonly full: boolean }
-  /** The operator vouches that the machine of that replica is gone for good. Answered by `member-replaced`. */
+  /** The operator guarantees that the replica's machine is permanently gone. Answered by `member-replaced`. */
   | { readonly type: 'replace-member'; readonly replica: number; readonly ticket: number }
-  /** The operator wants another group. Answered by `members-changed`. */
+  /** The operator requests a membership change. Answered by `members-changed`. */
   | {
       readonly type: 'change-members';
       readonly change: MemberChange;

@@ -18,25 +18,31 @@ import {
   viewsPerEpoch,
 } from '@kimberlite/base';
 
-// Who belongs to the cluster (VRR section 7). A group holds for one epoch; the last op of the epoch before names it.
+// Cluster membership (VR Revisited, section 7). A group lasts one epoch, and the last op of the previous epoch names
+// it.
 
-/** Stands for the end of the epoch before: log view of whoever has its last op, and view of nobody. */
+/**
+ * The lowest view number of an epoch. After epoch 0 no replica enters it: it is the log view of a log that ends with
+ * the previous epoch.
+ */
 export const firstViewOf = (epoch: number): number => epoch * viewsPerEpoch;
 
 export interface Group {
-  /** Rises by one with each change; 0: as founded. */
+  /** 0 for the founding group. Each change adds one. */
   readonly epoch: number;
   /** In the order in which they become primary. */
   readonly voters: readonly number[];
-  /** Ascending. They receive and apply; they are in no quorum. */
+  /** Ascending. Standbys receive and apply ops, but count in no quorum. */
   readonly standbys: readonly number[];
-  /** By replica, of as many as a cluster may have: the lowest incarnation that may speak. */
+  /** The lowest accepted incarnation for each possible replica id. */
   readonly incarnations: readonly number[];
-  /** By replica: where its peers reach it. Empty: as each node is configured. */
+  /** The peer address of each replica. If empty, nodes use their configured address for it. */
   readonly addresses: readonly string[];
 }
 
-/** A group, and the op that made it: the last of the epoch before, committed. Null: founded. */
+/**
+ * A group and the committed op that created it, which ends the previous epoch. The founding group has no `boundary`.
+ */
 export interface Membership {
   readonly group: Group;
   readonly boundary: PrepareHeader | null;
@@ -57,7 +63,9 @@ export const quorumsOfGroup = ({ voters }: Group): Quorums => quorumsOf(voters.l
 /** Voters and standbys. */
 export const membersOf = ({ voters, standbys }: Group): readonly number[] => [...voters, ...standbys];
 
-/** The primary of a view of the group's own epoch. The first view that is served has number 1, but for the first epoch's. */
+/**
+ * The primary of a view in the group's epoch. Rotation starts at view 0 in epoch 0, and at offset 1 in later epochs.
+ */
 export function primaryIn({ epoch, voters }: Group, view: number): number {
   const number = view - firstViewOf(epoch);
   const turn = epoch === 0 ? number : Math.max(0, number - 1);
@@ -84,7 +92,7 @@ export function encodeGroup(group: Group): Uint8Array {
   return writer.bytes;
 }
 
-/** Total; leaves the reader behind the group. */
+/** Reads a group and advances the reader. Invalid bytes return an error. */
 export function readGroup(reader: FixedReader): Result<Group, string> {
   const epoch = reader.u32();
   const voters = readReplicas(reader);
@@ -110,6 +118,7 @@ function readReplicas(reader: FixedReader): number[] | null {
   return replicas.every((replica) => replica < replicasMax) ? replicas : null;
 }
 
+/** The size of a prepare header in superblocks and checkpoints. */
 export const headerBytes = 16 + 16 + 8 + 8 + 16 + 8 + 4 + 16;
 
 export function writeHeader(writer: FixedWriter, header: PrepareHeader | null): void {
@@ -143,7 +152,7 @@ export function encodeMembership({ group, boundary }: Membership): Uint8Array {
   return writer.bytes;
 }
 
-/** Total; leaves the reader behind the membership. */
+/** Reads a membership and advances the reader. Invalid bytes return an error. */
 export function readMembership(reader: FixedReader): Result<Membership, string> {
   const group = readGroup(reader);
   if (!group.ok) return group;
@@ -155,10 +164,10 @@ export function readMembership(reader: FixedReader): Result<Membership, string> 
 }
 
 export type MemberChange =
-  /** A new replica, without a vote until it is promoted. */
+  /** Adds a standby. */
   | { readonly type: 'add'; readonly replica: number; readonly address: string }
-  /** A standby that has caught up gets a vote. */
+  /** Makes a caught-up standby a voter. */
   | { readonly type: 'promote'; readonly replica: number }
   | { readonly type: 'remove'; readonly replica: number }
-  /** The standby `by` votes instead of `replica`, which leaves: in one step, so that the group is never smaller. */
+  /** Promotes the standby `by` and removes `replica` in one step, so that the number of voters never drops. */
   | { readonly type: 'replace'; readonly replica: number; readonly by: number };

@@ -5,25 +5,25 @@ import type { Membership } from './group.ts';
 // Messages between replicas. `view` is always the sender's durable view, except in repair messages,
 // which carry none: a prepare is asked for and accepted by (op, id) alone.
 
-/** What a replica's state was after an op that is a multiple of `stateHashInterval`. */
+/** A replica's state hashes after an op. Taken at multiples of `stateHashInterval` and when idle. */
 export interface StateReport {
   readonly op: Op;
-  /** Of the state machine. */
+  /** The state machine's hash. */
   readonly hash: string;
-  /** Of some of the sessions: the same ones on every replica. */
+  /** The hash of a sample of sessions. Every replica picks the same sample. */
   readonly sessions: Checksum;
 }
 
-/** One op of the undecided end of a log, as a do_view_change tells it (Table A). */
+/** One op of the log suffix in a do_view_change. */
 export interface SuffixMark {
   readonly op: Op;
-  /** Null: blank. */
+  /** Null if the id is unknown (blank). */
   readonly id: Checksum | null;
   /** The header with that id, where the sender has it. */
   readonly header: PrepareHeader | null;
   /** The prepare with this id is durable here, or about to be. */
   readonly present: boolean;
-  /** No ack of it from here counts, or can still be sent, below the new view. */
+  /** Promises that no ack of this prepare from the sender counts, or can still be sent, in an earlier view. */
   readonly nack: boolean;
 }
 
@@ -35,7 +35,7 @@ interface Envelope {
 export interface PrepareMessage extends Envelope {
   readonly type: 'prepare';
   readonly commit: Op;
-  /** Read confirmation round the primary has started last. */
+  /** The latest read confirmation round that the primary has started. */
   readonly round: number;
   readonly prepare: Prepare;
 }
@@ -51,14 +51,14 @@ export interface PrepareOkMessage extends Envelope {
 
 export interface HeartbeatMessage extends Envelope {
   readonly type: 'heartbeat';
-  /** Rises with every heartbeat of this primary in this view: a replayed one counts for nothing. */
+  /** Increases with each heartbeat in the view, so that backups can recognize duplicates. */
   readonly number: number;
   readonly commit: Op;
   readonly round: number;
   readonly report: StateReport | null;
-  /** The newest checkpoint that a replication quorum has alike, as far as the primary knows. */
+  /** The newest checkpoint that the primary knows a replication quorum to share. */
   readonly stable: CheckpointMark | null;
-  /** The primary's log begins behind this op. */
+  /** The primary's log starts after this op. */
   readonly trimmed: Op;
 }
 
@@ -67,12 +67,12 @@ export interface HeartbeatOkMessage extends Envelope {
   readonly number: number;
   readonly round: number;
   readonly commit: Op;
-  /** Highest op executed here; 0 while it acknowledges nothing: it fetches a checkpoint, has diverged, or its disk is full. */
+  /** The sender's applied op, or 0 while it cannot ack because of state sync, divergence or a full disk. */
   readonly applied: Op;
-  /** The newest durable one. Null: none, or it cannot be read, or another is being fetched. */
+  /** The newest durable checkpoint. Null if there is none, it is unreadable, or another is being fetched. */
   readonly checkpoint: CheckpointMark | null;
   readonly report: StateReport | null;
-  /** The newest version that the sender's release speaks. */
+  /** The newest protocol version that the sender supports. */
   readonly newest: number;
   /** Added and read by hosts, on connections of protocol version 2. Replicas ignore it. */
   readonly vitals?: Vitals;
@@ -83,11 +83,11 @@ export interface Vitals {
   /** The members with which the sender completed a round trip recently. */
   readonly contacts: readonly number[];
   readonly isCaughtUp: boolean;
-  /** 0: unknown. */
+  /** 0 if unknown. */
   readonly heapLimitBytes: number;
 }
 
-/** Clock sampling between any two replicas; and what each has to say of its state, whatever its view and status. */
+/** Samples a peer's clock and carries the sender's state reports, in any view and status. */
 export interface PingMessage {
   readonly type: 'ping';
   readonly from: ReplicaId;
@@ -95,7 +95,7 @@ export interface PingMessage {
   readonly sentAtUs: number;
   /** Descending by op; at most `reportsMax`. */
   readonly reports: readonly StateReport[];
-  /** The newest durable checkpoint. Null: none, or it is in doubt. */
+  /** The newest durable checkpoint. Null if there is none or it is untrusted. */
   readonly checkpoint: CheckpointMark | null;
 }
 
@@ -110,7 +110,7 @@ export interface PongMessage {
   readonly vitals?: Vitals;
 }
 
-/** "I am durably in `view` and want to leave it." */
+/** A vote to leave `view`, which is durable on the sender. */
 export interface StartViewChangeMessage extends Envelope {
   readonly type: 'start-view-change';
 }
@@ -129,7 +129,7 @@ export interface DoViewChangeMessage extends Envelope {
 
 export interface StartViewMessage extends Envelope {
   readonly type: 'start-view';
-  /** Headers of the undecided end, ascending, linked, ending at the head. Empty only for an empty log. */
+  /** Linked headers of the log suffix, ascending to the head. Empty only for an empty log. */
   readonly suffix: readonly PrepareHeader[];
   readonly commit: Op;
   readonly checkpoint: Op;
@@ -139,11 +139,11 @@ export interface StartViewMessage extends Envelope {
 
 export interface RequestStartViewMessage extends Envelope {
   readonly type: 'request-start-view';
-  /** Drawn anew at every boot. */
+  /** Identifies the sender's boot. */
   readonly nonce: string;
 }
 
-/** Asks for headers downwards from a known one: `high` is trusted by the asker as (op, id). */
+/** Requests headers from `high` down to `low`. The sender already trusts `highId`. */
 export interface RequestHeadersMessage {
   readonly type: 'request-headers';
   readonly from: ReplicaId;
@@ -166,14 +166,14 @@ export interface RequestPrepareMessage {
   readonly id: Checksum;
 }
 
-/** The answer to request-prepare. Not a `prepare`: it speaks for no view. */
+/** The answer to request-prepare. Unlike `prepare`, it belongs to no view. */
 export interface RepairPrepareMessage {
   readonly type: 'repair-prepare';
   readonly from: ReplicaId;
   readonly prepare: Prepare;
 }
 
-/** Asks everybody for the checkpoints they have. */
+/** Asks a peer which checkpoints it has. */
 export interface RequestCheckpointMessage {
   readonly type: 'request-checkpoint';
   readonly from: ReplicaId;
@@ -192,7 +192,7 @@ export interface CheckpointOfferMessage {
   readonly offers: readonly CheckpointOffer[];
 }
 
-/** The part behind the last is the manifest. */
+/** Requests one part. The index after the last part selects the manifest. */
 export interface RequestCheckpointPartMessage {
   readonly type: 'request-checkpoint-part';
   readonly from: ReplicaId;
@@ -205,11 +205,11 @@ export interface CheckpointPartMessage {
   readonly from: ReplicaId;
   readonly checksum: Checksum;
   readonly part: number;
-  /** Null: not here, or no longer intact. */
+  /** Null if the part is missing or damaged. */
   readonly bytes: Uint8Array | null;
 }
 
-/** The epoch that the receiver spoke for is over: this is the group, and the op that made it, which is committed. */
+/** Notifies the receiver that its epoch has ended. Carries the current group and the committed op that created it. */
 export interface NewEpochMessage {
   readonly type: 'new-epoch';
   readonly from: ReplicaId;

@@ -1,4 +1,4 @@
-/** A set of replica ids as the bits of a number: cheap to clone, and a duplicate cannot be counted twice (pitfall 60). */
+/** A bit set of replica ids. It is cheap to clone, and a duplicated message cannot count twice. */
 export type ReplicaSet = number;
 
 export const withReplica = (set: ReplicaSet, replica: number): ReplicaSet => set | (1 << replica);

@@ -6,10 +6,13 @@ export interface AppliedRequest {
   readonly timestamp: Timestamp;
   readonly client: ClientId;
   readonly session: SessionNumber;
-  /** Of the body. */
+  /** The checksum of `body`. */
   readonly checksum: Checksum;
   readonly body: Uint8Array;
-  /** The protocol version in force at this op. Defaults to 1. */
+  /**
+   * The protocol version in force at this op.
+   * @default 1
+   */
   readonly version?: number;
 }
 
@@ -19,111 +22,126 @@ export interface Applied<State> {
   readonly reply: Uint8Array;
   /** What the session table keeps, identical on every replica. Defaults to `reply`. */
   readonly storedReply?: Uint8Array;
-  /** Handed on to the host unread, in order. */
+  /** Opaque effects, passed to the host in order. */
   readonly effects: readonly unknown[];
-  /** The op it is part of becomes an extra checkpoint op. */
+  /** Requests an extra checkpoint at this op. */
   readonly checkpoint?: true;
-  /** Every replica lets go of what the newest checkpoint of a quorum makes superfluous. */
+  /** Requests that every replica delete the data that the newest stable checkpoint makes redundant. */
   readonly compact?: true;
-  /** `due` may say something else now. */
+  /** The result of `due` may have changed. */
   readonly dueChanged?: true;
 }
 
-/** A command that a state wants applied at a time of its own. */
+/** A command that the state machine has scheduled. */
 export interface DueCommand {
-  /** Microseconds since 1970: the least timestamp of the op it comes in. */
+  /** The earliest timestamp of the op that carries it, in microseconds since 1970. */
   readonly atUs: number;
   readonly body: Uint8Array;
 }
 
-/** Puts a state together from bytes that come in pieces. Total: what is damaged is an error. */
+/** Decodes a state incrementally. Damaged input returns an error and never throws. */
 export interface StateDecoder<State> {
   /**
-   * The next bytes. Kept only where they are `given`: nobody else has them then, and the state may go on living in them.
-   * After an error every call gives it again.
+   * Decodes the next bytes. If `given` is true, the decoder owns them and the state may keep referring to them. After
+   * an error, every call returns that error.
    */
   readonly push: (bytes: Uint8Array, given?: boolean) => Result<void, string>;
-  /** Entries of the state made so far: what costs time. Left out where a piece never takes long. */
+  /** The number of entries decoded so far, as a measure of work. Omit it if no piece takes long. */
   readonly entries?: () => number;
-  /** Once all bytes have come: does what is left, up to so many entries. False: there is more. Left out: nothing is left. */
+  /**
+   * After the last `push`, finishes up to `entriesMax` entries. Returns false if more remain. Omit it if there is no
+   * such work.
+   */
   readonly settle?: (entriesMax: number) => boolean;
-  /** Says that all bytes have come, and does what is left; the decoder is of no use afterwards. */
+  /** Ends the input, completes any remaining work and returns the state. The decoder cannot be reused. */
   readonly finish: () => Result<State, string>;
 }
 
-/** Looks through a state for damage, a slice a call, and begins again at the end. */
+/** Checks a state for memory corruption, one slice per call, in repeated passes. */
 export interface StateAuditor<State> {
-  /** The next slice of the state, which may have moved on since the last. Takes about a millisecond at most. */
+  /** Checks the next slice in about a millisecond at most. The state may have advanced since the previous call. */
   readonly next: (state: State) => AuditStep;
 }
 
-/** A client's session, as people may see it. */
+/** A client session, as shown to operators. */
 export interface SessionInfo {
   /** The op that registered it. */
   readonly session: number;
-  /** The beginning of the client's id. */
+  /** A prefix of the client's id. */
   readonly client: string;
-  /** The highest that was executed; 0: none. */
+  /** The highest executed request number, or 0. */
   readonly requestNumber: number;
   readonly lastOp: number;
-  /** When that request was executed, in microseconds since 1970; null: its outcome is not kept any more. */
+  /** When that request was executed, in microseconds since 1970. Null if its outcome is no longer stored. */
   readonly lastAt: number | null;
   readonly outcomes: number;
   readonly outcomeBytes: number;
 }
 
-/** What a replica has beside its state, of which there is no past: a query about it is answered as of now. */
+/**
+ * The replica's current data. It has no history, so a query about it sees the present even if it reads a captured
+ * state.
+ */
 export interface Present<State> {
   readonly state: State;
   readonly sessions: () => Iterable<SessionInfo>;
-  /** The latest that it can be now by the clocks of the cluster, in microseconds since 1970. */
+  /** An upper bound on the cluster's time, in microseconds since 1970. */
   readonly latestUs: () => number;
-  /** Hears how many entries were looked at for the answer: that is what takes time. */
+  /** Receives the number of entries that the query examined, as a measure of work. */
   readonly examined: (entries: number) => void;
 }
 
 export type AuditStep =
   | { readonly type: 'more' }
-  /** All of it has been looked at since the last time this was said. */
+  /** A full pass has finished without finding damage. */
   | { readonly type: 'whole' }
-  /** What is there is not what was put there. `where` is for people. */
+  /** Data changed after it was written. `where` describes the location for operators. */
   | { readonly type: 'damaged'; readonly where: string };
 
 /**
- * The replicated state machine, over bytes. Deterministic; total on any body; the old state stays valid and
- * unchanged, so a replica can be cloned and a query answered from an earlier state at no cost.
+ * The replicated state machine. It must be deterministic and must not throw on any body. Earlier states stay valid and
+ * unchanged, which makes it cheap to clone a replica or query a captured state.
  */
 export interface StateMachine<State> {
   readonly initial: () => State;
   readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
-  /** Turns a `storedReply` back into a reply, for a repeated request. Total. Defaults to the same bytes. */
+  /**
+   * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
+   * @default the identity function
+   */
   readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
-  /** Read only and total: a bad query is an error inside the answer. */
+  /** Answers a query without changing the state. An invalid query yields an encoded error, not an exception. */
   readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
   /** Position of the last command applied. */
   readonly position: (state: State) => number;
   /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */
   readonly stateHash: (state: State) => string;
-  /** Canonical bytes of the state, drawn lazily; equal states give equal bytes. */
+  /** Encodes the state lazily. Equal states produce equal bytes. */
   readonly encode: (state: State) => Iterable<Uint8Array>;
-  /** Gives a state back from what `encode` wrote, in pieces of any size. Total. */
+  /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */
   readonly decoder: () => StateDecoder<State>;
   /**
-   * What the state wants next, for `apply`: put into the log by the primary, as a request of `systemClient` without a
-   * session, whose reply nobody hears. It may come twice, or when the state has moved on. Null: nothing; left out: never.
+   * The next scheduled command, or null. The primary proposes it as a sessionless request from `systemClient` and
+   * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed.
    */
   readonly due?: (state: State) => DueCommand | null;
-  /** The same of what is left to do whenever no client wants anything. */
+  /** A background command, or null. The primary proposes it like those of `due`, but only when idle. */
   readonly unfinished?: (state: State) => Uint8Array | null;
-  /** The same content as the first state of `cluster`, which is to issue positions of its own. Left out: as it is. */
+  /**
+   * Converts a restored state into the first state of `cluster`, which issues its own positions.
+   * @default the identity function
+   */
   readonly refounded?: (state: State, cluster?: ClusterId) => State;
   /**
    * A command that must precede all others, as a function of the agreed wall clock in microseconds since 1970. The primary
    * proposes it like those of `due`. Null: the state needs none.
    */
   readonly firstCommand?: (state: State) => ((clockUs: number) => Uint8Array) | null;
-  /** The same state to go on from, where the given one is read for a long time to come. Left out: as it is. */
+  /**
+   * Returns an equal state to continue from while the given one is kept for reading.
+   * @default the identity function
+   */
   readonly branch?: (state: State) => State;
-  /** Left out: this kind of state has nothing to tell damage by. */
+  /** Creates an auditor. Omit it if the state cannot be checked for corruption. */
   readonly auditor?: () => StateAuditor<State>;
 }

@@ -14,26 +14,26 @@ import { decodeBatch } from './batch.ts';
 import type { ClientRequest } from './client-messages.ts';
 import { encodeGroup, type Group, readGroup } from './group.ts';
 
-/** What goes into the log without a client's asking. */
+/** An op that the primary proposes without a client request. */
 export type SystemOp =
   | ProtocolOp
-  /** What the state machine wanted (see `due.ts`). */
+  /** A command scheduled by the state machine; see requests/due-commands.ts. */
   | { readonly type: 'command'; readonly body: Uint8Array };
 
-/** What the protocol has to say to itself. */
+/** A system op that the protocol itself executes. */
 export type ProtocolOp =
-  /** Incarnations of that replica below this one are dead. */
+  /** Excludes all lower incarnations of the replica. */
   | { readonly type: 'fence'; readonly replica: number; readonly incarnation: number }
-  /** Takes its place in the log, so that the ops P below it are committed for certain. */
+  /** An empty op. Like any op, it proves that the op `pipelineMax` below it is committed. */
   | { readonly type: 'nothing' }
   /** Every replica takes a checkpoint here. */
   | { readonly type: 'checkpoint' }
-  /** The last op of its epoch: this group is the next one's. */
+  /** Ends the epoch and names the next group. */
   | { readonly type: 'reconfigure'; readonly group: Group }
-  /** From here on all replicas behave as this version of the protocol says. */
+  /** Puts this protocol version in force on all replicas. */
   | { readonly type: 'upgrade'; readonly version: number };
 
-/** No client has this id: hosts refuse it. */
+/** The client id of system ops. Clients may not use it. */
 export const systemClient: ClientId = '0'.repeat(32) as ClientId;
 
 const kinds = { fence: 1, nothing: 2, checkpoint: 3, reconfigure: 4, upgrade: 5, command: 6 } as const;
@@ -47,10 +47,10 @@ function encodeSystemOp(op: SystemOp): Uint8Array {
   return op.type === 'reconfigure' ? concatBytes([writer.bytes, encodeGroup(op.group)]) : writer.bytes;
 }
 
-/** Null: none of those there are. */
+/** Decodes a system request's body. Returns null if it is invalid or of an unknown kind. */
 export function decodeSystemOp(body: Uint8Array): SystemOp | null {
   const reader = new FixedReader(body);
-  // The last is the version of an upgrade.
+  // An upgrade stores its version in the third field.
   const [kind, replica, incarnation] = [reader.u8(), reader.u8(), reader.u32()];
   if (kind === kinds.reconfigure) {
     const group = readGroup(reader);
@@ -70,10 +70,10 @@ export function systemRequest(hasher: Hasher, op: SystemOp): ClientRequest {
   return { client: systemClient, ...numbers, checksum: hasher(body), body };
 }
 
-/** Bytes of a batch before the client of its first request. */
+/** The offset of the first request's client id in a batch. */
 const countBytes = 4;
 
-/** The system op that a prepare holds by itself. Looks at most at the first bytes of any other. */
+/** The prepare's system op, or null. For a client batch it reads only the first few bytes. */
 export function systemOpIn(prepare: Prepare): SystemOp | null {
   const body = prepareBody(prepare);
   if (body.length < countBytes + 16 || body[0] !== 1) return null;

@@ -1,45 +1,144 @@
-/** Durations of the protocol, in milliseconds. They change how soon things happen, never what happens. */
+/** Protocol timeouts and intervals, in milliseconds. They affect liveness and latency, never safety. */
 export interface Timing {
+  /**
+   * Interval between the primary's heartbeats.
+   * @default 40
+   */
   readonly heartbeatMs: number;
-  /** Least silence after which a backup votes to leave the view. */
+  /**
+   * Shortest time without a heartbeat before a backup votes to leave the view.
+   * @default 200
+   */
   readonly heartbeatTimeoutFloorMs: number;
+  /**
+   * Upper limit of the adaptive heartbeat timeout, before jitter.
+   * @default 1000
+   */
   readonly heartbeatTimeoutCeilingMs: number;
-  /** Silence tolerated, as a multiple of the longest recent gap between heartbeats. */
+  /**
+   * The heartbeat timeout as a multiple of the longest recent gap between heartbeats.
+   * @default 3
+   */
   readonly heartbeatGapFactor: number;
-  /** Pause between two transmissions of one's own vote. */
+  /**
+   * Interval between transmissions of a vote.
+   * @default 60
+   */
   readonly voteResendMs: number;
-  /** Life of somebody else's vote. */
+  /**
+   * How long a peer's vote counts.
+   * @default 500
+   */
   readonly voteWindowMs: number;
+  /**
+   * Initial timeout of a view change. It doubles with each failed view.
+   * @default 300
+   */
   readonly viewChangeMs: number;
+  /**
+   * Upper limit of the view-change timeout.
+   * @default 4000
+   */
   readonly viewChangeCeilingMs: number;
+  /**
+   * Interval between transmissions of do_view_change.
+   * @default 80
+   */
   readonly doViewChangeResendMs: number;
+  /**
+   * Initial delay before an unacknowledged prepare is resent.
+   * @default 100
+   */
   readonly prepareResendMs: number;
+  /**
+   * Upper limit of the delay between transmissions of a prepare.
+   * @default 1000
+   */
   readonly prepareResendCeilingMs: number;
-  /** A primary that waits and hears no quorum for so long gives up. */
+  /**
+   * How long a primary waits without a quorum before it stops sending heartbeats.
+   * @default 500
+   */
   readonly abdicateMs: number;
-  /** A primary that has committed ops to apply and gets none applied for so long gives up. */
+  /**
+   * How long a primary may fail to apply committed ops before it votes to leave the view.
+   * @default 2000
+   */
   readonly forfeitMs: number;
-  /** A primary whose own disk lags so long behind what the others' have made committed hands over. */
+  /**
+   * How long a committed op may stay unwritten on the primary before it hands over.
+   * @default 1000
+   */
   readonly diskLagMs: number;
+  /**
+   * Initial delay before a request for start_view is resent.
+   * @default 50
+   */
   readonly requestStartViewMs: number;
+  /**
+   * Interval between repair rounds.
+   * @default 30
+   */
   readonly repairMs: number;
-  /** A repair request unanswered for so long goes to another peer. */
+  /**
+   * How long a repair request may go unanswered before another peer is asked.
+   * @default 150
+   */
   readonly repairTimeoutMs: number;
-  /** Until a checkpoint for which there was no space is tried again. */
+  /**
+   * Delay before a checkpoint is retried on a full disk.
+   * @default 1000
+   */
   readonly checkpointRetryMs: number;
+  /**
+   * Interval between pings.
+   * @default 500
+   */
   readonly pingMs: number;
-  /** Pause between pings until the clocks agree. */
+  /**
+   * Interval between pings while clocks disagree or a fetch is pending.
+   * @default 40
+   */
   readonly pingUnsynchronizedMs: number;
+  /**
+   * How long a clock sample stays valid.
+   * @default 10_000
+   */
   readonly clockSampleLifeMs: number;
-  /** How far two good clocks may be apart, network delay aside. */
+  /**
+   * How far two correct clocks may differ, excluding network delay.
+   * @default 1000
+   */
   readonly clockToleranceMs: number;
+  /**
+   * How long a query may wait before it is refused.
+   * @default 2000
+   */
   readonly queryTimeoutMs: number;
+  /**
+   * Interval between checks for expired queries.
+   * @default 100
+   */
   readonly queryExpiryMs: number;
-  /** Between two slices of the state that are looked through for damage, and from its end to its beginning. */
+  /**
+   * Interval between slices of the memory audit.
+   * @default 25
+   */
   readonly auditMs: number;
+  /**
+   * Pause between passes of the memory audit.
+   * @default 1000
+   */
   readonly auditRestMs: number;
-  /** Bound on the hand-over of a stopping primary. */
+  /**
+   * How long a stopping primary tries to hand over.
+   * @default 1500
+   */
   readonly stopMs: number;
+  /**
+   * The retry delay suggested to refused clients.
+   * @default 50
+   */
   readonly retryAfterMs: number;
 }
 

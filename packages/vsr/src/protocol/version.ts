@@ -1,15 +1,15 @@
 import { describeVersions, protocolVersionOldest, speaks, type VersionRange } from '@kimberlite/base';
 
-// Rolling upgrades. Nodes of two releases run together, each speaking a range of versions, and behave alike: as the
-// version in force says. That is state of the log. It rises by an op that the primary prepares by itself, once every
-// member of the group has said that it speaks the newer version (upgrade.ts), and never falls.
+// Rolling upgrades. Each release supports a range of protocol versions, and all replicas behave as the version in force
+// requires. That version is replicated state and never decreases. The primary raises it with an op once every member
+// has reported support for a newer one; see upgrade/version-in-force.ts.
 
 /**
- * What came with which version, and is left alone until that one is in force: so that equal logs give equal states and
- * equal checkpoints on nodes of different releases. Everything that is not listed is version 1.
+ * The version that introduced each feature. A feature stays off until its version is in force, so that different
+ * releases derive equal states and checkpoints from equal logs. Unlisted behaviour is version 1.
  */
 export const features = {
-  /** A checkpoint says the version in force (form 3 of its content). */
+  /** Checkpoints record the version in force (content form 3). */
   'version-in-checkpoints': 2,
   /** Stored replies and remembered rejections depend on neither error messages nor the MessagePack library. */
   'stable-replies': 2,
@@ -20,16 +20,16 @@ export const features = {
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 
-/** The one gate there is. */
+/** Whether a feature is enabled under version `inForce`. Every version check must use this. */
 export const isInForce = (feature: Feature, inForce: number): boolean => inForce >= features[feature];
 
-/** Clusters from before versions could rise are in this one. */
+/** The version of clusters that predate upgrades. */
 export const firstVersion = 1;
 
-/** What a cluster begins with that this release founds. It rises by itself as soon as all nodes are heard. */
+/** The version in which this release founds a cluster. It rises automatically once all members are reachable. */
 export const foundingVersion: number = protocolVersionOldest;
 
-/** Why a node of this release cannot take part where that version is in force; null: it can. */
+/** Why a release that supports `range` cannot run under `version`, or null if it can. */
 export function whyNotSpoken(range: VersionRange, version: number): string | null {
   if (speaks(range, version)) return null;
   const own = `this release speaks ${describeVersions(range)}`;

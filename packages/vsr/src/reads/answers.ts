@@ -8,13 +8,13 @@ import type { Replica } from '../replica.ts';
 import { describeSessions } from '../sessions/table.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
-// Answering takes the time of what is looked at, and a replica hears nobody while a step runs: its heartbeats stop, and the
-// others take over from it. So much work is spread over turns, in which clients take turns: who asks much waits for itself.
+// A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
+// answers are computed in slices. Clients are served round-robin, so a client with many queries delays only itself.
 
-/** Entries of the state that are looked at in one turn: some milliseconds. One query may be more than that. */
+/** Entries examined per slice: a few milliseconds of work. A single query may exceed it. */
 export const examinedAtOnceMax = 10_000;
 
-/** The query takes effect in that state, whatever happens from now on: it is answered now, or when its client has a turn. */
+/** Fixes the query's result to the captured state. It is answered now, or in its client's next round-robin slot. */
 export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, newestUs?: number | null): void {
   const { answering } = r.reading;
   const due = { query, at, newestUs, takenUs: r.now };
@@ -33,7 +33,7 @@ export function answerNow<S>(r: Replica<S>, { query, at, newestUs, takenUs }: Du
   const body = r.machine.query(at.state, query.body, {
     state: r.state,
     sessions: () => describeSessions(r.clientTable.sessions),
-    // As of the state: what was still to come then is not in it, and may have come since.
+    // Use the time of the capture, because the captured state lacks anything that happened since.
     latestUs: () => Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at)),
     examined: (entries) => {
       r.reading.answering.examined += entries;
@@ -45,13 +45,15 @@ export function answerNow<S>(r: Replica<S>, { query, at, newestUs, takenUs }: Du
   notify(r, query.client, { ...base, staleForUs: newestUs === null ? null : r.now - newestUs });
 }
 
-/** An op behind that state has its timestamp long before it commits, and all from then on is still to come. */
+/**
+ * Bounds a capture's time by the next op's timestamp. That op is stamped before it commits, and is not in the capture.
+ */
 function beforeNextUs<S>(r: Replica<S>, { op }: Captured<S>): number {
   const next = r.wal.entries.get(op + 1)?.header;
   return next == null ? Number.POSITIVE_INFINITY : next.timestamp - 1;
 }
 
-/** The states that they would be answered from are in doubt. */
+/** Refuses all deferred answers, because their captured states are no longer trusted. */
 export function refuseAnswers<S>(r: Replica<S>, reason: RefusalReason): void {
   const { answering } = r.reading;
   for (const own of answering.waiting.values()) for (const { query } of own.values()) refuseQuery(r, query, reason);

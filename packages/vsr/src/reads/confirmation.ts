@@ -4,7 +4,10 @@ import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
 import type { Replica } from '../replica.ts';
 import { answer } from './answers.ts';
 
-/** Row "start": one round at a time, and it serves every query that arrived before it started. */
+// Read confirmation (Table F). A query is linearizable without a log write if a replication quorum confirms the view in
+// a round that started after the query arrived.
+
+/** Starts a requested round unless one is running. It serves every query that arrived before it started. */
 export function startRound<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r) || r.reading.confirmedRound < r.reading.startedRound) return;
   if (r.reading.wantedRound < r.reading.nextRound) return;
@@ -16,7 +19,7 @@ export function startRound<S>(r: Replica<S>): void {
   confirmRounds(r);
 }
 
-/** Rows "reply" and "confirm": the caller has checked that the echo is from a replica normal in this view. */
+/** Counts a round echo. The caller must have checked that the sender is a voter that is normal in this view. */
 export function countRoundEcho<S>(r: Replica<S>, from: number, round: number): void {
   if (round <= (r.reading.rounds[from] ?? 0) || round > r.reading.startedRound) return;
   r.reading.rounds[from] = round;
@@ -33,10 +36,10 @@ function confirmRounds<S>(r: Replica<S>): void {
   startRound(r);
 }
 
-/** Row "answer". Rounds rise in the order of arrival, so the first query of a later round ends the walk. */
+/** Answers confirmed queries. Rounds increase in arrival order, so the first unconfirmed query ends the scan. */
 export function answerConfirmed<S>(r: Replica<S>): void {
-  // The last op of the epoch is applied: it may have been committed long ago, by a primary before, and the next group may
-  // have gone on without a quorum of this one. Nobody here can confirm a read any more; the queries leave with the view.
+  // Answer nothing once the epoch's last op is applied. An earlier primary may have committed it long ago, and the next
+  // group can proceed without a quorum of this one. Leaving the view will refuse the queries.
   if (r.members.next !== null) return;
   for (const [key, q] of r.reading.queries) {
     if (q.round > r.reading.confirmedRound) break;

@@ -18,10 +18,10 @@ export function onClientQueries<S>(r: Replica<S>, queries: readonly ClientQuery[
   if (r.reading.queries.size > 0) branchState(r);
 }
 
-/** So many of this length are within the bound, whatever waits. */
+/** A full queue of queries this small stays within the byte limit. */
 const smallQueryBytes = queryQueueBytesMax / queryQueueMax;
 
-/** Counted only for a large one: most are small, and come by the thousand. */
+/** Checks the queue's byte limit. Small queries skip the count, because they arrive by the thousand. */
 function hasCapacityFor<S>(r: Replica<S>, { body }: ClientQuery): boolean {
   if (body.length <= smallQueryBytes) return true;
   let bytes = body.length;
@@ -32,13 +32,13 @@ function hasCapacityFor<S>(r: Replica<S>, { body }: ClientQuery): boolean {
 
 function onClientQuery<S>(r: Replica<S>, query: ClientQuery): void {
   const { level } = query;
-  // The state is still being read from a checkpoint, or fetched.
+  // Every read level needs a trusted, loaded state.
   if (mayHaveDiverged(r)) return refuseQuery(r, query, 'quarantined');
   if (!r.execution.stateLoaded) return refuseQuery(r, query, 'recovering');
   if (!hasCapacityFor(r, query)) return refuseQuery(r, query, 'overloaded');
   switch (level.type) {
     case 'local':
-      // A replica that replays its log shows what the cluster left behind long ago.
+      // During replay the state can be arbitrarily old.
       if (r.applied < r.execution.replayUntil) return refuseQuery(r, query, 'recovering');
       return answer(r, query, captureState(r), isNormalPrimary(r) ? r.now : r.detector.caughtUpUs);
     case 'at-least':
@@ -60,7 +60,7 @@ function onPositionQuery<S>(r: Replica<S>, query: ClientQuery, position: number)
 
 const deadline = <S>(r: Replica<S>): number => r.now + r.timing.queryTimeoutMs * 1000;
 
-/** Row "arrive" of Table F. */
+/** Assigns the query to a confirmation round that has not started yet. */
 function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   const reason = whyNotServing(r);
   if (reason !== null) return refuseQuery(r, query, reason);
@@ -68,7 +68,7 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   const order = orderOf(r, query);
   if (order === 'evicted') return notify(r, query.client, { type: 'evicted', session: query.session });
   const key = r.reading.querySequence++;
-  // c of Table F; a new primary answers nothing before its inherited ops are applied (pitfall 41).
+  // The answer must include all commits and all inherited ops, which the previous primary may have committed.
   const needed = Math.max(r.commit, r.replication.inherited);
   const ordered = order === 'applied';
   const captured = ordered && r.applied >= needed ? captureState(r) : null;
@@ -87,7 +87,7 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
   armTimer(r, 'read-round', r.timing.queryExpiryMs);
 }
 
-/** Row "fail", timeout. */
+/** Refuses queries whose deadline has passed. */
 export function onReadRoundTimer<S>(r: Replica<S>): void {
   disarm(r, 'read-round');
   for (const [key, q] of r.reading.queries) {
@@ -113,14 +113,14 @@ function dropStaleOrder<S>(r: Replica<S>): void {
   }
 }
 
-/** The next turn: an answer for each client, and again, until it is enough. */
+/** Answers deferred queries round-robin until the slice's budget is used. */
 export function onAnswerTimer<S>(r: Replica<S>): void {
   disarm(r, 'answer');
   const { answering } = r.reading;
   const { waiting } = answering;
   for (const [client, own] of waiting) {
     if (answering.examined >= examinedAtOnceMax) break;
-    // Whoever has more to come is last now, and this loop comes by again.
+    // Reinserting moves the client to the end of the map, where this loop visits it again.
     waiting.delete(client);
     answerNext(r, own);
     if (own.size > 0) waiting.set(client, own);
@@ -128,7 +128,7 @@ export function onAnswerTimer<S>(r: Replica<S>): void {
   if (waiting.size > 0) armTimer(r, 'answer', 0);
 }
 
-/** The oldest of one client's that it can still be waiting for. */
+/** Answers a client's oldest unexpired query, and refuses the expired ones before it. */
 function answerNext<S>(r: Replica<S>, own: Map<number, DueAnswer<S>>): void {
   for (const [number, due] of own) {
     own.delete(number);

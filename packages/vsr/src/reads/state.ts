@@ -2,35 +2,35 @@ import { type ClientId, replicasMax } from '@kimberlite/base';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 
-/** A state and the op it belongs to, kept for a query that takes effect there. */
+/** A snapshot of the state at the op where a query takes effect. */
 export interface Captured<S> {
   readonly state: S;
   readonly op: number;
   readonly timestamp: number;
 }
 
-/** A query that has taken effect, and whose answer is still to be put together. */
+/** A query whose state is fixed but whose answer has not been computed. */
 export interface DueAnswer<S> {
   readonly query: ClientQuery;
   readonly at: Captured<S>;
-  /** Of a local read: when nothing newer was known of anywhere. Null: never yet; undefined: it is none. */
+  /** For a local read, when the replica was last caught up, or null if never. Undefined for other levels. */
   readonly newestUs: number | null | undefined;
   readonly takenUs: number;
 }
 
 export interface Answering<S> {
-  /** Entries looked at in this step. */
+  /** Entries examined in this step. */
   examined: number;
-  /** Answers that wait. */
+  /** The number of deferred answers. */
   count: number;
-  /** By client, in the order of their turns, and by number: a query that is sent again waits once. */
+  /** By client in round-robin order, then by query number, so that a resent query is queued once. */
   readonly waiting: Map<ClientId, Map<number, DueAnswer<S>>>;
 }
 
-/** A linearizable query on its way through Table F. */
+/** A linearizable query that waits for its state or its confirmation round. */
 export interface WaitingQuery<S> {
   readonly query: ClientQuery;
-  /** c of Table F, and at least the head of this primary's start_view. */
+  /** The op that the answer must include: the commit number at arrival, or the last inherited op if higher. */
   readonly needed: number;
   readonly round: number;
   readonly deadlineUs: number;
@@ -106,7 +106,10 @@ export function resetRounds<S>(reading: ReadState<S>): void {
   reading.rounds.fill(0);
 }
 
-/** For a query; or for what has to be put off: a primary that nobody answers has to find that out, and give up. */
+/**
+ * Requests a confirmation round. A primary also does this when it postpones work, so that it notices isolation and
+ * abdicates.
+ */
 export const wantRound = <S>(r: Replica<S>): void => {
   r.reading.wantedRound = r.reading.nextRound;
 };

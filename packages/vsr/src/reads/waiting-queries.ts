@@ -5,7 +5,7 @@ import type { Replica } from '../replica.ts';
 import { answer, refuseAnswers } from './answers.ts';
 import type { Captured } from './state.ts';
 
-// Queries (Table F): linearizable without a log write, by a confirmation round that starts after the query arrived.
+// Captures the state for waiting queries as ops are applied, and refuses queries that can no longer complete.
 
 export const requestKey = (of: { readonly client: string; readonly session: number }, number: number): string =>
   `${of.client}/${of.session}/${number}`;
@@ -16,7 +16,7 @@ export const captureState = <S>(r: Replica<S>): Captured<S> => ({
   timestamp: r.execution.appliedTimestamp,
 });
 
-/** While ops are being applied: more may follow before there is an answer. */
+/** Captures and branches the state, because more ops may be applied before the answer. */
 function captureWhileApplying<S>(r: Replica<S>, op = r.applied): Captured<S> {
   const captured = { ...captureState(r), op };
   branchState(r);
@@ -31,7 +31,7 @@ export function orderOf<S>(r: Replica<S>, query: ClientQuery): 'applied' | 'wait
   return query.after <= entry.executed || query.after < entry.floor ? 'applied' : 'waits';
 }
 
-/** Captures for the queries that come right after this request, before anything later of its session runs. */
+/** Captures the state for queries that follow this request, before a later request of the session runs. */
 export function captureAfterRequest<S>(r: Replica<S>, op: number, request: ClientRequest): void {
   if (r.reading.queriesAfter.size === 0) return;
   const key = requestKey(request, request.number);
@@ -47,7 +47,7 @@ export function captureAfterRequest<S>(r: Replica<S>, op: number, request: Clien
       notify(r, q.query.client, { type: 'evicted', session: q.query.session });
       continue;
     }
-    // An inherited op may have been acknowledged by the primary before: others may know of all that is in it.
+    // Do not capture partway through an inherited op. The previous primary may have replied to every request in it.
     const isWhole = op >= q.needed && op > r.replication.inherited;
     const captured = isWhole ? captureWhileApplying(r, op) : null;
     if (captured === null) r.reading.queriesBehind.add(sequence);
@@ -56,8 +56,8 @@ export function captureAfterRequest<S>(r: Replica<S>, op: number, request: Clien
 }
 
 /**
- * Captures for the queries that only waited for this op. Before the next one is applied: that may already be a later
- * call of the same client, and a query sees none of those.
+ * Captures the state for queries that waited for this op. It must precede the next op, which may hold a later request
+ * of the same client.
  */
 export function captureAfterOp<S>(r: Replica<S>): void {
   for (const sequence of r.reading.queriesBehind) {
@@ -79,7 +79,7 @@ export function answerPositions<S>(r: Replica<S>): void {
   }
 }
 
-/** Row "fail", the view was left: a read started in it does not complete in another (pitfall 13). */
+/** Refuses waiting linearizable queries. A read must not outlive its view, because round numbers restart. */
 export function refuseQueries<S>(r: Replica<S>, reason: RefusalReason): void {
   if (r.reading.queries.size > 0) r.mark('read-left-with-its-view');
   for (const [, q] of r.reading.queries) refuseQuery(r, q.query, reason);
@@ -88,7 +88,7 @@ export function refuseQueries<S>(r: Replica<S>, reason: RefusalReason): void {
   r.reading.queriesBehind.clear();
 }
 
-/** Those of every level: the state they would be answered from is in doubt. */
+/** Refuses waiting queries of every level, because the state is no longer trusted. */
 export function refuseEveryQuery<S>(r: Replica<S>, reason: RefusalReason): void {
   refuseQueries(r, reason);
   for (const { query } of r.reading.positionQueries.values()) refuseQuery(r, query, reason);

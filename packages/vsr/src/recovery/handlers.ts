@@ -15,7 +15,7 @@ import { askForStartView } from '../view-change/request-start-view.ts';
 import { loadLog, refuseDamage } from './load-log.ts';
 import { type RestartAction, type RestartFacts, restartTable } from './restart-rules.ts';
 
-// After a boot (Table E): what the superblock and the log's slots let this replica claim.
+// Replica restart (Table E): chooses the replica's status from its superblock and recovered log.
 
 export function onStart<S>(r: Replica<S>): void {
   loadLog(r);
@@ -61,7 +61,7 @@ function restart<S>(r: Replica<S>, action: RestartAction): void {
     case 'normal':
       becomeNormal(r);
       setHeartbeatTimeout(r, heartbeatTimeoutMs(r));
-      // What was prepared while it was down.
+      // Learn of ops that were prepared while this replica was down.
       return askForStartView(r, r.view);
   }
 }

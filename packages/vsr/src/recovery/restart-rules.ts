@@ -1,6 +1,6 @@
 export interface RestartFacts {
   readonly alone: boolean;
-  /** view = log_view. */
+  /** The view equals the log view. */
   readonly settled: boolean;
   readonly headCertain: boolean;
   readonly primary: boolean;
@@ -8,7 +8,7 @@ export interface RestartFacts {
 
 export type RestartAction = 'next-view-alone' | 'resume-view-change' | 'normal' | 'next-view' | 'recovering-head';
 
-/** Table E. Rows about the superblock itself and the checkpoint are decided before a replica is made. */
+/** The restart rules (Table E). The host rejects an unreadable superblock before it creates a replica. */
 export const restartTable: readonly {
   readonly name: string;
   readonly matches: (f: RestartFacts) => boolean;
@@ -22,7 +22,7 @@ export const restartTable: readonly {
     action: 'normal',
   },
   {
-    // A primary that restarts never resumes its view (pitfall 16).
+    // A restarted primary never resumes its view, because it may have sent prepares that it never wrote.
     name: 'settled, head certain, primary',
     matches: (f) => !f.alone && f.settled && f.headCertain && f.primary,
     action: 'next-view',

@@ -12,7 +12,7 @@ import { readOwn } from './log-reads.ts';
 import { askForPrepare, likelyHolders, missed, peerFor } from './peers.ts';
 import { fetchScrubbedPrepares } from './scrubbed-prepares.ts';
 
-// Repair: what the log should hold and does not, asked for and accepted by (op, id) alone. Never moves the head.
+// Log repair fetches missing headers and prepares by (op, id). It never moves the head.
 
 /** Ops ahead of the applied op whose bodies are fetched: bounds the memory of a replica that catches up. */
 export const repairWindow = 128;
@@ -20,17 +20,17 @@ export const repairWindow = 128;
 /** Ops read ahead while applying from the log. */
 const readAhead = 32;
 
-/** During a view change only the new primary repairs (pitfall 18). */
+/** During a view change only the new primary repairs, because a backup could bring back a truncated op. */
 export const mayRepair = <S>(r: Replica<S>): boolean =>
   r.status === 'normal' || (r.status === 'view-change' && r.viewChange.phase === 'fetching');
 
-/** Asks for whatever is missing, as far as the bounds allow. */
+/** Requests missing headers and prepares, within the limits on requests in flight. */
 export function startRepair<S>(r: Replica<S>): void {
   if (!mayRepair(r)) return;
-  // What is below a checkpoint that is being fetched is gone from the others' logs.
+  // Fetch no headers during state sync, because peers have trimmed their logs below the checkpoint.
   if (r.wal.linkedLow <= r.applied + 1) r.repair.headerFetch = null;
   else if (r.stateSync.syncing === null) fetchHeaders(r);
-  // The undecided end first: commits wait for it.
+  // Fetch uncommitted ops first, because commits wait for them.
   for (let op = r.commit + 1; op <= r.head; op++) fetchBody(r, op);
   if (r.stateSync.syncing === null && r.execution.stateLoaded) fetchCommitted(r);
   fetchScrubbedPrepares(r);
@@ -41,7 +41,7 @@ export function startRepair<S>(r: Replica<S>): void {
 function fetchCommitted<S>(r: Replica<S>): void {
   const last = Math.min(r.commit, r.applied + repairWindow);
   for (let op = Math.max(r.applied + 1, r.wal.linkedLow); op <= last; op++) fetchBody(r, op);
-  // Of a lost file of the log there are thousands.
+  // Stop when peers are saturated. A lost log file leaves thousands of damaged ops.
   for (const op of r.repair.damaged) if (!fetchBody(r, op)) return;
 }
 
@@ -54,7 +54,7 @@ export function stopRepair<S>(r: Replica<S>): void {
   cancelTimer(r, 'repair');
 }
 
-/** A replica that goes back to an earlier state: its own disk has what was let go of in memory. */
+/** Whether the next header to link was evicted from memory and is on the local disk, as happens during a rebuild. */
 export const readsOwnHeaders = <S>(r: Replica<S>): boolean =>
   r.wal.linkedLow > r.applied + 1 && r.wal.linkedLow < r.wal.low && isDurableAt(r, r.wal.linkedLow);
 
@@ -62,7 +62,7 @@ function fetchHeaders<S>(r: Replica<S>): void {
   const lowest = idAt(r, r.wal.linkedLow);
   if (readsOwnHeaders(r) && lowest !== null) return readOwn(r, r.wal.linkedLow, lowest);
   const pending = r.repair.headerFetch;
-  // Bodies may have led further down meanwhile: the answer that is on its way serves all the same.
+  // A pending request is still useful if fetched bodies have extended the links since.
   if (pending !== null && !isOverdue(r, pending.peer, pending.sentUs)) return;
   const same = pending?.high === r.wal.linkedLow;
   const attempts = same ? pending.attempts + 1 : 0;
@@ -83,7 +83,10 @@ function fetchHeaders<S>(r: Replica<S>): void {
   });
 }
 
-/** Follows the links down, on the own disk, or with peers where it may ask them. True: they lead to the first op, and it is here. */
+/**
+ * Extends the links downwards from the local disk, or from peers if repair is allowed. Returns true once they reach op
+ * 1 and its header is known.
+ */
 export function traceToFirstOp<S>(r: Replica<S>): boolean {
   const first = r.wal.entries.get(1);
   if (r.wal.linkedLow > 1 && (mayRepair(r) || readsOwnHeaders(r))) fetchHeaders(r);
@@ -91,26 +94,26 @@ export function traceToFirstOp<S>(r: Replica<S>): boolean {
   return r.wal.linkedLow <= 1 && first?.header?.parent === r.root.id;
 }
 
-/** Unanswered requests for one thing, each to the next peer, after which nobody is thought to have it. */
+/** After this many unanswered requests, rotating through the peers, no peer is assumed to have the item. */
 const failedAttemptsMax = 12;
-/** And so many times longer than the primary was ever silent of late: peers that are out of reach are another matter. */
+/** The attempts must also span this many of the longest recent heartbeat gaps, to rule out a network outage. */
 const heartbeatGapsMin = 10;
 
-/** The next op, or the way to it, is damaged with those who answer; others who have it may be gone. */
+/** Whether no reachable peer can supply the next op or the headers that lead to it. */
 export function isNextOpUnobtainable<S>(r: Replica<S>): boolean {
   const next = r.applied + 1;
   const attempts = (r.wal.linkedLow > next ? r.repair.headerFetch : r.repair.fetches.get(next))?.attempts ?? 0;
   const timeoutUs = r.timing.repairTimeoutMs * 1000;
   if (attempts < failedAttemptsMax || attempts * timeoutUs <= heartbeatGapsMin * r.detector.heartbeatGapUs)
     return false;
-  // One that hears the others and is not heard asks in vain for everything.
+  // Require a recent round trip. If this replica cannot send, its requests fail whatever the peers hold.
   return [...r.clock.samples.values()].some(({ takenUs }) => r.now - takenUs < failedAttemptsMax * timeoutUs);
 }
 
-/** Nobody else can give it. What is committed a standby may. */
+/** Whether no peer can supply the op. A standby may have a committed one. */
 const isOnlyHere = <S>(r: Replica<S>, op: number): boolean => isSoleVoter(r) && (op > r.commit || !hasPeers(r));
 
-/** False: nobody may be asked for more just now, whatever it is. */
+/** Reads or requests a missing body. Returns false if no peer can take any further request. */
 function fetchBody<S>(r: Replica<S>, op: number): boolean {
   const id = idAt(r, op);
   if (id === null || bodyAt(r, op) !== null) return true;
@@ -125,7 +128,7 @@ function fetchBody<S>(r: Replica<S>, op: number): boolean {
   const attempts = same ? pending.attempts + 1 : 0;
   const asked = same ? pending.asked : [];
   const holders = likelyHolders(r, op, id);
-  // Spread: op by op another peer begins, unless it is known who has it.
+  // Unless a holder is known, start at a different peer for each op to spread the load.
   const peer = peerFor(r, holders.length > 0 ? attempts : attempts + op, asked, holders);
   if (peer === null) return same;
   if (same) {
@@ -137,7 +140,7 @@ function fetchBody<S>(r: Replica<S>, op: number): boolean {
   return true;
 }
 
-/** Committed ops that are not in memory: read from the own log, or repaired. */
+/** Reads the next committed ops from disk, and starts repair for missing ones. */
 export function readCommitted<S>(r: Replica<S>): void {
   const last = Math.min(r.commit, r.applied + readAhead);
   let missing = r.wal.linkedLow > r.applied + 1;
@@ -150,9 +153,11 @@ export function readCommitted<S>(r: Replica<S>): void {
   if (missing) startRepair(r);
 }
 
-/** Rot: the slot is marked, and what it held is repaired from peers; never truncated, never nacked (pitfall 22). */
+/**
+ * Marks a corrupt slot faulty and repairs it. It is never truncated or nacked, because it may have been acknowledged.
+ */
 export function markUnreadable<S>(r: Replica<S>, op: number, id: Checksum): void {
-  // Up to a checkpoint the log may be gone, and nothing needs it.
+  // Ops that a checkpoint covers may be trimmed and are not needed.
   if (op <= Math.max(Math.min(r.wal.low, r.applied), r.checkpointing.trimmed)) return;
   if (op < r.wal.low) {
     if (isOnlyHere(r, op) && idAt(r, op) === id) throw irreparable(r, `op ${op} of the log is gone or damaged`);
@@ -160,7 +165,7 @@ export function markUnreadable<S>(r: Replica<S>, op: number, id: Checksum): void
     return startRepair(r);
   }
   const slot = slotAt(r, op);
-  // No longer intact: its name will not make it durable any more.
+  // The prepare found at boot is now damaged, so a parent link must not make it durable.
   if (slot.found?.id === id) r.wal.slots.set(op, { durable: null, writing: slot.writing, faulty: true });
   if (slot.durable !== id) return;
   if (isOnlyHere(r, op) && bodyAt(r, op)?.header.id !== id) throw irreparable(r, `op ${op} of the log cannot be read`);

@@ -22,9 +22,9 @@ import { readKey, readLog } from './log-reads.ts';
 import { takeScrubbedPrepare } from './scrubbed-prepares.ts';
 import type { HeaderScan } from './state.ts';
 
-/** Headers in one answer. */
+/** The most headers in an answer served from memory. */
 const headersPerAnswerMax = 256;
-/** Headers in one answer put together from log reads. */
+/** The most headers in an answer served from disk. */
 const headersPerScanMax = 128;
 
 export function onRepairTimer<S>(r: Replica<S>): void {
@@ -58,7 +58,7 @@ function keepRead<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
   if (header.op <= r.applied || idAt(r, header.op) !== header.id) return;
   setEntry(r, header.op, header.id, header);
-  // Of what is far ahead of a replica that went back only the links are wanted yet.
+  // During a rebuild, keep only the header of an op far above the applied one.
   const isAhead = header.op < r.wal.low && header.op > r.applied + repairWindow;
   if (!isAhead) {
     r.wal.bodies.set(header.op, prepare);
@@ -92,11 +92,11 @@ function headersBelow<S>(r: Replica<S>, from: number, fromId: Checksum, low: num
 export function onRequestHeaders<S>(r: Replica<S>, m: RequestHeadersMessage): void {
   const headers = headersBelow(r, m.high, m.highId, m.low, headersPerAnswerMax);
   const [top] = headers;
-  // Below the window in memory, or under a break in the chain: the log itself is read, header by header. The header
-  // that was asked for may be known there, and what is wanted is what lies below it.
+  // Headers that were evicted or lie below a break in the chain are read from disk one by one. If only the requested
+  // header is in memory, continue below it, because the peer needs its ancestors.
   const [op, id] = top === undefined ? [m.high, m.highId] : [top.op - 1, top.parent];
   const isEnough = headers.length > 1 || m.high <= m.low;
-  // One walk a peer, and to its end: begun anew at every request a slow one would never answer.
+  // Let a peer's scan finish. A slow scan that restarted on each request would never answer.
   if (!isEnough && r.repair.headerScans.has(m.from)) return;
   const walks = !isEnough && (op < r.wal.low || isOnDisk(r, op, id)) && readLog(r, op, id, {});
   if (walks) {

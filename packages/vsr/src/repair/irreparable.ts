@@ -2,8 +2,8 @@ import { otherReplicas } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 
 /**
- * What is damaged here nobody else has: the replica stops, and whoever reads why learns what is damaged and what can be
- * done. Where a checkpoint is damaged too, the log was to make its state again.
+ * Builds the fatal error for damage that no peer can repair, with the operator's options. It also lists damaged
+ * checkpoints, whose state the log was needed to rebuild.
  */
 export function irreparable<S>(r: Replica<S>, what: string): Error {
   const { refs, damaged } = r.checkpointing;
@@ -12,7 +12,7 @@ export function irreparable<S>(r: Replica<S>, what: string): Error {
     ops.length === 0
       ? what
       : `the state cannot be read (damaged: the checkpoint at op ${ops.join(' and at op ')}), and not be made again of the log: ${what}`;
-  // They cannot bring what is undecided, nor take over; but what was committed they have, mostly to the last op.
+  // Standbys cannot supply uncommitted ops or take over, but they usually have every committed op.
   const standbys = otherReplicas(r);
   const backup =
     standbys.length === 0

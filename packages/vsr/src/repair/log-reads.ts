@@ -3,12 +3,12 @@ import { withReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import type { LogRead } from './state.ts';
 
-/** Own log reads under way. */
+/** The most local log reads in flight. */
 const readsMax = 256;
 
 export const readKey = (op: number, id: Checksum): string => `${op}:${id}`;
 
-/** Starts a read or joins one that is under way. False when there are too many. */
+/** Starts a log read or joins one in flight. Returns false if `readsMax` is reached. */
 export function readLog<S>(
   r: Replica<S>,
   op: number,

@@ -6,15 +6,15 @@ import { nextToAsk, noteRepairRequest, pendingRepairs } from '../retransmission/
 import type { TimesUs } from '../retransmission/state.ts';
 import { heldBy } from '../view-change/log-selection.ts';
 
-/** Requests in flight to one peer, so that a slow one cannot eat the budget of the others (pitfall 34). */
+/** Requests in flight are limited per peer, so that a slow peer cannot block requests to the rest. */
 const fetchesPerPeerMax = 32;
 
-/** After so many unanswered requests a peer is asked only when no other is left. */
+/** After this many unanswered requests, a peer is asked only if no other is available. */
 const missesMax = 3;
 
 /**
- * The next peer to ask: first whoever is known to have it, then the others in turn, the fastest first. Null while the
- * answers of all may be on their way.
+ * Picks the next peer: known holders first, then the rest in order of round-trip time. Returns null while every peer's
+ * answer may still be in transit.
  */
 export function peerFor<S>(
   r: Replica<S>,
@@ -31,7 +31,10 @@ export function peerFor<S>(
   return nextToAsk(r, answering, attempts, asked) ?? nextToAsk(r, order, attempts, asked);
 }
 
-/** Until it has everything up to its epoch, whoever left may have the only copy; after a boot it does not know who did. */
+/**
+ * All other replica ids, while ops before the epoch are missing. A former member may have the only copy, and the list
+ * of former members does not survive a boot.
+ */
 function possibleFormerMembers<S>(r: Replica<S>, known: readonly number[]): readonly number[] {
   if (r.members.wholeEpoch === r.group.epoch) return [];
   const all = Array.from({ length: replicasMax }, (_, replica) => replica);
@@ -41,7 +44,7 @@ function possibleFormerMembers<S>(r: Replica<S>, known: readonly number[]): read
 export const missed = <S>(r: Replica<S>, peer: number): void =>
   void (r.repair.misses[peer] = (r.repair.misses[peer] ?? 0) + 1);
 
-/** Who is likely to have the body: holders by their do_view_change, the primary for what is undecided. */
+/** Peers likely to have the body: those whose do_view_change reported it, or the primary for an uncommitted op. */
 export function likelyHolders<S>(r: Replica<S>, op: number, id: Checksum): readonly number[] {
   if (r.viewChange.phase === 'fetching' && r.status === 'view-change') {
     const entry = { op, id, header: null };

@@ -13,25 +13,25 @@ import { markUnreadable } from './fetch.ts';
 import { fetchScrubbedPrepares } from './scrubbed-prepares.ts';
 import { abandonCheckpointRepair, type CheckpointRepair } from './state.ts';
 
-// What a scrub of the disk found damaged, fetched from peers: prepares that left the memory long ago, and parts of
-// checkpoints. None of it is waited for by anybody, so one thing at a time does.
+// Repairs damage found by the scrubber: old prepares and checkpoint parts. No client waits for this work, so checkpoint
+// parts are fetched one at a time.
 
-/** Answers that bring nothing, until a checkpoint is left to the next scrub, or to the checkpoint that follows it. */
+/** Failed attempts after which a checkpoint is left to the next scrub, or to be replaced by a newer one. */
 const failuresMax = 12;
 
-/** The prepare is not in the log any more. */
+/** Handles a prepare that the scrubber found damaged. */
 export function onDamageFound<S>(r: Replica<S>, op: number, id: Checksum): void {
-  // Nobody else has it. From memory it can be written again, or the next start would find it missing.
+  // Without peers, only a copy in memory can rewrite the slot. Otherwise the next boot must not need the op.
   if (!hasPeers(r) && bodyAt(r, op)?.header.id !== id) return checkpointPastDamage(r, op);
   if (op > r.wal.low) return markUnreadable(r, op, id);
-  // Up to there nothing needs it, and it is about to go.
+  // A trimmed op is not needed and is about to be deleted.
   if (op <= r.checkpointing.trimmed) return;
   r.mark('mending-below-memory');
   r.repair.scrub.prepares.set(op, { id, sentUs: 0, attempts: 0, asked: [] });
   fetchScrubbedPrepares(r);
 }
 
-/** The state has what was in it: with a checkpoint of that nothing needs it any more. */
+/** Requests a checkpoint. The state already includes the damaged op, so recovery will no longer need it. */
 function checkpointPastDamage<S>(r: Replica<S>, op: number): void {
   const c = r.checkpointing;
   const oldest = c.refs.at(-1)?.header.op ?? 0;
@@ -110,7 +110,7 @@ export function onCheckpointRepairStored<S>(r: Replica<S>, checksum: Checksum, p
   else ask(r, { ...m, phase: 'fetching', missing, failures: 0, asked: [] });
 }
 
-/** Whole again: it is offered and reported. */
+/** Clears the damage mark, so that the checkpoint is offered and reported again. */
 function finish<S>(r: Replica<S>, { ref }: CheckpointRepair): void {
   const c = r.checkpointing;
   r.mark('checkpoint-mended');

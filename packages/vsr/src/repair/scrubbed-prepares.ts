@@ -5,10 +5,10 @@ import type { Replica } from '../replica.ts';
 import { nextToAsk, pendingRepairs, withTime } from '../retransmission/policy.ts';
 import { askForPrepare } from './peers.ts';
 
-/** A peer is asked for more once it owes fewer prepares. */
+/** A peer gets another request only while fewer than this many are pending. */
 const flightsMax = 8;
 
-/** Asks for the first of them. Part of every round of repair. */
+/** Requests the next damaged prepares. Every repair round calls this. */
 export function fetchScrubbedPrepares<S>(r: Replica<S>): void {
   const { prepares } = r.repair.scrub;
   if (prepares.size === 0) return;
@@ -22,7 +22,7 @@ export function fetchScrubbedPrepares<S>(r: Replica<S>): void {
     if (attempts > 0 && r.now - sentUs < r.timing.repairTimeoutMs * 1000) continue;
     const peer = nextToAsk(r, others, op + attempts, asked);
     if (peer === null) continue;
-    // To the end: one that nobody has must not hold up the others.
+    // Move the op to the end, so that one that no peer has does not block the rest.
     prepares.delete(op);
     prepares.set(op, { id, sentUs: r.now, attempts: attempts + 1, asked: withTime(asked, peer, r.now) });
     askForPrepare(r, peer, op, id);
@@ -30,7 +30,7 @@ export function fetchScrubbedPrepares<S>(r: Replica<S>): void {
   armTimer(r, 'repair', jittered(r, r.timing.repairMs));
 }
 
-/** True when it was asked for to mend the log below its memory. */
+/** Writes the prepare and returns true if it was requested to repair an evicted op. */
 export function takeScrubbedPrepare<S>(r: Replica<S>, prepare: Prepare): boolean {
   const { op, id } = prepare.header;
   if (r.repair.scrub.prepares.get(op)?.id !== id) return false;

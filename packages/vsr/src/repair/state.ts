@@ -3,7 +3,7 @@ import type { ReplicaSet } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import type { TimesUs } from '../retransmission/state.ts';
 
-/** A prepare below the memory of the log: its id is what the log on the disk had there. */
+/** A damaged prepare whose entry was evicted from memory. Its id comes from the on-disk log. */
 interface PrepareRepair {
   readonly id: Checksum;
   readonly sentUs: number;
@@ -13,19 +13,22 @@ interface PrepareRepair {
 
 export interface CheckpointRepair {
   readonly ref: CheckpointRef;
-  /** manifest: awaited from a peer. opening: the disk says which parts are damaged. fetching: one part after another. */
+  /**
+   * `manifest`: waiting for a peer. `opening`: the disk is listing damaged parts. `fetching`, `storing`: replacing one
+   * part.
+   */
   readonly phase: 'manifest' | 'opening' | 'fetching' | 'storing';
   readonly missing: readonly number[];
-  /** Which peer is asked. */
+  /** The round-robin index of the peer to ask. */
   readonly turn: number;
   readonly failures: number;
   readonly sentUs: number;
-  /** For what is awaited now. */
+  /** When each peer was asked for the current item. */
   readonly asked: TimesUs;
 }
 
 export interface ScrubRepair {
-  /** Changed in place: a lost file of the log has very many. */
+  /** Mutated in place, because a lost log file adds thousands of entries. */
   readonly prepares: Map<number, PrepareRepair>;
   readonly checkpoint: CheckpointRepair | null;
 }
@@ -42,16 +45,16 @@ export interface Fetch extends Asking {
   readonly id: Checksum;
 }
 
-/** A read of the own log that is under way, and for whom. */
+/** A local log read in flight, and the replicas waiting for it. */
 export interface LogRead {
   readonly op: number;
   readonly id: Checksum;
-  /** This replica wants it for itself: to apply, or to send again. */
+  /** This replica needs the prepare, to apply or resend it. */
   readonly own: boolean;
   readonly peers: ReplicaSet;
 }
 
-/** An answer to request-headers that is put together from log reads. */
+/** An answer to request-headers that is being read from disk. */
 export interface HeaderScan {
   readonly low: number;
   readonly op: number;
@@ -60,7 +63,7 @@ export interface HeaderScan {
 }
 
 export interface RepairState {
-  /** Applied ops, from `logLow` on, whose slots were found damaged. */
+  /** Applied ops, from `wal.low` up, whose slots are damaged. */
   damaged: Set<number>;
   fetches: Map<number, Fetch>;
   headerFetch: (Asking & { readonly high: number }) | null;
@@ -68,7 +71,7 @@ export interface RepairState {
   misses: number[];
   reads: Map<string, LogRead>;
   headerScans: Map<number, HeaderScan>;
-  /** What a scrub found, and peers are asked for. */
+  /** Repairs of damage that the scrubber found. */
   scrub: ScrubRepair;
 }
 

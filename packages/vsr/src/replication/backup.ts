@@ -15,7 +15,7 @@ export function extendLog<S>(r: Replica<S>, prepare: PrepareMessage['prepare']):
   takeBody(r, prepare);
 }
 
-/** Keeps a prepare that came too early; the oldest gives way. */
+/** Buffers a prepare that arrived out of order. A full buffer drops its oldest entry. */
 export function stash<S>(r: Replica<S>, m: PrepareMessage): void {
   if (m.prepare.header.view !== m.view) return;
   r.mark('prepare-came-too-early');
@@ -26,7 +26,7 @@ export function stash<S>(r: Replica<S>, m: PrepareMessage): void {
   }
 }
 
-/** Whatever of the stash continues the log, or is a body the log lacks. */
+/** Takes buffered prepares that extend the log or supply a missing body. */
 export function takeStashed<S>(r: Replica<S>): void {
   if (r.replication.stash.size === 0 || !isNormalBackup(r)) return;
   for (const op of [...r.replication.stash.keys()].sort((a, b) => a - b)) {
@@ -37,7 +37,7 @@ export function takeStashed<S>(r: Replica<S>): void {
     const { header } = prepare;
     if (op === r.head + 1) {
       extendLog(r, prepare);
-      // Its commit number keeps the head within P of the own one.
+      // Adopt the message's commit number, to keep the head within P of the local one.
       commitByMessage(r, m.commit);
     } else if (idAt(r, op) === header.id && !isDurableAt(r, op) && bodyAt(r, op) === null) takeBody(r, prepare);
   }

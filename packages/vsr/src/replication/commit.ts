@@ -15,7 +15,8 @@ import type { Replica } from '../replica.ts';
 import { openAdmission } from '../requests/admission.ts';
 import { startPrepares } from './pipeline.ts';
 
-// Commit numbers: by acks on the primary, by message on backups.
+// Acknowledges, commits and applies ops. These share a module because they are mutually recursive: applying an op can
+// complete the epoch prefix, which releases acks, which commit more ops.
 
 /** Counts an ack of this view for an op above the commit number. */
 export function countAck<S>(r: Replica<S>, op: number, replica: number): void {
@@ -24,7 +25,7 @@ export function countAck<S>(r: Replica<S>, op: number, replica: number): void {
   r.replication.acks.set(op, withReplica(r.replication.acks.get(op) ?? 0, replica));
 }
 
-/** Commits in order whatever has a replication quorum of acks of this view (pitfall 15). */
+/** Commits ops in order. Each needs a replication quorum of acks from this view, even if it is inherited. */
 export function commitByAcks<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r)) return;
   let commit = r.commit;
@@ -35,14 +36,14 @@ export function commitByAcks<S>(r: Replica<S>): void {
   }
   if (commit === r.commit) return;
   r.commit = commit;
-  // Something moved: whoever waits now begins to wait now.
+  // Progress restarts the abdication timeout.
   if (r.detector.waitingSinceUs !== null) r.detector.waitingSinceUs = r.now;
   advanceApply(r);
 }
 
 /**
- * A backup of this view knows of commits that this primary does not: it heard of them in an earlier view, or fetched a
- * checkpoint above them, and has nothing left to acknowledge below that.
+ * Adopts a higher commit number from a backup in this view. The backup learned it in an earlier view or fetched a later
+ * checkpoint, and will not acknowledge those ops.
  */
 export function commitByBackup<S>(r: Replica<S>, commit: number): void {
   const known = Math.min(commit, r.head);
@@ -54,25 +55,28 @@ export function commitByBackup<S>(r: Replica<S>, commit: number): void {
   }
   r.commit = known;
   advanceApply(r);
-  // What lies above may have had its quorum all the while, and no other ack of it comes.
+  // Later ops may already have a quorum, and no further ack would trigger their commit.
   commitByAcks(r);
 }
 
-/** Takes over a commit number that came from the view in which this replica is normal (pitfall 54). */
+/**
+ * Adopts a commit number. It must come from the view in which this replica is normal, because another view may have
+ * different ops.
+ */
 export function commitByMessage<S>(r: Replica<S>, commit: number): void {
   const known = Math.min(commit, r.head);
   if (known <= r.commit) return;
   const before = r.commit;
   r.commit = known;
   advanceApply(r);
-  // It may be far: of all that only what is in memory matters.
+  // The jump can be large, so iterate over the smaller of the range and the bodies in memory.
   if (known - before > r.wal.bodies.size) for (const op of r.wal.bodies.keys()) forgetAhead(r, op);
   else for (let op = Math.max(before, r.applied) + 1; op <= known; op++) forgetAhead(r, op);
 }
 
-/** Applies what is committed, linked from the head down, and in memory; asks for what is not. */
+/** Applies committed ops that are linked to the head and in memory, and fetches the rest. */
 export function advanceApply<S>(r: Replica<S>): void {
-  // The checkpoint it goes on from is still being read, or fetched.
+  // The checkpoint is still being read or fetched.
   if (!r.execution.stateLoaded) return;
   const isMuch = applyReady(r);
   if (r.applied < r.commit) readCommitted(r);
@@ -81,21 +85,21 @@ export function advanceApply<S>(r: Replica<S>): void {
   afterApply(r);
 }
 
-/** Something became durable or was applied: acks that were held back may leave. */
+/** Sends the withheld acks once everything before the epoch is durable. */
 export function ackOnceEpochPrefixDurable<S>(r: Replica<S>): void {
   if (r.members.wholeEpoch === r.group.epoch || r.status !== 'normal' || !hasEpochPrefix(r)) return;
   r.mark('whole-for-its-epoch');
   for (let op = r.commit + 1; op <= r.head; op++) acknowledge(r, op);
 }
 
-/** Says that the prepare at `op` is durable here, if it is and the view lets this replica speak. */
+/** Acknowledges `op` if it is durable and this replica may count in a replication quorum. */
 export function acknowledge<S>(r: Replica<S>, op: number): void {
-  // Until a fetched checkpoint is durable, this replica's acks mean nothing.
+  // During state sync, send no ack until the fetched checkpoint is durable.
   if (r.status !== 'normal' || r.stateSync.syncing !== null || op > r.head || !isDurableAt(r, op)) return;
   if (!isVoter(r) || !hasEpochPrefix(r)) return;
-  // Nor those of a replica that has diverged, or does not know whether it has.
+  // A replica that may have diverged must not help to commit.
   if (mayHaveDiverged(r)) return;
-  // Let go of, it may have ended unwritten: the checkpoint above it speaks for it.
+  // Do not acknowledge a trimmed op: it may never have reached disk. A checkpoint covers it.
   if (op <= r.checkpointing.trimmed) return;
   const id = idAt(r, op);
   if (id === null) return;
@@ -104,7 +108,8 @@ export function acknowledge<S>(r: Replica<S>, op: number): void {
     commitByAcks(r);
     return;
   }
-  // To the primary of the current view, not to the prepare's (pitfall 14). Per op, never cumulative (pitfall 53).
+  // Send to the current primary, so that an old one cannot commit. An ack covers one op, because the log may have
+  // holes.
   send(r, primaryOf(r, r.view), {
     type: 'prepare-ok',
     from: r.self,
@@ -117,7 +122,7 @@ export function acknowledge<S>(r: Replica<S>, op: number): void {
   });
 }
 
-/** After ops were applied: queries that only waited for that, then whatever the commits made room for. */
+/** Answers queries that waited for the applied ops, then refills the pipeline. */
 export function afterApply<S>(r: Replica<S>): void {
   if (r.reading.queries.size > 0) answerConfirmed(r);
   if (r.reading.positionQueries.size > 0) answerPositions(r);

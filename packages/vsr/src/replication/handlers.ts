@@ -14,7 +14,7 @@ import { extendLog, stash, takeStashed } from './backup.ts';
 import { acknowledge, commitByAcks, commitByMessage, countAck } from './commit.ts';
 import { resendPrepares } from './resend.ts';
 
-// Normal operation (section 4.1): prepares, acks, heartbeats.
+// Normal operation (VR Revisited, section 4.1): handles prepares and their acks.
 
 export function onPrepare<S>(r: Replica<S>, m: PrepareMessage): void {
   if (m.from !== primaryOf(r, m.view)) return;
@@ -38,7 +38,7 @@ export function onPrepare<S>(r: Replica<S>, m: PrepareMessage): void {
   commitByMessage(r, m.commit);
 }
 
-/** A prepare sent again: its body may be missing here, or the ack was lost (pitfall 19). */
+/** Handles a resent prepare. It must not be ignored, because the body may be missing or the ack lost. */
 function onKnownPrepare<S>(r: Replica<S>, m: PrepareMessage): void {
   const { header } = m.prepare;
   if (header.op < r.wal.low) return;
@@ -49,7 +49,7 @@ function onKnownPrepare<S>(r: Replica<S>, m: PrepareMessage): void {
     r.mark('duplicate-prepare-acked-again');
     return acknowledge(r, header.op);
   }
-  // Not durable: the ack leaves when the write is done, never before (pitfall 45).
+  // The prepare is not durable yet, so its ack must wait for the write.
   if (bodyAt(r, header.op) === null) takeBody(r, m.prepare);
 }
 
@@ -63,7 +63,7 @@ export function onPrepareOk<S>(r: Replica<S>, m: PrepareOkMessage): void {
   countRoundEcho(r, m.from, m.round);
 }
 
-/** Ops that lack a quorum after a while go again to those that have not acked. A quiet or dead backup costs nothing else (pitfalls 33, 35). */
+/** Resends uncommitted ops to backups that have not acknowledged them. A slow or dead backup causes no other work. */
 export function onPrepareTimer<S>(r: Replica<S>): void {
   disarm(r, 'prepare');
   if (!isNormalPrimary(r) || r.head === r.commit) return;

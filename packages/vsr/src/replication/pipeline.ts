@@ -17,7 +17,9 @@ import { considerDue } from '../requests/due-commands.ts';
 import { sentNow } from '../retransmission/policy.ts';
 import { prepareMessage } from './resend.ts';
 
-/** Starts prepares while there is room: at once when idle, in ever larger batches when busy. */
+/**
+ * Prepares queued work while the pipeline has capacity. An idle primary prepares at once, and batches grow with load.
+ */
 export function startPrepares<S>(r: Replica<S>): void {
   considerDue(r);
   while (mayPrepare(r) && hasWork(r)) {

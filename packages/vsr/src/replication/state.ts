@@ -3,11 +3,11 @@ import type { ReplicaSet } from '../protocol/replica-set.ts';
 import type { Sent } from '../retransmission/policy.ts';
 
 export interface ReplicationState {
-  /** Replicas whose ack of this view counts for the op; self only after the own write (pitfall 20). */
+  /** Primary: the voters that acknowledged each op in this view. The primary counts only after its own write. */
   acks: Map<number, ReplicaSet>;
-  /** When each uncommitted op was sent, and to whom again. */
+  /** Primary: the transmission history of each uncommitted op. */
   sent: Map<number, Sent>;
-  /** Head of the own start_view. */
+  /** Primary: the head when its view started. */
   inherited: number;
   /** Prepares of the current view that arrived before their predecessors. At most 2P. */
   stash: Map<number, PrepareMessage>;

@@ -9,11 +9,11 @@ import type { Replica } from '../replica.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { type Admission, admissionKey, createDue, type Queued } from './state.ts';
 
-// The primary's intake: session checks, the queue, batches, and the bound on what is in flight (section 4.1).
+// The primary's request queue. It bounds waiting requests and releases each session's requests in number order.
 
 /**
- * A session may take up as much of the queue as it leaves free. So one that floods the primary gets half of it, two a
- * third each, and there is room for whoever comes next.
+ * A session may use as much of the queue as remains free. One flooding client gets half and two get a third each, so
+ * capacity remains for the next client.
  */
 export function isQueueFull(total: Queued, request: ClientRequest, session: Queued = nothingQueued): boolean {
   const { queuedCount, queuedBytes } = session;
@@ -25,7 +25,7 @@ export function isQueueFull(total: Queued, request: ClientRequest, session: Queu
 
 const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };
 
-/** Counts a request that comes into the queue (1) or leaves it (-1), with all and with its session's. */
+/** Updates the total and per-session counts when a request enters (1) or leaves (-1) the queue. */
 function countQueued<S>(r: Replica<S>, admission: Admission, request: ClientRequest, by: 1 | -1): void {
   for (const queued of [r.intake, admission]) {
     queued.queuedCount += by;
@@ -63,7 +63,7 @@ function admissionOfQueued<S>(r: Replica<S>, request: ClientRequest): Admission 
 /** Queues the request if it is its session's next; a later one waits for the gap to close, an earlier one is stale. */
 export function admit<S>(r: Replica<S>, request: ClientRequest): void {
   const admission = admissionOf(r, request);
-  // Numbers below the floor are not wanted any more, so nothing waits for them.
+  // The client has abandoned numbers below its floor, so do not wait for them.
   if (request.session !== 0) raiseNext(r, admission, request.floor);
   if (request.number < admission.next) return;
   countQueued(r, admission, request, 1);
@@ -72,14 +72,14 @@ export function admit<S>(r: Replica<S>, request: ClientRequest): void {
   queueWaiting(r, admission);
 }
 
-/** A request that waits is sent again with a higher floor: its predecessor was given up and will not come. */
+/** Releases a waiting request that was resent with a higher floor, because its predecessor will never arrive. */
 export function stopWaiting<S>(r: Replica<S>, request: ClientRequest, admission: Admission | undefined): void {
   if (admission === undefined || !admission.waiting.has(request.number)) return;
   raiseNext(r, admission, request.floor);
   queueWaiting(r, admission);
 }
 
-/** Queues what has waited for nothing but the requests before it. */
+/** Queues waiting requests whose predecessors have all arrived. */
 function queueWaiting<S>(r: Replica<S>, admission: Admission): void {
   for (;;) {
     const next = admission.waiting.get(admission.next);
@@ -108,7 +108,10 @@ export function takeBatch<S>(r: Replica<S>): readonly ClientRequest[] {
   return batch;
 }
 
-/** Indexes the log above the applied op, inherited ops included, before anything is admitted (pitfall 56). */
+/**
+ * Starts serving. It first indexes all unapplied requests, including inherited ones, so that a retry is not prepared
+ * twice.
+ */
 export function openAdmission<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r) || r.intake.serving || r.applied < r.commit || !r.execution.stateLoaded || mayHaveDiverged(r))
     return;
@@ -129,7 +132,7 @@ export function openAdmission<S>(r: Replica<S>): void {
   r.intake.serving = true;
 }
 
-/** The request is applied: the session table knows it now. */
+/** Stops tracking an applied request, which the session table now covers. */
 export function releaseRequest<S>(r: Replica<S>, request: ClientRequest): void {
   if (r.intake.admissions.size === 0) return;
   const key = admissionKey(request);
@@ -139,7 +142,7 @@ export function releaseRequest<S>(r: Replica<S>, request: ClientRequest): void {
   if (admission.inFlight.size === 0 && admission.waiting.size === 0) r.intake.admissions.delete(key);
 }
 
-/** Empties the queue and the gaps; none of it was prepared, so all of it is certainly not admitted. */
+/** Refuses all queued and waiting requests. None was prepared, so clients can safely retry. */
 export function refuseQueued<S>(r: Replica<S>, reason: RefusalReason): void {
   if (r.intake.queue.length > 0) r.mark('queued-then-refused');
   for (const request of r.intake.queue) {
@@ -147,7 +150,7 @@ export function refuseQueued<S>(r: Replica<S>, reason: RefusalReason): void {
     const admission = admissionOfQueued(r, request);
     admission.inFlight.delete(request.number);
     countQueued(r, admission, request, -1);
-    // It was not prepared after all: the session goes on from here.
+    // Let the session resend this number.
     admission.next = Math.min(admission.next, request.number);
   }
   r.intake.queue = [];
@@ -158,8 +161,8 @@ export function refuseQueued<S>(r: Replica<S>, reason: RefusalReason): void {
 }
 
 /**
- * Empties the gaps. A predecessor that was refused may never be sent again, for the client may be gone: what waits for
- * it must not take up the queue for good.
+ * Refuses requests that wait for a predecessor. The client may be gone and never resend it, and they must not occupy
+ * the queue forever.
  */
 export function refuseWaiting<S>(r: Replica<S>, reason: RefusalReason): void {
   if (r.intake.queuedCount === r.intake.queue.length) return;

@@ -5,13 +5,13 @@ import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { whyNotServing } from './serving.ts';
 
-// What the state machine wants without a client's asking: its primary puts that into the log. The state decides what is
-// due and not a timer here, so it does no harm that a new primary proposes again what the last one had in the log.
+// The primary proposes commands that the state machine has scheduled. The replicated state decides what is due, not a
+// local timer, so a new primary can safely propose the same command again.
 
-/** The wall clock may be set meanwhile, so a moment that is farther away is waited for in steps. */
+/** The longest timer delay. Longer waits are split, because the wall clock may be stepped meanwhile. */
 const stepMs = 1000;
 
-/** Before prepares are started: queues what is due, or what is left to do while nobody else wants anything. */
+/** Queues a due command, or background work if the primary is idle. */
 export function considerDue<S>(r: Replica<S>): void {
   if (r.intake.due.proposed || r.wal.diskFull || whyNotServing(r) !== null) return;
   const first = r.machine.firstCommand?.(r.state) ?? null;

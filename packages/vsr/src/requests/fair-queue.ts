@@ -2,15 +2,17 @@ import { prepareBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
 import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 
-// Who has a turn when more waits than one prepare can take. Clients take turns, however much each has waiting: one that
-// floods the primary waits for itself. Requests of one client stay in order.
+// When the queue exceeds one prepare, clients are served round-robin, so a flooding client delays only itself. Each
+// client's requests stay in order.
 
 export interface FairBatch {
   readonly batch: readonly ClientRequest[];
   readonly rest: ClientRequest[];
 }
 
-/** What fits into one prepare, at least one request; `queue` is in the order in which clients are to have their turns. */
+/**
+ * Takes the requests for one prepare, at least one. Clients are served in the order of their first request in `queue`.
+ */
 export function takeFairBatch(queue: ClientRequest[]): FairBatch {
   const bytes = queue.reduce((sum, request) => sum + requestBytes(request), emptyBatchBytes);
   if (bytes <= prepareBodyBytesMax && queue.length <= requestsPerPrepareMax) return { batch: queue, rest: [] };
@@ -23,13 +25,13 @@ export function takeFairBatch(queue: ClientRequest[]): FairBatch {
   const clients = [...byClient.values()];
   const taken = takeRounds(clients);
   const batch = taken.flatMap((count, i) => clients[i]?.slice(0, count) ?? []);
-  // Whoever had nothing this time is first the next time.
+  // Clients that got nothing in this batch come first in the next.
   const waits = (had: boolean): ClientRequest[] =>
     clients.flatMap((own, i) => ((taken[i] ?? 0) > 0 === had ? own.slice(taken[i]) : []));
   return { batch, rest: [...waits(false), ...waits(true)] };
 }
 
-/** How many requests each client gets in: one a round, until the first that does not fit. */
+/** Counts the requests to take from each client: one per round, until a request does not fit. */
 function takeRounds(clients: readonly (readonly ClientRequest[])[]): readonly number[] {
   const taken = clients.map(() => 0);
   let bytes = emptyBatchBytes;

@@ -12,7 +12,7 @@ import { admit, isQueueFull, refuseWaiting, stopWaiting } from './admission.ts';
 import { whyNotServing } from './serving.ts';
 import { admissionKey } from './state.ts';
 
-/** What is wrong with a request whatever the state; null: nothing. */
+/** Why the request is invalid in any state, or null if it is well formed. */
 function malformed(request: ClientRequest): string | null {
   if (request.client === systemClient) return 'this client id is reserved';
   const register = request.session === 0;
@@ -22,7 +22,7 @@ function malformed(request: ClientRequest): string | null {
   return null;
 }
 
-/** Takes everything that one turn of the host brought before it prepares, so that it becomes one batch. */
+/** Admits all requests before preparing, so that they share a batch. */
 export function onClientRequests<S>(r: Replica<S>, requests: readonly ClientRequest[]): void {
   for (const request of requests) onClientRequest(r, request);
   startPrepares(r);
@@ -50,7 +50,7 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
     }
     case 'evicted':
       r.mark('evicted');
-      // Said first: what this transmission came to is certain, and a client that made no other starts over with it.
+      // Refuse first: a client that sent the request only once then knows that it did not run, and can retry it.
       refuseRequest(r, request, 'window-full');
       return notify(r, request.client, { type: 'evicted', session: request.session });
     case 'mismatch': {

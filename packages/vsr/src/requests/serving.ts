@@ -3,7 +3,7 @@ import { mayHaveDiverged } from '../divergence/state.ts';
 import type { RefusalReason } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 
-/** Why this replica takes no requests at all just now; null: it does. */
+/** Why this replica currently refuses all requests, or null if it is serving. */
 export function whyNotServing<S>(r: Replica<S>): RefusalReason | null {
   if (r.shutdown.stopping) return 'stopping';
   if (r.status === 'recovering-head') return 'recovering';

@@ -1,13 +1,16 @@
 import type { ClientRequest } from '../protocol/client-messages.ts';
 
 export interface Due {
-  /** What `due` says of the applied state may have changed since it was asked. */
+  /** The result of `StateMachine.due` may have changed since the last call. */
   changed: boolean;
-  /** One of its commands is proposed and not yet applied: one at a time, so that clients have all the other ops. */
+  /**
+   * A scheduled command is proposed but not applied. Only one is allowed at a time, which leaves the other ops to
+   * clients.
+   */
   proposed: boolean;
 }
 
-/** Requests that wait for a place in a prepare: how many, and their bytes. */
+/** The number and size of requests that wait to be prepared. */
 export interface Queued {
   queuedCount: number;
   queuedBytes: number;
@@ -17,14 +20,15 @@ export interface Queued {
 export interface Admission extends Queued {
   /** The next number to be prepared; later ones wait for it. */
   next: number;
-  /** Queued or in the log above the applied op (pitfall 56). */
+  /** Request numbers that are queued or in the log above the applied op. */
   readonly inFlight: Set<number>;
-  /** Arrived before their predecessors. */
+  /** Requests that arrived before their predecessors. */
   readonly waiting: Map<number, ClientRequest>;
 }
 
+/** Requests that the primary has admitted but not applied. Cleared when it leaves its view. */
 export interface IntakeState {
-  /** The in-flight index is built: requests may be admitted (pitfall 56). */
+  /** The in-flight index is built, so requests may be admitted. */
   serving: boolean;
   queue: ClientRequest[];
   /** Requests in the queue and waiting for predecessors, and their bytes. */
@@ -35,7 +39,7 @@ export interface IntakeState {
   due: Due;
 }
 
-/** As a primary begins, and behind each of these commands. */
+/** The state when a primary starts serving, and after each scheduled command. */
 export const createDue = (): Due => ({ changed: true, proposed: false });
 
 export const createIntakeState = (): IntakeState => ({

@@ -2,15 +2,14 @@ import { isMember } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 import type { TimesUs } from './state.ts';
 
-// When to send something a second time. A line between two replicas keeps the order of what it carries, so what was sent
-// may be on its way for as long as nothing that was sent later has been answered. Another copy would only stand behind it:
-// sent again by the clock alone, a few large prepares or parts of a checkpoint keep a slow line busy for ever, and every
-// heartbeat waits. All times are microseconds of the own monotonic clock.
+// Decides when to resend. Connections preserve order, so a message may be in transit until the peer answers a later
+// one, and another copy would only queue after it. With timeouts alone, a few large prepares or checkpoint parts could
+// saturate a slow link forever and delay every heartbeat. All times are local monotonic microseconds.
 
-/** Some seconds of heartbeats. Whoever takes longer to answer has still the pings, which bring their time back. */
+/** Covers a few seconds of heartbeats. Slower peers are tracked through pings, whose answers echo the send time. */
 const heartbeatsMax = 64;
 
-/** The same times, but for that one, which does not go back. */
+/** Returns a copy with the time at index `at` raised to at least `us`. */
 export const withTime = (times: TimesUs, at: number, us: number): TimesUs =>
   Array.from({ length: Math.max(times.length, at + 1) }, (_, i) => Math.max(times[i] ?? 0, i === at ? us : 0));
 
@@ -24,7 +23,7 @@ export function noteAnswered<S>(r: Replica<S>, peer: number, sentUs: number): vo
 export const noteRepairRequest = <S>(r: Replica<S>, peer: number): void =>
   void (r.retransmission.owed[peer] ??= []).push(r.now);
 
-/** A prepare that it was asked for. */
+/** Records that the peer supplied a requested prepare. */
 export function noteRepairReply<S>(r: Replica<S>, peer: number): void {
   r.retransmission.owed[peer]?.shift();
   r.retransmission.answered = {
@@ -33,7 +32,7 @@ export function noteRepairReply<S>(r: Replica<S>, peer: number): void {
   };
 }
 
-/** Prepares on their way from it, whether they are still wanted or not. */
+/** Counts the prepares that may be in transit from the peer, including those no longer needed. */
 export function pendingRepairs<S>(r: Replica<S>, peer: number): number {
   const owed = r.retransmission.owed[peer] ?? [];
   const lost = owed.findIndex((sentUs) => !isPastDelivery(r, peer, sentUs));
@@ -55,21 +54,24 @@ export function noteHeartbeatAnswered<S>(r: Replica<S>, peer: number, number: nu
   noteAnswered(r, peer, r.retransmission.answered.heartbeatsUs[number % heartbeatsMax] ?? 0);
 }
 
-/** Nothing was sent to it then, or it would have come, and the answer to it too. Who has left the group is sent no pings. */
+/**
+ * Whether a message sent at `sentUs`, and its answer, can no longer be in transit. Always true if nothing was sent (0),
+ * and for non-members, which receive no pings.
+ */
 export const isPastDelivery = <S>(r: Replica<S>, peer: number, sentUs: number): boolean =>
   sentUs === 0 || sentUs < (r.retransmission.answered.sentUs[peer] ?? 0) || !isMember(r, peer);
 
-/** Whose turn it is to be asked for something, by when each was; null: the answers of all may be on their way. */
+/** The next peer in round-robin order with no request in transit, or null if there is none. */
 export function nextToAsk<S>(r: Replica<S>, peers: readonly number[], turn: number, asked: TimesUs): number | null {
   const first = turn % Math.max(1, peers.length);
   const inTurn = [...peers.slice(first), ...peers.slice(0, first)];
   return inTurn.find((peer) => isPastDelivery(r, peer, asked[peer] ?? 0)) ?? null;
 }
 
-/** What was sent to all, and perhaps again to some. */
+/** The transmission history of a broadcast. */
 export interface Sent {
   readonly firstUs: number;
-  /** The last time that anybody was sent it again. */
+  /** The time of the latest transmission to any peer. */
   readonly atUs: number;
   readonly attempts: number;
   readonly againUs: TimesUs;
@@ -88,7 +90,9 @@ export const sentAgain = <S>(r: Replica<S>, sent: Sent, to: readonly number[]): 
   againUs: to.reduce((times, peer) => withTime(times, peer, r.now), sent.againUs),
 });
 
-/** Another peer is to be asked: it is not coming, and not because one thing comes after another. */
+/**
+ * Whether to ask another peer: the request timed out, and is not merely queued after answers that are still arriving.
+ */
 export function isOverdue<S>(r: Replica<S>, peer: number, sentUs: number): boolean {
   const timeoutUs = r.timing.repairTimeoutMs * 1000;
   if (r.now - sentUs < timeoutUs) return false;

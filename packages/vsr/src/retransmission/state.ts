@@ -1,20 +1,19 @@
-/** One time for each replica, by id; 0 or nothing: never. */
+/** One time per replica id. 0 or a missing entry means never. */
 export type TimesUs = readonly number[];
 
-/** What the others have answered. */
+/** Evidence of which messages each peer has received. */
 export interface Answered {
-  /** When the newest ping or heartbeat that each has answered was sent. */
+  /** The send time of the newest ping or heartbeat that each peer answered. */
   readonly sentUs: TimesUs;
-  /** When each last gave something it was asked for. */
+  /** When each peer last supplied a requested prepare. */
   readonly gaveUs: TimesUs;
   /** When the last heartbeats were sent, by number modulo their count. */
   readonly heartbeatsUs: TimesUs;
 }
 
 export interface RetransmissionState {
-  /** Decides when something is sent again. */
   answered: Answered;
-  /** By peer: when each prepare that it was asked for, and has not given, was asked for. */
+  /** The send times of each peer's unanswered prepare requests. */
   owed: number[][];
 }
 

@@ -9,20 +9,20 @@ import {
 } from '@kimberlite/base';
 import type { SessionEntry } from './state.ts';
 
-// The session table is state that the state machine's hash does not cover. A report has the hash of some of it: of all
-// where there are few sessions, else of another part each time.
+// The state machine's hash does not cover the session table, so state reports hash it separately. A small table is
+// hashed in full. A large one is hashed in rotating shares.
 
-/** Sessions in one report, more or less. */
+/** The approximate number of sessions in one report. */
 const sessionsPerReport = 64;
-/** Bytes of outcomes that go into one report: hashing them is within what an op may take. */
+/** Outcome bytes hashed per report. This bounds the time added to an op. */
 const outcomeBytesMax = 65_536;
 const sessionBytes = 16 + 8 * 4 + 4;
 const outcomeBytes = 8 + 16 + 8 + 8 + 4;
 
-/** Which share of the sessions is reported at an op. Depends on the client's id alone, which is random. */
+/** Assigns a session to a share. It depends only on the client's id, which is random. */
 const shareOf = (client: ClientId): number => Number.parseInt(client.slice(0, 8), 16);
 
-/** Equal on all replicas at equal ops. */
+/** Hashes the share of sessions for `op`. All replicas get the same result at the same op. */
 export function sessionsHash(sessions: ReadonlyMap<ClientId, SessionEntry>, op: number, hasher: Hasher): Checksum {
   const shares = Math.max(1, Math.ceil(sessions.size / sessionsPerReport));
   const share = Math.floor(op / stateHashInterval) % shares;
@@ -36,7 +36,7 @@ export function sessionsHash(sessions: ReadonlyMap<ClientId, SessionEntry>, op: 
     const { session, floor, lastOp, executed, outcomes } = entry;
     const head = new FixedWriter(sessionBytes).hex128(client).u64(session).u64(floor).u64(lastOp).u64(executed);
     pieces.push(head.u32(outcomes.size).bytes);
-    // The latest are those that may still be asked for.
+    // Hash the newest outcomes first, because clients may still request them.
     for (const [number, outcome] of [...outcomes].sort(([a], [b]) => b - a)) {
       if (left <= 0) break;
       const { checksum, op: at, timestamp, body } = outcome;

@@ -2,17 +2,20 @@ import { assert, sessionWindowMax } from '@kimberlite/base';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 
-/** What Table G asks about a request. */
+/** The inputs of the session rules. */
 export interface SessionFacts {
   readonly register: boolean;
   readonly clientKnown: boolean;
   /** The entry exists and is that of the request's session number. */
   readonly sessionKnown: boolean;
-  /** The op that would have registered the session has been applied here (pitfall 57). */
+  /**
+   * The op that would have registered the session is applied. Until then, an unknown session is not necessarily
+   * evicted.
+   */
   readonly reached: boolean;
   readonly belowFloor: boolean;
   readonly outcome: 'none' | 'same' | 'other';
-  /** In the log above the applied op, or queued. Never so when applying. */
+  /** The request is queued or in the log above the applied op. Always false when applying. */
   readonly inFlight: boolean;
   readonly beyondWindow: boolean;
   readonly queueFull: boolean;
@@ -37,7 +40,7 @@ export interface SessionRow {
   readonly apply: ApplyAction;
 }
 
-/** Table G. The first row that matches decides; the last matches everything. */
+/** The client session rules (Table G). The first matching row decides, and the last matches everything. */
 export const sessionTable: readonly SessionRow[] = [
   {
     name: 'register, client known',
@@ -46,7 +49,7 @@ export const sessionTable: readonly SessionRow[] = [
     apply: 'same-session',
   },
   { name: 'register, in flight', matches: (f) => f.register && f.inFlight, primary: 'ignore', apply: 'none' },
-  // A registration too has to find room: nothing grows without a limit.
+  // Registrations count against the queue limit too, so that memory stays bounded.
   { name: 'register, queue full', matches: (f) => f.register && f.queueFull, primary: 'overloaded', apply: 'none' },
   { name: 'register', matches: (f) => f.register, primary: 'admit', apply: 'insert' },
   {
@@ -71,7 +74,10 @@ export function sessionRow(facts: SessionFacts): SessionRow {
   return row;
 }
 
-/** `clientRequest` against the session table; `inFlight` and `queueFull` are the primary's, false when applying. */
+/**
+ * Looks up a request in the session table. The primary supplies `inFlight` and `queueFull`; both are false when
+ * applying.
+ */
 export function sessionFacts<S>(
   r: Replica<S>,
   request: ClientRequest,

@@ -15,11 +15,11 @@ function sessionSeal({ session, floor, outcomes, lastOp, executed, outcomeBytes 
   return mix(mix(mix(mix(mix(mix(7, session), floor), outcomes.size), lastOp), executed), outcomeBytes);
 }
 
-/** After its numbers were changed. */
+/** Updates the entry's checksum. Call it after every change, or the audit will report corruption. */
 export function seal(entry: SessionEntry): void {
   entry.seal = sessionSeal(entry);
 }
 
-/** Its numbers are what they were set to. */
+/** Whether the entry still matches its checksum. */
 export const isIntact = (entry: SessionEntry): boolean => entry.seal === sessionSeal(entry);
 export const isOutcomeIntact = (outcome: Outcome): boolean => outcome.seal === outcomeSeal(outcome);

@@ -6,7 +6,7 @@ export interface Outcome {
   readonly op: number;
   readonly timestamp: number;
   readonly body: Uint8Array;
-  /** Of the rest, when it was made: damage to memory shows. Not part of any checkpoint or message. */
+  /** A checksum that detects memory corruption. It is in no checkpoint or message. */
   readonly seal: number;
 }
 
@@ -15,15 +15,15 @@ export interface SessionEntry {
   readonly session: SessionNumber;
   /** The lowest request number whose outcome the client may still ask for. Never goes back. */
   floor: number;
-  /** Outcomes by request number, all of them `>= floor`. At most W. */
+  /** Outcomes by request number, all at or above `floor`. At most `sessionWindowMax`. */
   readonly outcomes: Map<number, Outcome>;
-  /** The op that changed this entry last: what eviction goes by. */
+  /** The op that last changed this entry. It determines the eviction order. */
   lastOp: number;
   /** The highest request number that was executed. */
   executed: number;
   /** Bytes of `outcomes`. */
   outcomeBytes: number;
-  /** Of the numbers above, when they changed last. */
+  /** A checksum of the numbers above, which detects memory corruption. */
   seal: number;
 }
 
@@ -46,6 +46,6 @@ export const cloneClientTable = (clientTable: ClientTable): ClientTable => ({
   sessions: copySessions(clientTable.sessions),
 });
 
-/** A copy that later ops do not touch: entries change in place, outcomes never do. */
+/** Returns a copy that later ops do not affect. Entries are mutable and copied; outcomes are immutable and shared. */
 export const copySessions = (sessions: ReadonlyMap<ClientId, SessionEntry>): Map<ClientId, SessionEntry> =>
   new Map([...sessions].map(([client, entry]) => [client, { ...entry, outcomes: new Map(entry.outcomes) }]));

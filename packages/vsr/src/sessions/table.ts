@@ -6,14 +6,14 @@ import { sessionsToEvict, smallSessionTable } from './eviction.ts';
 import { seal } from './seals.ts';
 import type { Outcome, SessionEntry } from './state.ts';
 
-// Client sessions (Table G; VR Revisited, section 4, the client table). The table changes only when ops
-// are applied (pitfall 6), and keeps every outcome the client may still ask for (pitfall 58).
+// The client table (VR Revisited, section 4). It changes only when ops are applied, because a prepared op can be
+// truncated. It keeps every outcome that a client may still request, because clients pipeline their requests.
 
-/** What an outcome costs beside its body. */
+/** The bytes charged per outcome in addition to its body. */
 const outcomeOverheadBytes = 256;
 export const sizeOfOutcome = (outcome: Outcome): number => outcome.body.length + outcomeOverheadBytes;
 
-/** Apply, first step: the client has said which outcomes it no longer wants. */
+/** Drops the outcomes that the client no longer needs. */
 export function raiseFloor<S>(r: Replica<S>, entry: SessionEntry, floor: number): void {
   if (floor <= entry.floor) return;
   entry.floor = floor;
@@ -41,7 +41,7 @@ function evict<S>(r: Replica<S>, client: ClientId): void {
   r.clientTable.sessions.delete(client);
 }
 
-/** Keeps the outcome for as long as the client may ask for it; a full table gives up the session that keeps the most. */
+/** Stores an outcome. If the table exceeds its byte limit, evicts the sessions that store the most. */
 export function keepOutcome<S>(r: Replica<S>, entry: SessionEntry, number: number, outcome: Outcome): void {
   const before = entry.outcomes.get(number);
   if (before !== undefined) countBytes(r, entry, -sizeOfOutcome(before));
@@ -69,10 +69,10 @@ export function insertSession<S>(r: Replica<S>, client: ClientId, session: Sessi
   r.clientTable.sessions.set(client, entry);
 }
 
-/** Hex digits of a client's id that others may see: all of it is what the client proves its session with. */
+/** Hex digits of a client id that are shown. The full id is secret, because it authenticates the session. */
 const clientShownLength = 12;
 
-/** The table for people: equal on all replicas at equal ops. */
+/** Describes the sessions for operators. All replicas have the same sessions at the same op. */
 export function* describeSessions(sessions: ReadonlyMap<ClientId, SessionEntry>): Generator<SessionInfo, undefined> {
   for (const [client, { session, executed, lastOp, outcomes, outcomeBytes }] of sessions) {
     yield {

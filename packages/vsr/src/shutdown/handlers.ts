@@ -5,8 +5,7 @@ import { refuseQueued } from '../requests/admission.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 import { emitStopped } from './state.ts';
 
-// A graceful stop: the primary hands over before it leaves. A hint to the others and nothing more; what it does is
-// an ordinary vote, and the view change that follows is an ordinary one.
+// Graceful shutdown. A primary hands over before it stops, using an ordinary vote and an ordinary view change.
 
 export function onStop<S>(r: Replica<S>): void {
   if (r.shutdown.stopping) return;
@@ -17,7 +16,7 @@ export function onStop<S>(r: Replica<S>): void {
   handOver(r);
 }
 
-/** Once nothing is in flight, asks to be replaced; again and again, until the next view has begun or the time is up. */
+/** Votes to leave the view once no op is in flight. Repeats until the next view starts or the deadline passes. */
 export function handOver<S>(r: Replica<S>): void {
   if (!r.shutdown.stopping || r.shutdown.stopped) return;
   if (r.now >= r.shutdown.deadlineUs) return emitStopped(r);
@@ -27,7 +26,7 @@ export function handOver<S>(r: Replica<S>): void {
   voteToLeave(r);
 }
 
-/** Asked once: whoever wants it may see that nothing came of it, and ask again. */
+/** Votes once to leave the view. The operator can check the result and retry. */
 export function onTransfer<S>(r: Replica<S>): void {
   if (isNormalPrimary(r) && !isSoleVoter(r)) voteToLeave(r);
 }

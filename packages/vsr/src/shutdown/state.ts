@@ -4,7 +4,7 @@ import type { Replica } from '../replica.ts';
 export interface ShutdownState {
   stopping: boolean;
   stopped: boolean;
-  /** When a stopping primary leaves even without having handed over. */
+  /** When a stopping primary exits even if it has not handed over. */
   deadlineUs: number;
 }
 
@@ -12,12 +12,12 @@ export const createShutdownState = (): ShutdownState => ({ stopping: false, stop
 
 export const cloneShutdownState = (shutdown: ShutdownState): ShutdownState => ({ ...shutdown });
 
-/** The next view has begun, and this replica gave it its do_view_change if it was needed. */
+/** Completes a shutdown once the next view has started and no longer needs this replica's do_view_change. */
 export function finishStop<S>(r: Replica<S>): void {
   if (r.shutdown.stopping && !isNormalPrimary(r)) emitStopped(r);
 }
 
-/** `step` says so behind everything else: after it the host takes no write any more. */
+/** Makes `step` emit `stopped` as its last effect, because the host accepts no writes after that. */
 export function emitStopped<S>(r: Replica<S>): void {
   r.shutdown.stopped = true;
 }

@@ -4,11 +4,11 @@ import { isVoter, primaryOf } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 import type { Syncing } from './state.ts';
 
-/** Above what is applied here; and never below the newest the superblock has named, which does not go back. */
+/** A usable checkpoint is above the applied op, and not below the superblock's checkpoint op, which never decreases. */
 const isOfUse = <S>(r: Replica<S>, { header }: CheckpointRef): boolean =>
   header.op >= r.checkpoint && !(r.execution.stateLoaded && header.op <= r.applied);
 
-/** The newest that a quorum vouches for: by offering it, or through one who knows that a quorum had it. */
+/** The newest usable checkpoint that a replication quorum offers, or that a peer knows to be stable. */
 export function chooseTarget<S>(r: Replica<S>, offers: Syncing<S>['offers']): CheckpointRef | null {
   let best: CheckpointRef | null = null;
   const own = ownMark(r);
@@ -19,7 +19,7 @@ export function chooseTarget<S>(r: Replica<S>, offers: Syncing<S>['offers']): Ch
       const alike = [...offers].filter(
         ([from, other]) => isVoter(r, from) && other.some((o) => o.ref.checksum === ref.checksum),
       ).length;
-      // An own one that cannot be read was reported by this replica too.
+      // A local checkpoint with the same checksum counts even if it is now unreadable.
       const vouchers = alike + (isVoter(r) && own?.checksum === ref.checksum ? 1 : 0);
       if (stable || vouchers >= r.quorums.replication) best = ref;
     }
@@ -27,12 +27,12 @@ export function chooseTarget<S>(r: Replica<S>, offers: Syncing<S>['offers']): Ch
   return best;
 }
 
-/** Rounds after which a checkpoint that only the primary has is taken. */
+/** Rounds without a confirmed offer after which the primary's checkpoint is accepted alone. */
 export const roundsMax = 6;
 
 /**
- * Where a machine is lost and another was far behind, the primary may be the only one left with a state. It is the one
- * that clients are answered from, so it is taken when nobody else has any, rather than none for ever.
+ * Falls back to the primary's checkpoint if no offer contradicts it. With one machine lost and another far behind, only
+ * the primary may have a state. Clients are already served from that state, and the alternative is to wait forever.
  */
 export function primarysCheckpoint<S>(r: Replica<S>, s: Syncing<S>): CheckpointRef | null {
   if (s.rounds < roundsMax || r.status !== 'normal') return null;

@@ -26,22 +26,22 @@ import { beginLoading } from './load.ts';
 import { considerOwnLog, considerOwnParts, loadOwn } from './local-fallback.ts';
 import type { Syncing } from './state.ts';
 
-// State sync: a replica that the others' logs cannot bring up to date, or that lost its state, fetches a checkpoint.
-// Only one whose checksum a replication quorum reports; part by part, each checked, from whoever has it.
+// State sync. A replica fetches a checkpoint if it has lost its state or cannot catch up from its peers' logs. It
+// chooses one that a replication quorum confirms, then fetches and verifies each part from any peer that has it.
 
-/** Parts asked for and not here yet, of all peers: what a client's request may have to wait behind. */
+/** The most parts in flight across all peers. This bounds the data that can delay a client's request. */
 const partsInFlightMax = 4;
 
-/** Nothing arrives for so many request timeouts: ask again who has what. */
+/** After this many repair timeouts without progress, ask for offers again. */
 const stallTimeouts = 32;
 
 export function onSyncTimer<S>(r: Replica<S>): void {
   disarm(r, 'sync');
   const s = r.stateSync.syncing;
   if (s === null) return onCheckpointRepairTimer(r);
-  // Another primary's log reached far enough back.
+  // The replica caught up from the log, for example because a new primary's log reached further back.
   if (r.execution.stateLoaded && s.phase !== 'installing' && r.applied === r.commit) return endSync(r);
-  // What was missing has come meanwhile, and no checkpoint is newer: the log brings the rest.
+  // No newer checkpoint was found and the log may suffice now, so return to log repair.
   const isLogEnough = r.applied >= r.checkpointing.primaryTrimmed && (!s.isLogDamaged || s.rounds > roundsMax);
   if (r.execution.stateLoaded && s.phase === 'asking' && isLogEnough) return endSync(r);
   const silentMs = (r.now - s.heardUs) / 1000;
@@ -61,7 +61,7 @@ export function onSyncTimer<S>(r: Replica<S>): void {
   }
   if (s.phase === 'manifest') requestManifest(r, s);
   if (s.phase === 'fetching') requestAgain(r, s);
-  // Making room for it may take the disk minutes, in which nothing else tells them that it is still wanted.
+  // Allocating the file can take minutes. Keep reminding the peers so that they retain the checkpoint.
   if (s.phase === 'opening') broadcast(r, { type: 'request-checkpoint', from: r.self });
   if (s.phase === 'ready') installReady(r);
   armTimer(r, 'sync', jittered(r, r.timing.repairTimeoutMs));
@@ -70,7 +70,7 @@ export function onSyncTimer<S>(r: Replica<S>): void {
 export function onCheckpointOffer<S>(r: Replica<S>, m: CheckpointOfferMessage): void {
   const s = r.stateSync.syncing;
   if (s === null) return;
-  // Whoever has replaced the target since goes on giving it, and says so if not.
+  // Keep a holder's old offer. It continues to serve a replaced checkpoint, and reports when it cannot.
   if (s.phase !== 'asking' && checkpointHolders(s).includes(m.from)) return;
   const offers = new Map(s.offers).set(m.from, m.offers);
   r.stateSync.syncing = { ...s, offers };
@@ -103,13 +103,13 @@ export function onCheckpointPart<S>(r: Replica<S>, m: CheckpointPartMessage): vo
     r.out.push({ type: 'receive-checkpoint', ref: s.target, manifest: m.bytes });
     return;
   }
-  // Not heard of for good before it is stored: a disk that wants none of it is asked to receive anew after a while.
+  // Count progress only once the part is stored, so that the sync restarts if the disk rejects every part.
   r.stateSync.syncing = { ...s, flights, storing: s.storing + 1 };
   r.out.push({ type: 'store-checkpoint-part', ref: s.target, part: m.part, bytes: m.bytes });
   requestMore(r);
 }
 
-/** It let go of the checkpoint meanwhile, or cannot read it. */
+/** Asks another peer, because the sender has deleted the checkpoint or cannot read it. */
 function withoutHolder<S>(r: Replica<S>, s: Syncing<S>, m: CheckpointPartMessage): void {
   const offers = new Map(s.offers);
   offers.delete(m.from);
@@ -117,7 +117,7 @@ function withoutHolder<S>(r: Replica<S>, s: Syncing<S>, m: CheckpointPartMessage
   requestPart(r, { ...s, offers, turn: s.turn + 1 }, m.part);
 }
 
-/** The disk knows which parts are missing; null: that was no manifest of the target, or there is no space. */
+/** Starts fetching the missing parts. `missing` is null if the manifest was wrong or the disk is full. */
 export function onCheckpointReceiving<S>(r: Replica<S>, checksum: Checksum, missing: readonly number[] | null): void {
   const s = r.stateSync.syncing;
   if (s === null) return onCheckpointRepairReceiving(r, checksum, missing);
@@ -140,7 +140,7 @@ function requestMore<S>(r: Replica<S>): void {
   }
 }
 
-/** Parts that nobody answered in time go to the next peer. */
+/** Requests overdue parts from the next peer. */
 function requestAgain<S>(r: Replica<S>, s: Syncing<S>): void {
   for (const [part, { sentUs }] of s.flights) {
     const now = r.stateSync.syncing;
@@ -150,7 +150,7 @@ function requestAgain<S>(r: Replica<S>, s: Syncing<S>): void {
   }
 }
 
-/** False: it is not what the manifest says, or there is no space. */
+/** Continues the fetch. A part that failed verification or did not fit on disk is requested again. */
 export function onCheckpointPartStored<S>(r: Replica<S>, checksum: Checksum, part: number, stored: boolean): void {
   const s = r.stateSync.syncing;
   if (s === null) return onCheckpointRepairStored(r, checksum, part, stored);
@@ -179,10 +179,10 @@ export function onContentLoaded<S>(r: Replica<S>, ref: CheckpointRef, content: C
   installReady(r);
 }
 
-/** The superblock names the checkpoint: this replica counts again. */
+/** Ends state sync once the superblock names the checkpoint, so that the replica sends acks again. */
 export function onSyncDurable<S>(r: Replica<S>): void {
   const s = r.stateSync.syncing;
-  // A newer one of its own may be named together with it.
+  // The same write may also name a newer local checkpoint.
   if (s === null || s.target === null || s.phase !== 'installing') return;
   if (r.durable.checkpoint < s.target.header.op) return;
   trimTo(r, Math.max(r.checkpointing.trimmed, s.target.header.op));

@@ -8,12 +8,13 @@ import type { Replica } from '../replica.ts';
 import { nextToAsk, withTime } from '../retransmission/policy.ts';
 import type { Syncing } from './state.ts';
 
-/** A part is as much as many prepares. After so many request timeouts another peer is asked for it. */
+/** Repair timeouts before a part is requested from another peer. A part is as large as many prepares. */
 export const partTimeouts = 4;
 
 /**
- * This replica's next op is not here, and gone from the primary's log; or nobody brings it, and somebody has a checkpoint behind it:
- * with the third away, damage to one prepare would keep this one from ever applying anything again.
+ * Starts state sync if the next op is missing and the primary has trimmed it. Also starts it if no peer supplies the op
+ * and one has a later checkpoint: otherwise, with a third replica down, one damaged prepare would block this replica
+ * forever.
  */
 export function watchForTrimmedLog<S>(r: Replica<S>): void {
   if (r.stateSync.syncing !== null || r.stateSync.loading !== null) return;
@@ -23,12 +24,13 @@ export function watchForTrimmedLog<S>(r: Replica<S>): void {
   if ((!isTrimmed && !isLogDamaged) || r.applied >= r.commit) return;
   if (r.wal.linkedLow <= next && (isDurableAt(r, next) || r.wal.bodies.has(next))) return;
   if (readsOwnHeaders(r)) return;
-  // Should there be no such checkpoint any more, they are asked for the log as often again: meanwhile acks leave.
+  // Reset the repair attempts. If the checkpoint is gone, log repair gets a full series again, during which acks are
+  // sent.
   if (isLogDamaged) stopRepair(r);
   beginSync(r, isLogDamaged);
 }
 
-/** Another replica says that it has a checkpoint there, or further on. */
+/** Whether a peer reports a checkpoint at or after `op`. */
 const isPassedBy = <S>(r: Replica<S>, op: number): boolean =>
   r.divergence.testimonies.some(({ marks }, replica) => replica !== r.self && marks.some((mark) => mark.op >= op));
 
@@ -63,7 +65,7 @@ export function askForCheckpoints<S>(r: Replica<S>): void {
 export const checkpointHolders = <S>(s: Syncing<S>): readonly number[] =>
   [...s.offers].filter(([, list]) => list.some((o) => o.ref.checksum === s.target?.checksum)).map(([peer]) => peer);
 
-/** The manifest lies behind the parts, and is asked for by the number behind theirs. */
+/** Requests the manifest, whose index follows that of the last part. */
 export function requestManifest<S>(r: Replica<S>, s: Syncing<S>): void {
   assert(s.target !== null, 'a target is chosen');
   requestPart(r, { ...s, turn: s.turn + 1 }, checkpointParts(s.target.contentBytes));
@@ -73,7 +75,7 @@ export function requestPart<S>(r: Replica<S>, s: Syncing<S>, part: number): void
   const peers = checkpointHolders(s);
   if (peers.length === 0 || s.target === null) return beginSync(r);
   const asked = s.flights.get(part)?.asked ?? [];
-  // Whoever answers no pings may be gone, and each part that it is asked for takes up a place until it is late.
+  // Prefer peers that answer pings, because a request to a dead peer occupies a slot until it times out.
   const answering = peers.filter(
     (holder) =>
       r.now - (r.retransmission.answered.sentUs[holder] ?? 0) < partTimeouts * r.timing.repairTimeoutMs * 1000,

@@ -8,8 +8,8 @@ import type { Replica } from '../replica.ts';
 import { acknowledge, advanceApply } from '../replication/commit.ts';
 
 /**
- * A log never ends below the checkpoint it goes on from, and only a start_view moves its end: so this waits until the
- * replica is normal and its head has reached the checkpoint.
+ * Installs a decoded checkpoint once the replica is normal and its head has reached it. A log must never end below its
+ * checkpoint, and state sync must not move the head.
  */
 export function installReady<S>(r: Replica<S>): void {
   const s = r.stateSync.syncing;
@@ -27,7 +27,7 @@ export function installReady<S>(r: Replica<S>): void {
   r.stateSync.syncing = { ...s, phase: 'installing', content: null };
   r.checkpointing.waiting = null;
   r.checkpointing.written = null;
-  // It may be the own one that could not be read: it is whole again.
+  // The fetch may have repaired a damaged local checkpoint.
   const { checksum } = s.target;
   r.checkpointing.damaged = new Set([...r.checkpointing.damaged].filter((damaged) => damaged !== checksum));
   setFetched(r, s.target, s.vouched);
@@ -35,7 +35,7 @@ export function installReady<S>(r: Replica<S>): void {
   advanceApply(r);
 }
 
-/** The log begins at the checkpoint now. What is intact above it stays. */
+/** Makes the log start at the checkpoint, keeping later ops. */
 function dropBelow<S>(r: Replica<S>, { header }: CheckpointRef): void {
   const low = header.op;
   for (const map of [r.wal.entries, r.wal.slots, r.wal.bodies, r.repair.fetches, r.members.fences])
@@ -44,7 +44,7 @@ function dropBelow<S>(r: Replica<S>, { header }: CheckpointRef): void {
     for (const op of set) if (op <= low) set.delete(op);
   r.wal.entries.set(low, { id: header.id, header });
   r.wal.slots.set(low, { durable: header.id, writing: null, faulty: false });
-  // A replica that goes back has more of it on the disk than in memory.
+  // During a rebuild, the part of the log in memory may already start above the checkpoint.
   r.wal.low = Math.max(r.wal.low, low);
   r.wal.linkedLow = Math.max(r.wal.linkedLow, low);
   r.repair.headerFetch = null;

@@ -12,16 +12,16 @@ import { beginSync } from './fetch.ts';
 import { beginLoading, readAhead } from './load.ts';
 import type { Loading } from './state.ts';
 
-// Reading a checkpoint back from the own disk: after a boot, and when one has been fetched from peers.
+// Reads and decodes a checkpoint from the local disk, after a boot or a fetch.
 
-/** Bytes decoded before it is seen how much was in them. */
+/** Bytes decoded between checks of the entry budget. */
 const sliceBytes = 32_768;
 /**
- * Entries made of a state in one turn, a few milliseconds of work. A part of large rows has fewer; one of small rows with
- * indexes, many times as many.
+ * Entries decoded per slice: a few milliseconds of work. A part with large rows has fewer, and one with small indexed
+ * rows has many times more.
  */
 const entriesAtOnceMax = 2_048;
-/** The same of entries that only have to be put into place. */
+/** Entries settled per slice. Settling only puts them in place, so it is cheaper than decoding. */
 const settledAtOnceMax = 4 * entriesAtOnceMax;
 
 export function onCheckpointPartRead<S>(
@@ -42,33 +42,33 @@ export function onCheckpointPartRead<S>(
   if (loading === null || loading.ref.checksum !== ref.checksum) return;
   if (bytes === null) return fail(r, loading);
   loading.early.set(part, bytes);
-  // Else its turn comes.
+  // If the timer is armed, its handler decodes the part.
   if (!r.armed.has('go-on')) decodeReady(r, loading);
 }
 
-/** What was too much for one turn goes on: a state that is read, or the log behind it that is applied. */
+/** Runs the next slice of checkpoint decoding or log application. */
 export function onContinueTimer<S>(r: Replica<S>): void {
   disarm(r, 'go-on');
   if (r.stateSync.loading !== null) decodeReady(r, r.stateSync.loading);
   else advanceApply(r);
 }
 
-/** Decodes as much of a part as one turn may take. False: it is damaged. */
+/** Decodes one slice of a part. Returns false if the part is damaged. */
 function decodeSome<S>(loading: Loading<S>, bytes: Uint8Array): boolean {
   const { decoder } = loading;
   const entriesMax = decoder.entries() + entriesAtOnceMax;
   while (loading.decoded < bytes.length && decoder.entries() < entriesMax) {
     const end = Math.min(bytes.length, loading.decoded + sliceBytes);
-    // Given away: they were read from the disk for this alone.
+    // The decoder may keep the bytes, because they were read only for it.
     if (!decoder.push(bytes.subarray(loading.decoded, end), true).ok) return false;
     loading.decoded = end;
   }
   return true;
 }
 
-/** At most a part a turn. What is there already does not wait for the disk, only for its turn. */
+/** Decodes at most one part. If the next part is already read, schedules another slice at once. */
 function decodeReady<S>(r: Replica<S>, loading: Loading<S>): void {
-  // A checkpoint that is read counts as progress of a primary that cannot serve yet.
+  // Loading counts as progress, so that a primary does not forfeit meanwhile.
   r.detector.progress = { applied: r.applied, atUs: r.now };
   const bytes = loading.early.get(loading.next);
   if (bytes !== undefined && !decodeSome(loading, bytes)) return fail(r, loading);
@@ -91,7 +91,7 @@ function decodeReady<S>(r: Replica<S>, loading: Loading<S>): void {
   advanceApply(r);
 }
 
-/** The newest checkpoint cannot be read: the one before it, if the log reaches back so far; or a peer's. */
+/** Falls back from an unreadable checkpoint to the older one, or else to a peer's. */
 function fail<S>(r: Replica<S>, loading: Loading<S>): void {
   r.stateSync.loading = null;
   noteCheckpointDamage(r, loading.ref);
@@ -105,6 +105,6 @@ function fail<S>(r: Replica<S>, loading: Loading<S>): void {
     return beginLoading(r, older, 'boot');
   }
   if (hasPeers(r)) return beginSync(r);
-  // Nobody has another; the log may still go back to its first op.
+  // There is no other checkpoint, but the log may still reach back to its first op.
   replayFromFirstOp(r);
 }

@@ -10,14 +10,14 @@ import { requestManifest } from './fetch.ts';
 import { endSync } from './install.ts';
 import { beginLoading } from './load.ts';
 
-// A replica without a state, whom nobody offers a checkpoint: what it can still make of its own disk.
+// Recovery from the local disk, for a replica that has no state and is offered no checkpoint.
 
-/** Rounds after which the own log is tried too. */
+/** Rounds without an offer after which the local log is tried too. */
 const ownLogRounds = 3;
 
 /**
- * Nobody has a checkpoint that can be trusted. The others may be at odds, and only this replica can say who is right: from
- * the first op on, if its log is whole. They are asked all the while.
+ * Replays an untrimmed local log if no peer offers a trusted checkpoint. The peers may hold different states, and then
+ * only this replica can break the tie. It keeps asking for offers until replay starts.
  */
 export function considerOwnLog<S>(r: Replica<S>): void {
   const s = r.stateSync.syncing;
@@ -27,12 +27,12 @@ export function considerOwnLog<S>(r: Replica<S>): void {
   endSync(r);
 }
 
-/** Between two attempts to put the own checkpoint together, in rounds. */
+/** Rounds between attempts to repair the local checkpoint. */
 const ownPartsRounds = 8;
 
 /**
- * Nobody offers a checkpoint, for theirs are damaged too. Each may be so in another place: then the others have the parts
- * that are missing here, and give what they can read.
+ * Fetches the damaged parts of the local checkpoint although no peer offers it. The peers' copies may be damaged in
+ * other places, and they serve any part that they can read.
  */
 export function considerOwnParts<S>(r: Replica<S>): void {
   const s = r.stateSync.syncing;
@@ -46,7 +46,7 @@ export function considerOwnParts<S>(r: Replica<S>): void {
   requestManifest(r, r.stateSync.syncing);
 }
 
-/** Whole again: it is where the own log goes on from, as after any boot, and others may fetch it. */
+/** Loads the repaired local checkpoint as after a boot, and offers it to peers again. */
 export function loadOwn<S>(r: Replica<S>, own: CheckpointRef): void {
   const c = r.checkpointing;
   r.stateSync.syncing = null;
@@ -54,6 +54,6 @@ export function loadOwn<S>(r: Replica<S>, own: CheckpointRef): void {
   c.damaged = new Set([...c.damaged].filter((checksum) => checksum !== own.checksum));
   stepBackTo(r, own.header);
   beginLoading(r, own, 'boot');
-  // What became durable while it was fetched: nobody reminds a primary of its own.
+  // Acknowledge ops that became durable meanwhile. No retransmission would trigger a primary's own acks.
   for (let op = r.commit + 1; op <= r.head; op++) acknowledge(r, op);
 }

@@ -15,7 +15,7 @@ export function onRequestCheckpoint<S>(r: Replica<S>, m: RequestCheckpointMessag
   if (offers.length > 0) send(r, m.from, { type: 'checkpoint-offer', from: r.self, offers });
 }
 
-/** A quorum is known to have had just this one. Of an older one than the newest such, nothing is known any more. */
+/** Whether `ref` is the stable checkpoint. The replica does not remember whether older ones were stable. */
 const isStable = (ref: CheckpointRef, stable: { readonly op: number; readonly checksum: Checksum }): boolean =>
   ref.header.op === stable.op && ref.checksum === stable.checksum;
 

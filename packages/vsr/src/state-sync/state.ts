@@ -8,18 +8,18 @@ import type { TimesUs } from '../retransmission/state.ts';
 export interface Loading<S> {
   readonly ref: CheckpointRef;
   readonly why: 'boot' | 'sync';
-  /** The next part to decode; parts before it are. */
+  /** The index of the next part to decode. */
   next: number;
   /** Parts below this have been asked for. */
   asked: number;
-  /** Read before their turn. */
+  /** Parts that are read but not yet fully decoded. */
   readonly early: Map<number, Uint8Array>;
   /** Bytes of the next part that are decoded. */
   decoded: number;
   readonly decoder: Required<StateDecoder<CheckpointContent<S>>>;
 }
 
-/** A part that was asked for. */
+/** A part request in flight. */
 interface Flight {
   readonly sentUs: number;
   readonly asked: TimesUs;
@@ -27,16 +27,16 @@ interface Flight {
 
 export interface Syncing<S> {
   /**
-   * asking: which checkpoints are there. manifest: one is chosen, its list of parts is awaited. opening: the disk says
-   * which parts are here already. fetching. loading: all parts are here. ready: decoded, waits for the head to reach
-   * it. installing: the superblock is about to name it.
+   * `asking`: collecting offers. `manifest`: waiting for the target's list of parts. `opening`: the disk is listing
+   * missing parts. `fetching`: transferring them. `loading`: decoding. `ready`: waiting for the head to reach the
+   * checkpoint. `installing`: waiting for the superblock write.
    */
   readonly phase: 'asking' | 'manifest' | 'opening' | 'fetching' | 'loading' | 'ready' | 'installing';
-  /** How often everybody was asked, and nothing was found that a quorum vouches for. */
+  /** Rounds of requests that produced no confirmed offer. */
   readonly rounds: number;
-  /** The target is the own damaged one, which nobody offers: others may have the parts that are missing. */
+  /** The target is the damaged local checkpoint. No peer offers it, but peers may have its missing parts. */
   readonly isOwn: boolean;
-  /** The others' logs reach back to the next op, and nobody can read it. */
+  /** The next op is not trimmed, but no peer can read it. */
   readonly isLogDamaged: boolean;
   /** What each replica offered, by id. */
   readonly offers: ReadonlyMap<number, CheckpointOfferMessage['offers']>;
@@ -46,14 +46,14 @@ export interface Syncing<S> {
   /** Parts not asked for yet, ascending. */
   readonly missing: readonly number[];
   readonly flights: ReadonlyMap<number, Flight>;
-  /** Parts that wait for the disk. */
+  /** The number of parts being written. */
   readonly storing: number;
   readonly content: CheckpointContent<S> | null;
-  /** Rises with each request that goes unanswered or is answered badly: the next goes to another peer. */
+  /** The round-robin index. It advances after each failed request, so that the next goes to another peer. */
   readonly turn: number;
-  /** How often nothing came for too long. A part may take longer than that, so each time more is waited. */
+  /** How often the fetch stalled. Each stall lengthens the timeout, because one part may take longer than it. */
   readonly silences: number;
-  /** When something arrived last. */
+  /** The time of the last progress. */
   readonly heardUs: number;
 }
 

@@ -3,11 +3,12 @@ import { quarantinedOp } from '../divergence/state.ts';
 import type { DurableState } from '../protocol/durable-state.ts';
 import type { Replica } from '../replica.ts';
 
-// The superblock: one write at a time, and nothing that speaks for a view leaves before that view is in it (pitfalls 4, 21).
+// Superblock writes, one at a time. A view must be durable before any message for it is sent, so that a restarted
+// replica never returns to an earlier view.
 
 /**
- * In the middle of a view the suffix is that of its beginning, and the log on the disk may end below what others have
- * committed: then no more of it is claimed than the checkpoint, whose op is durable here.
+ * The commit number to persist. In normal status the suffix dates from the start of the view, and the on-disk log may
+ * end below the commit number. Only the checkpoint's op is then certain to be durable locally.
  */
 const commitClaimed = <S>(r: Replica<S>): number => (r.status === 'normal' ? r.checkpoint : r.commit);
 
@@ -28,7 +29,7 @@ const wanted = <S>(r: Replica<S>): DurableState => ({
   versionInForce: Math.max(r.versions.inForce, r.durable.versionInForce),
 });
 
-/** Writes view, log view and suffix as they are now, as soon as the write in flight is done. */
+/** Persists the current durable state, after any write in flight. */
 export function flush<S>(r: Replica<S>): void {
   if (r.superblock.flushing !== null) {
     r.superblock.flushWanted = true;

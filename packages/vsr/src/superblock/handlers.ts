@@ -18,7 +18,7 @@ export function onSuperblockWritten<S>(r: Replica<S>, sequence: number): void {
   if (r.superblock.flushWanted) flush(r);
   writeWaiting(r);
   if (r.durable.checkpoint > checkpoint || r.durable.stable !== stable) afterCheckpointDurable(r);
-  // Perhaps one was written anew at the same op.
+  // A checkpoint may have been rewritten at the same op.
   else recordCheckpoint(r, r.self, reportedMark(r));
   finishCompaction(r);
   onSyncDurable(r);

@@ -1,13 +1,15 @@
 import type { VersionRange } from '@kimberlite/base';
 
 export interface Versions {
-  /** What this release speaks. Never changes. */
+  /** The versions that this release supports. Never changes. */
   readonly range: VersionRange;
-  /** As the applied log says; part of every checkpoint. Never goes back. */
+  /** The version in force at the applied op, included in checkpoints. Applying ops never lowers it. */
   inForce: number;
-  /** Primary: the newest version that each of the others said it speaks, and when. Only while that may change anything. */
+  /**
+   * Primary: each peer's newest supported version and when it was reported. Updated only while an upgrade is possible.
+   */
   readonly said: Map<number, { readonly newest: number; readonly atUs: number }>;
-  /** Primary: the version of an upgrade that is prepared and not applied yet. Null: none. */
+  /** Primary: the version of a proposed upgrade that is not yet applied, or null. */
   proposed: number | null;
 }
 

@@ -7,11 +7,11 @@ import type { Replica } from '../replica.ts';
 import { whyNotServing } from '../requests/serving.ts';
 import { flush } from '../superblock/flush.ts';
 
-// How the version in force rises: see version.ts.
+// Raises the protocol version in force. protocol/version.ts describes the scheme.
 
 /**
- * As a checkpoint says that this replica goes on from, or an op that it applies. Throws before anything has changed: this
- * replica must not go on.
+ * Adopts the version from a checkpoint or an applied op. Throws before changing anything if this release does not
+ * support it.
  */
 export function putInForce<S>(r: Replica<S>, version: number): void {
   const { versions } = r;
@@ -19,23 +19,23 @@ export function putInForce<S>(r: Replica<S>, version: number): void {
   if (why !== null) throw new Error(`${why}. Nothing of this directory was changed by it`);
   if (version === versions.inForce) return;
   versions.inForce = version;
-  // A release without it is told at its start, before it has read a log.
+  // Persist the version, so that an older release refuses to start before it reads the log.
   if (version > r.durable.versionInForce) flush(r);
 }
 
-/** Two primaries may each have put an upgrade into the log: the lower one comes too late. */
+/** Applies an upgrade op. Two primaries may each have proposed one, so a version that is not higher is ignored. */
 export function applyUpgrade<S>(r: Replica<S>, version: number): void {
   r.versions.proposed = null;
   if (version > r.versions.inForce) putInForce(r, version);
 }
 
-/** What the others say goes for this primary in this view, and only for what is left to be done. */
+/** Records a member's newest version for this view, if an upgrade is still possible. */
 export function notePeerVersion<S>(r: Replica<S>, from: number, newest: number): void {
   const { said, range, inForce } = r.versions;
   if (range.newest > inForce && isMember(r, from)) said.set(from, { newest, atUs: r.now });
 }
 
-/** The newest version that all members, standbys included, were heard to speak just now; null: somebody is not heard. */
+/** The newest version that all members, including standbys, recently reported. Null if any report is missing. */
 function commonVersion<S>(r: Replica<S>): number | null {
   let newest = r.versions.range.newest;
   for (const member of membersOf(r.group)) {
@@ -47,7 +47,10 @@ function commonVersion<S>(r: Replica<S>): number | null {
   return newest;
 }
 
-/** At each heartbeat: one upgrade at a time, and none while the members change, for the new one may be of an older release. */
+/**
+ * Proposes an upgrade if all members support it, one at a time. It waits during membership changes, because a new
+ * member may run an older release.
+ */
 export function considerUpgrade<S>(r: Replica<S>): void {
   const { versions, members } = r;
   if (versions.range.newest <= versions.inForce || versions.proposed !== null) return;
@@ -59,7 +62,7 @@ export function considerUpgrade<S>(r: Replica<S>): void {
   members.queue = [{ type: 'upgrade', version }];
 }
 
-/** The view was left: the next primary asks the others itself. */
+/** Drops the reports when the view ends. The next primary collects its own. */
 export function forgetPeerVersions<S>({ versions }: Replica<S>): void {
   versions.said.clear();
   versions.proposed = null;

@@ -13,31 +13,34 @@ import { beginFetching, choose } from './new-primary.ts';
 import { askAllMembers, askNonMembers } from './request-start-view.ts';
 import { voteToLeave } from './votes.ts';
 
-// From leaving a view to a new primary (section 4.2, with the repairs of PROTOCOL.md): Tables A and B.
+// Drives a view change from entering the view (Table A) to log selection (Table B). docs/internals/protocol.md
+// specifies these rules, which extend VR Revisited, section 4.2.
 
-/** No progress in time: vote to go on (pitfalls 29, 59). The pause grows from view to view. */
+/**
+ * Votes to leave a view change that makes no progress, since its primary may be down. The timeout grows with each view.
+ */
 export function onViewChangeTimer<S>(r: Replica<S>): void {
   if (r.status !== 'view-change') return;
   if (r.viewChange.progressed) return armViewChangeTimer(r);
   const { view } = r;
   if (isPrimary(r) && r.viewChange.phase === 'collecting' && r.viewChange.dvcs.has(r.self)) {
     choose(r, true);
-    // It forfeits, or has chosen at last.
+    // The replica forfeited or selected a log.
     if (r.view > view || isSettled(r)) return;
   }
-  // Votes expire, so this one is repeated; entering a view sets the timer anew.
+  // Repeat the vote, because votes expire. Entering a view resets the timer.
   setTimer(r, 'view-change', jittered(r, r.timing.viewChangeMs / 2));
   if (isVoter(r)) voteToLeave(r);
   else askAllMembers(r);
   askNonMembers(r);
 }
 
-/** The superblock holds what it should: say what waited for that. */
+/** Continues the view change after the superblock write that it waited for. */
 export function onViewDurable<S>(r: Replica<S>): void {
   if (r.status !== 'view-change' || r.durable.view !== r.view) return;
   switch (r.viewChange.phase) {
     case 'collecting':
-      // A slow disk has used up time in which nobody could have made progress.
+      // Restart the timeout, because no progress was possible during the write.
       setTimer(r, 'view-change', r.viewChange.delayMs);
       sendDoViewChange(r);
       return;
@@ -59,7 +62,7 @@ export function sendDoViewChange<S>(r: Replica<S>): void {
   if (r.logView === firstViewOf(r.group.epoch)) announceEpoch(r);
   if (!isVoter(r)) return;
   const message = doViewChange(r);
-  // To itself by a direct call (pitfall 11).
+  // The primary handles its own message directly, because `send` drops messages to self.
   if (isPrimary(r)) onDoViewChange(r, message);
   else send(r, primaryOf(r, r.view), message);
 }
@@ -69,7 +72,7 @@ export function onDoViewChange<S>(r: Replica<S>, m: DoViewChangeMessage): void {
   if (m.view > r.view) enterView(r, m.view);
   if (!isPrimary(r)) return;
   if (r.status === 'normal') {
-    // Chosen already; the sender has missed start_view.
+    // The view has started, so the sender missed start_view.
     r.mark('late-do-view-change-answered');
     if (m.from !== r.self) send(r, m.from, startViewMessage(r, ''));
     return;

@@ -12,11 +12,12 @@ import { flush } from '../superblock/flush.ts';
 import { suffixOf } from './messages.ts';
 import { stopAsking } from './request-start-view.ts';
 
-/** Table A, rows 1 and 2. */
+/** Enters a higher view: records the suffix, discards per-view state and persists the view (Table A.1 and A.2). */
 export function enterView<S>(r: Replica<S>, view: number): void {
   assert(view > r.view, 'a view is entered once');
   assert(r.status !== 'recovering-head', 'a replica unsure of its head takes no part in a view change');
-  // Frozen from here on, across views and restarts, until a new log view is installed (pitfall 52).
+  // The suffix stays frozen across views and restarts until a log is installed, so that stale slots cannot change the
+  // head.
   if (isSettled(r)) r.viewChange.suffix = suffixOf(r, r.commit);
   else r.mark('suffix-stays-frozen');
   leaveView(r);
@@ -28,7 +29,7 @@ export function enterView<S>(r: Replica<S>, view: number): void {
   r.viewChange.attempts++;
 }
 
-/** What belonged to the old view is of no use in the next (pitfalls 12, 13). */
+/** Discards per-view state, so that no ack, vote or read from the old view counts in the next. */
 export function leaveView<S>(r: Replica<S>): void {
   refuseQueued(r, 'view-change');
   refuseQueries(r, 'view-change');

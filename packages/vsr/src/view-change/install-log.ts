@@ -14,11 +14,11 @@ import { flush } from '../superblock/flush.ts';
 import { armViewChangeTimer, leaveView } from './enter-view.ts';
 import { stopAsking } from './request-start-view.ts';
 
-// The log of another view takes the place of the own one: the log view changes, and nothing else changes it.
+// Replaces the local log with that of a new view. Only this module changes the log view.
 
 /**
- * View, log view and suffix in one superblock write, and until it is done no slot changes (pitfalls 1, 2, 50).
- * In memory the log is the new one at once; leaving the view before the write is done freezes it as it is.
+ * Persists the view, log view and suffix in one write, so that a crash cannot mix two logs. No slot changes until it
+ * completes. The in-memory log changes at once, and is frozen as it is if the replica leaves the view meanwhile.
  */
 export function installLog<S>(
   r: Replica<S>,
@@ -38,8 +38,8 @@ export function installLog<S>(
 }
 
 /**
- * A new epoch begins: the log is that of the one before, to its last op, and its first view is joined. Both are one
- * superblock write, together with the group.
+ * Ends the log at the previous epoch's last op and enters the new epoch's first view. One superblock write persists
+ * both, with the group.
  */
 export function beginEpoch<S>(r: Replica<S>, boundary: PrepareHeader): void {
   leaveView(r);
@@ -53,7 +53,7 @@ export function beginEpoch<S>(r: Replica<S>, boundary: PrepareHeader): void {
   armViewChangeTimer(r);
 }
 
-/** In memory: what another log has in common with this one stays. */
+/** Replaces the in-memory log, keeping the entries that both logs share. */
 function replaceLog<S>(r: Replica<S>, suffix: readonly DurableSuffixEntry[], head: number, commit: number): void {
   assert(head >= r.commit && head >= commit, () => `the log of view ${r.view} ends below what is committed`);
   const low = suffix[0]?.op ?? head;
@@ -61,13 +61,13 @@ function replaceLog<S>(r: Replica<S>, suffix: readonly DurableSuffixEntry[], hea
   const continues =
     low >= r.wal.linkedLow && low <= oldHead && suffix[0]?.id !== null && idAt(r, low) === suffix[0]?.id;
   for (let op = head + 1; op <= oldHead; op++) dropEntry(r, op);
-  // Own entries above the own commit number are trusted again only when the new log links to them.
+  // Uncommitted local entries are trusted only if the new log links to them.
   if (!continues) for (let op = r.commit + 1; op < low && op <= oldHead; op++) dropEntry(r, op);
   for (const { op, id, header } of suffix) {
     if (op <= r.commit)
       assert(idAt(r, op) === null || id === null || idAt(r, op) === id, () => `committed op ${op} changes`);
     if (id === null) {
-      // Nobody could name it. What was applied here is it, for certain.
+      // No replica reported the id. If the op was applied here, the local entry is certainly correct.
       if (op > r.applied) dropEntry(r, op);
     } else setEntry(r, op, id, header ?? (idAt(r, op) === id ? (r.wal.entries.get(op)?.header ?? null) : null));
   }

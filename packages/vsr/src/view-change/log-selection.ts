@@ -2,9 +2,9 @@ import { assert, type Checksum, type PrepareHeader, type Quorums } from '@kimber
 import type { ReplicaMark } from '../protocol/coverage.ts';
 import type { DoViewChangeMessage, SuffixMark } from '../protocol/message.ts';
 
-// Table B, steps 1 to 4: which log the new view begins with. A pure function of the do_view_changes.
+// Log selection (Table B.1 to B.4): a pure function from do_view_change messages to the new view's log.
 
-/** One op of the selected end of the log; a blank id is one that nobody could name. */
+/** One op of the selected suffix. The id is null if no replica reported it. */
 export interface SelectedEntry {
   readonly op: number;
   readonly id: Checksum | null;
@@ -25,7 +25,7 @@ export type Selection =
     };
 
 export interface SelectionInput {
-  /** The latest of each replica, own included. */
+  /** The latest do_view_change of each replica, including the primary's. */
   readonly dvcs: readonly DoViewChangeMessage[];
   readonly replicaCount: number;
   readonly quorums: Quorums;
@@ -36,7 +36,7 @@ export interface SelectionInput {
 const markAt = (d: DoViewChangeMessage, op: number): SuffixMark | null =>
   d.suffix.find((mark) => mark.op === op) ?? null;
 
-/** The union of what the highest log view knows about each op (pitfall 51), linked from the head down. */
+/** Merges the logs of the highest log view, because each may have holes. Parent links fill in blank ids. */
 function unite(candidates: readonly DoViewChangeMessage[], low: number, head: number): Map<number, SelectedEntry> {
   const entries = new Map<number, SelectedEntry>();
   for (let op = head; op >= low; op--) {
@@ -56,7 +56,7 @@ function unite(candidates: readonly DoViewChangeMessage[], low: number, head: nu
   return entries;
 }
 
-/** Does `d` prove that its sender never acknowledged `entry` below the new view (pitfall 9)? */
+/** Whether `d` proves that no ack of `entry` from its sender counts in an earlier view. */
 export function nackedBy(d: DoViewChangeMessage, entry: SelectedEntry): boolean {
   if (d.head < entry.op) return true;
   const mark = markAt(d, entry.op);
@@ -74,7 +74,7 @@ export function select(input: SelectionInput): Selection {
   const { dvcs, replicaCount, quorums, pipelineMax, mark } = input;
   if (dvcs.length < quorums.viewChange) return { type: 'wait', reason: 'quorum', alarm: false };
   const logView = Math.max(...dvcs.map((d) => d.logView));
-  // By highest log view, not by the longest log or the highest op (pitfall 8).
+  // The highest log view wins. A longer log from an older view may hold ops that were replaced.
   const candidates = dvcs.filter((d) => d.logView === logView);
   if (candidates.length < dvcs.length) mark?.('older-log-view-outranked');
   let head = Math.max(...candidates.map((d) => d.head));
@@ -91,11 +91,11 @@ export function select(input: SelectionInput): Selection {
       break;
     }
     if (dvcs.some((d) => heldBy(d, entry))) continue;
-    // Neither proof nor copy: more replicas may bring either. Never truncated.
+    // The op may be committed, so it must not be truncated. Another replica may supply a copy or a nack.
     mark?.('waits-for-more-replicas');
     return { type: 'wait', reason: 'undecided', alarm: dvcs.length === replicaCount };
   }
-  // The head of a log is never blank: whoever can name it has to be heard first.
+  // The head must not be blank, so wait for a replica that knows its id.
   if (head > 0 && (entries.get(head)?.id ?? null) === null) {
     return { type: 'wait', reason: 'undecided', alarm: dvcs.length === replicaCount };
   }

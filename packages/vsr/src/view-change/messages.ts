@@ -31,7 +31,7 @@ export function startViewMessage<S>(r: Replica<S>, nonce: string): StartViewMess
   };
 }
 
-/** The undecided end of the log, as the superblock and do_view_change carry it. */
+/** The possibly uncommitted end of the log, as stored in the superblock and sent in view-change messages. */
 export function suffixOf<S>(r: Replica<S>, commit: number): readonly DurableSuffixEntry[] {
   const low = Math.max(1, Math.min(r.head, Math.max(commit, r.head - pipelineMax)));
   const suffix: DurableSuffixEntry[] = [];
@@ -48,11 +48,11 @@ const whereIs = <S>(r: Replica<S>, op: number, id: string | null): Mark['here'] 
   return bodyAt(r, op)?.header.id === id || slotAt(r, op).writing === id ? 'memory' : 'none';
 };
 
-/** Table A, rows 3 and 4. Marks are computed anew each time, from what is here now. */
+/** Builds a do_view_change (Table A.3 and A.4). The present and nack bits are recomputed for each transmission. */
 export function doViewChange<S>(r: Replica<S>): DoViewChangeMessage {
   const suffix: SuffixMark[] = r.viewChange.suffix.map(({ op, id, header }) => {
     const slot = slotAt(r, op);
-    // A blank op whose slot holds anything at all may be that very prepare.
+    // If the id is blank, any prepare in the slot may be the one in question.
     const uncertain = id === null && (slot.durable !== null || slot.writing !== null);
     const { present, nack } = markOf({ here: whereIs(r, op, id), faulty: isFaultyFor(slot, header) || uncertain });
     if (present && nack) r.mark('held-in-memory-only');

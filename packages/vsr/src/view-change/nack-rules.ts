@@ -1,9 +1,9 @@
 import { assert } from '@kimberlite/base';
 
-// Table A, row 4: the two independent bits a do_view_change carries for each op.
+// The rules for the present and nack bits that a do_view_change carries for each op (Table A.4).
 
 export interface Mark {
-  /** Where the wanted prepare is; `memory` includes a write queued or in flight. */
+  /** Where the log's prepare is. `memory` includes a queued or unfinished write. */
   readonly here: 'durable' | 'memory' | 'none' | 'blank';
   /** The slot holds something that may have been acknowledged and is damaged. */
   readonly faulty: boolean;
@@ -11,7 +11,7 @@ export interface Mark {
 
 export interface MarkBits {
   readonly present: boolean;
-  /** No ack of it from here counts, or can still be sent, below the new view. */
+  /** Promises that no ack of this prepare from this replica counts, or can still be sent, in an earlier view. */
   readonly nack: boolean;
 }
 
@@ -21,8 +21,8 @@ export interface MarkRow extends MarkBits {
 }
 
 /**
- * A prepare in memory whose slot is faulty was acknowledged, perhaps, before the damage: it is no nack. The table
- * in the specification leaves that corner to the definition of nack; this row spells it out.
+ * A faulty slot is never nacked, even with the prepare in memory, because it may have been acknowledged before the
+ * damage.
  */
 export const markTable: readonly MarkRow[] = [
   { name: 'durable', matches: (m) => m.here === 'durable', present: true, nack: false },

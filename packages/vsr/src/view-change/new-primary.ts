@@ -17,7 +17,9 @@ import { becomeNormal, installLog } from './install-log.ts';
 import { select } from './log-selection.ts';
 import { startViewMessage } from './messages.ts';
 
-/** Rows 1 to 7. `isLate`: it has been waiting for its state. */
+/**
+ * Selects and installs a log, or forfeits (Table B.1 to B.7). `isLate` means that the view-change timer has expired.
+ */
 export function choose<S>(r: Replica<S>, isLate = false): void {
   const dvcs = [...r.viewChange.dvcs.values()].sort((a, b) => a.from - b.from);
   const { quorums, mark } = r;
@@ -34,8 +36,8 @@ export function choose<S>(r: Replica<S>, isLate = false): void {
 }
 
 /**
- * Each has been chosen once, and nobody has a state. Whoever comes to have one first goes on; views that change as fast as the
- * disks write them would only keep everybody from it.
+ * Delays forfeiting after every voter has had a view and none had a state. The first to obtain one proceeds. Changing
+ * views as fast as the disks allow would keep all of them from rebuilding.
  */
 function waitForState<S>(r: Replica<S>): void {
   const { viewChangeMs } = r.timing;
@@ -44,19 +46,19 @@ function waitForState<S>(r: Replica<S>): void {
   setTimer(r, 'view-change', jittered(r, viewChangeMs));
 }
 
-/** Ops whose repair clients can be made to wait for. */
+/** The most ops that a new primary may have to repair while clients wait. */
 const forfeitBehindMax = 1024;
 
 /**
- * Row 5. Whoever told of the commit number has the log up to it and serves at once, while this replica would be the
- * primary and not serve for as long as its repair takes. Never so on the replica with the longest log of all heard.
+ * Forfeit rule: this replica could not serve until a long repair ends, while the replica that reported `commit` can
+ * serve at once. Never true for the longest reported log.
  */
 const isFarBehind = <S>(r: Replica<S>, commit: number): boolean =>
   (r.viewChange.dvcs.get(r.self)?.head ?? 0) + forfeitBehindMax < commit;
 
 /**
- * Row 5: an op that it still has to apply is not here, and lies below a checkpoint of another, so that the others' logs need
- * not have it any more. Whoever has that checkpoint has come further and serves at once.
+ * Forfeit rule: an unapplied op is missing and lies below a peer's checkpoint, so it may be trimmed everywhere. That
+ * peer is further ahead and can serve at once.
  */
 function isBehindLogs<S>(r: Replica<S>): boolean {
   if (!r.execution.stateLoaded) return false;
@@ -65,11 +67,13 @@ function isBehindLogs<S>(r: Replica<S>): boolean {
   return false;
 }
 
-/** Row 5: its state has diverged, or its checkpoint is gone and is being fetched. The only voter has nobody to leave the view to. */
+/**
+ * Forfeit rule: the state has diverged or is being fetched. A sole voter that is fetching has no peer to forfeit to.
+ */
 const lacksState = <S>(r: Replica<S>): boolean =>
   r.divergence.quarantine !== null || (!r.execution.stateLoaded && r.stateSync.syncing !== null && !isSoleVoter(r));
 
-/** Row 8: the bodies and headers of the undecided end, by id, from whoever has them. */
+/** Fetches the missing headers and bodies of the selected suffix by id (Table B.8). */
 export function beginFetching<S>(r: Replica<S>): void {
   r.viewChange.phase = 'fetching';
   finishFetching(r);
@@ -78,7 +82,7 @@ export function beginFetching<S>(r: Replica<S>): void {
   startRepair(r);
 }
 
-/** Row 9, once everything is here. */
+/** Starts the view once the suffix is complete (Table B.9). */
 export function finishFetching<S>(r: Replica<S>): void {
   if (r.status !== 'view-change' || r.viewChange.phase !== 'fetching') return;
   for (const { op } of r.viewChange.suffix) {
@@ -91,7 +95,7 @@ export function finishFetching<S>(r: Replica<S>): void {
 function becomePrimary<S>(r: Replica<S>): void {
   becomeNormal(r);
   r.replication.inherited = r.head;
-  // The first op of an epoch, before anything that falls due.
+  // An epoch's first op is a checkpoint, ahead of any scheduled command.
   if (r.head === (r.boundary?.op ?? -1)) r.members.queue = [{ type: 'checkpoint' }];
   r.detector.progress = { applied: r.applied, atUs: r.now };
   r.detector.diskLag = null;

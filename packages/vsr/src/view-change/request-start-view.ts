@@ -4,9 +4,9 @@ import { broadcast, send } from '../core/send.ts';
 import { backedOff, cancelTimer, setTimer } from '../core/timers.ts';
 import type { Replica } from '../replica.ts';
 
-// Asking for start_view: whoever has missed a view, or is not sure of its log, looks for a primary.
+// A replica requests start_view when it has missed a view or is unsure of its log.
 
-/** Asks the primary of `view` for its log: heard of a higher view, or of ops beyond a gap. */
+/** Asks the primary of `view` for its log, for example after seeing a higher view or a gap in the ops. */
 export function askForStartView<S>(r: Replica<S>, view: number): void {
   const isOwn = primaryOf(r, view) === r.self && r.status !== 'recovering-head';
   if (isOwn || (r.viewChange.askingView !== null && r.viewChange.askingView >= view)) return;
@@ -17,19 +17,20 @@ export function askForStartView<S>(r: Replica<S>, view: number): void {
   sendRequestStartView(r);
 }
 
-/** Without an answer to so many, that primary may be gone for good. */
+/** After this many unanswered requests, the primary may be permanently gone. */
 const primaryAttemptsMax = 2;
 
 export function sendRequestStartView<S>(r: Replica<S>): void {
   if (r.viewChange.askingView === null) return;
   const { requestStartViewMs } = r.timing;
   const primary = primaryOf(r, r.viewChange.askingView);
-  // Unsure of its head it does not vote, and so nobody tells it of later views if it was removed meanwhile.
+  // A replica with an uncertain head does not vote. If it was removed meanwhile, it learns of later views only by
+  // asking.
   if (r.status === 'recovering-head' && (primary === r.self || r.viewChange.askingAttempts >= primaryAttemptsMax)) {
     askAllMembers(r);
     askNonMembers(r);
   } else {
-    // The durable view: the message speaks for it.
+    // A message may carry only a durable view.
     send(r, primary, { type: 'request-start-view', from: r.self, view: toView(r.durable.view), nonce: r.nonce });
   }
   setTimer(
@@ -45,12 +46,14 @@ export function stopAsking<S>(r: Replica<S>): void {
   cancelTimer(r, 'request-start-view');
 }
 
-/** A replica without a vote cannot bring a view change about: it asks where the others are. */
+/** Asks every member for the current view. A replica that cannot vote does this instead of starting a view change. */
 export function askAllMembers<S>(r: Replica<S>): void {
   broadcast(r, { type: 'request-start-view', from: r.self, view: toView(r.durable.view), nonce: r.nonce });
 }
 
-/** The others of this epoch may all be gone, and the cluster far ahead: whoever can be reached may know. */
+/**
+ * Asks replicas outside the group. All known members may have left, and any reachable node may know the current epoch.
+ */
 export function askNonMembers<S>(r: Replica<S>): void {
   const strangers: ReplicaId[] = [];
   for (let i = 0; i < replicasMax; i++) if (i !== r.self && !isMember(r, i)) strangers.push(replicaId(i));

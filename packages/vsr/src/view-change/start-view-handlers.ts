@@ -15,7 +15,7 @@ import { startViewMessage } from './messages.ts';
 import { sendRequestStartView, stopAsking } from './request-start-view.ts';
 import { type StartViewFacts, startViewTable } from './start-view-rules.ts';
 
-// What a primary says of its log, and what the others make of it: Table C.
+// Answers requests for start_view, and applies the rules for receiving one (Table C).
 
 export function onRequestStartView<S>(r: Replica<S>, m: RequestStartViewMessage): void {
   if (!isNormalPrimary(r) || m.view > r.view) return;
@@ -34,7 +34,7 @@ export function onStartView<S>(r: Replica<S>, m: StartViewMessage): void {
     thisBoot: m.nonce === r.nonce,
     coversFound: head >= r.recovery.foundHead,
   };
-  // Chosen for this view already: only its superblock write is awaited.
+  // This view's log is already being installed.
   if (facts.sameView && r.status === 'view-change' && r.viewChange.phase !== 'collecting') return;
   const row = startViewTable.find((candidate) => candidate.matches(facts));
   assert(row !== undefined, 'Table C is total');
@@ -47,7 +47,7 @@ export function onStartView<S>(r: Replica<S>, m: StartViewMessage): void {
   install(r, m, head);
 }
 
-/** Within its own view a log only grows (pitfall 1). */
+/** Extends the log. Within a view it must never shrink, because its ops may have been acknowledged. */
 function extend<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
   r.mark('start-view-extends');
   const oldHead = r.head;
@@ -64,7 +64,7 @@ function extend<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
   }
   r.head = head;
   const low = m.suffix[0]?.op ?? head;
-  // What lies between is linked by repair, downwards.
+  // Repair links the ops in the gap, from the top down.
   if (low > oldHead + 1) r.wal.linkedLow = low;
   extendLinks(r);
   stopAsking(r);
@@ -91,8 +91,8 @@ function install<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
 }
 
 /**
- * The answer to this boot: what its primary had not prepared by then, this replica cannot have acknowledged before. The marks
- * stay, for what came before this view; but the ops to come are not held up by a slot that never held them.
+ * Narrows the fault marks after a start_view that answers this boot. This replica cannot have acknowledged ops that the
+ * primary had not yet prepared, so damage must not block nacks for them. The marks still apply to earlier views.
  */
 function noteNeverPrepared<S>(r: Replica<S>, head: number): void {
   for (const [op, slot] of r.wal.slots) {
@@ -100,7 +100,9 @@ function noteNeverPrepared<S>(r: Replica<S>, head: number): void {
   }
 }
 
-/** No member any more. Once the new group has committed, a quorum of it has all that was committed before. */
+/**
+ * Stops a removed replica once the new group has committed an op, which proves that a quorum of it has all earlier ops.
+ */
 function stopIfRemoved<S>(r: Replica<S>, m: StartViewMessage): void {
   if (m.commit <= (r.boundary?.op ?? 0)) return;
   r.mark('removed');

@@ -1,4 +1,7 @@
-/** What to do with a start_view from the primary of its view, `view >= own`. */
+/**
+ * The inputs of the rules for receiving start_view (Table C). The message is from its view's primary, and not from an
+ * older view.
+ */
 export interface StartViewFacts {
   readonly status: 'normal' | 'view-change' | 'recovering-head';
   readonly sameView: boolean;
@@ -12,7 +15,7 @@ export const startViewTable: readonly {
   readonly matches: (f: StartViewFacts) => boolean;
   readonly action: 'ignore' | 'extend' | 'install';
 }[] = [
-  // A delayed one of the current view must not truncate (pitfall 49).
+  // A delayed start_view of the current view must not truncate acknowledged ops.
   { name: 'normal, not longer', matches: (f) => f.status === 'normal' && f.sameView && !f.longer, action: 'ignore' },
   { name: 'normal, longer', matches: (f) => f.status === 'normal' && f.sameView && f.longer, action: 'extend' },
   { name: 'normal, higher view', matches: (f) => f.status === 'normal' && !f.sameView, action: 'install' },

@@ -8,22 +8,23 @@ export interface Vote {
 }
 
 export interface ViewChangeState {
-  /** Of a settled log, as it was installed; of an unsettled one, frozen when the log view was left (pitfall 52). */
+  /** The log suffix as installed, or as frozen when the replica left its log view. */
   suffix: readonly DurableSuffixEntry[];
   /** This replica wants to leave `view`. */
   voted: boolean;
   votes: Map<number, Vote>;
-  /** Latest do_view_change of this view per replica, own included (pitfall 11). */
+  /** Each replica's latest do_view_change for this view, including this replica's. */
   dvcs: Map<number, DoViewChangeMessage>;
   /**
-   * collecting: waits for do_view_changes, or for start_view. installing: the superblock write of a new log view
-   * is in flight, no slot may change. fetching: new primary, bodies missing. Meaningful in status view-change.
+   * Applies in view-change status. `collecting`: waiting for do_view_changes or start_view. `installing`: persisting a
+   * new log view, while no slot may change. `fetching`: the new primary is fetching missing prepares.
    */
   phase: 'collecting' | 'installing' | 'fetching';
+  /** Views entered since the replica was last normal. */
   attempts: number;
-  /** What the view-change timer was last set to. */
+  /** The current view-change timeout. */
   delayMs: number;
-  /** Something arrived since the view-change timer was set. */
+  /** The view change has advanced since its timer was set. */
   progressed: boolean;
   /** The view whose primary is being asked for start_view. */
   askingView: number | null;

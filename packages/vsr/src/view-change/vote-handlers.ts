@@ -10,13 +10,14 @@ import { countVotes, voteToLeave } from './votes.ts';
 
 export function onStartViewChange<S>(r: Replica<S>, m: StartViewChangeMessage): void {
   if (m.view < r.view) {
-    // It missed this view, and a primary that gave up would never tell it: the two would wait for each other for ever.
+    // The sender missed this view. A silent primary sends no heartbeats, so without this answer both would wait
+    // forever.
     if (isNormalPrimary(r)) r.mark('vote-in-an-older-view-answered');
     if (isNormalPrimary(r)) send(r, m.from, startViewMessage(r, ''));
     return;
   }
   if (r.status === 'recovering-head' || !isVoter(r)) {
-    // It may not take part, but it learns where the others are.
+    // This replica cannot vote, but the message reveals a newer view.
     if (m.view > r.view) askForStartView(r, m.view);
     return;
   }
@@ -24,7 +25,7 @@ export function onStartViewChange<S>(r: Replica<S>, m: StartViewChangeMessage): 
   if (m.view > r.view) enterView(r, m.view);
   noteBackupContact(r, m.from, m.view);
   r.viewChange.votes.set(m.from, { view: m.view, receivedUs: r.now });
-  // The primary itself asks to be replaced: nobody needs to wait for missing heartbeats.
+  // If the primary itself votes, follow it without waiting for the heartbeat timeout.
   const handOver = isNormalBackup(r) && m.from === primaryOf(r, r.view);
   if (handOver) r.mark('hand-over');
   if (handOver && !r.viewChange.voted) voteToLeave(r);

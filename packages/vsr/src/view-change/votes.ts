@@ -5,9 +5,12 @@ import { sizeOf, withReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { enterView } from './enter-view.ts';
 
-// Votes to leave a view (section 4.2): who gave up the primary, and for how long that counts.
+// Votes to leave a view (VR Revisited, section 4.2). A view change starts when a quorum of unexpired votes exists.
 
-/** "I am durably in this view and want to leave it." Said again and again until the view changes or the primary is heard. */
+/**
+ * Votes to leave the current view, which must be durable. Timers repeat the vote until the view changes or a heartbeat
+ * arrives.
+ */
 export function voteToLeave<S>(r: Replica<S>): void {
   if (r.status === 'recovering-head' || r.durable.view !== r.view || !isVoter(r)) return;
   r.viewChange.voted = true;
@@ -15,7 +18,7 @@ export function voteToLeave<S>(r: Replica<S>): void {
   countVotes(r);
 }
 
-/** Live votes for this view, own included, as a set (pitfall 60). */
+/** Enters the next view if a view-change quorum has voted. Expired and duplicate votes do not count. */
 export function countVotes<S>(r: Replica<S>): void {
   let voters = r.viewChange.voted ? withReplica(0, r.self) : 0;
   for (const [replica, vote] of r.viewChange.votes) {
