@@ -192,7 +192,7 @@ describe.sequential('a rolling upgrade', () => {
     cluster.start(1, skipping);
     await ended(1);
     expect(cluster.logTail(1)).toMatch(
-      new RegExp(`protocol version ${next} is in force.*install a release in between first`),
+      new RegExp(`protocol version ${next} is in force.*first install an intermediate release`),
     );
   });
 

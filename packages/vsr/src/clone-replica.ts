@@ -22,7 +22,7 @@ import { cloneViewChangeState } from './view-change/state.ts';
 
 /** Returns an independent copy. Immutable values are shared. */
 export function cloneReplica<S>(r: Replica<S>): Replica<S> {
-  assert(r.stateSync.loading === null, 'a replica that reads a checkpoint is not cloned');
+  assert(r.stateSync.loading === null, 'a replica cannot be cloned while it loads a checkpoint');
   return {
     ...r,
     wal: cloneLogState(r.wal),

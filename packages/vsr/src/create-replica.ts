@@ -80,10 +80,10 @@ const ignoreMark = (): void => {};
 export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
   const { durable, recovered, hasher, cluster, replicaCount } = options;
   const group = durable.membership?.group ?? foundingGroup(replicaCount);
-  assert(epochOf(durable.view) === group.epoch, 'the view is of the epoch of the group');
+  assert(epochOf(durable.view) === group.epoch, 'the view belongs to the epoch of the group');
   assert(
     options.replica < (durable.membership === null ? replicaCount : replicasMax),
-    'the replica is one of the cluster',
+    'the replica id is within the size of the cluster',
   );
   const unspoken = whyNotSpoken(options.versions ?? ownVersions, durable.versionInForce);
   if (unspoken !== null) throw new Error(unspoken);

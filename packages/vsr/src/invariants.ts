@@ -5,23 +5,23 @@ import type { Replica } from './replica.ts';
 /** Asserts the invariants documented on `Replica`. They are cheap, so every step checks them, also in production. */
 export function checkInvariants<S>(r: Replica<S>): void {
   const { last } = r;
-  assert(r.view >= last.view, 'the view never goes back (pitfall 3)');
-  assert(r.logView >= last.logView, 'the log view never goes back');
-  assert(r.commit >= last.commit, 'the commit number never goes back');
-  assert(r.checkpoint >= last.checkpoint, 'the checkpoint never goes back');
-  assert(r.logView <= r.view, 'a log view is a view this replica has been in');
+  assert(r.view >= last.view, 'the view never decreases');
+  assert(r.logView >= last.logView, 'the log view never decreases');
+  assert(r.commit >= last.commit, 'the commit number never decreases');
+  assert(r.checkpoint >= last.checkpoint, 'the checkpoint op never decreases');
+  assert(r.logView <= r.view, 'the log view never exceeds the view');
   assert(r.applied <= r.commit, 'only committed ops are applied');
   assert(r.commit <= r.head, 'committed ops are in the log');
-  assert(r.head - r.commit <= pipelineMax, () => `${r.head - r.commit} ops are undecided (pitfall 55)`);
+  assert(r.head - r.commit <= pipelineMax, () => `${r.head - r.commit} uncommitted ops exceed the pipeline limit`);
   assert(r.durable.view <= r.view && r.durable.logView <= r.logView, 'memory is never behind the superblock');
   if (r.status === 'normal') {
     const settled = r.logView === r.view && r.durable.view === r.view && r.durable.logView === r.view;
-    assert(settled, 'a normal replica has its view and log view durable (pitfall 21)');
+    assert(settled, 'the view and log view of a normal replica are durable');
   }
   if (!isNormalPrimary(r)) {
     assert(
       r.replication.acks.size === 0 && r.intake.queue.length === 0 && r.reading.queries.size === 0,
-      'only a primary collects',
+      'only a primary holds acks, requests or linearizable queries',
     );
   }
   assert(

@@ -122,8 +122,9 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const { header } = prepare;
     if (header.op !== r.applied + 1) return err(`op ${header.op} does not come after op ${r.applied}`);
     if (header.parent !== r.execution.appliedId)
-      return err(`op ${header.op} does not name op ${r.applied} as the one before it`);
-    if (header.timestamp <= r.execution.appliedTimestamp) return err(`the timestamp of op ${header.op} goes back`);
+      return err(`the parent id of op ${header.op} does not match op ${r.applied}`);
+    if (header.timestamp <= r.execution.appliedTimestamp)
+      return err(`the timestamp of op ${header.op} does not increase`);
     if (!decodeBatch(prepareBody(prepare)).ok) return err(`op ${header.op} holds no batch of requests`);
     const system = systemOpIn(prepare);
     const unspoken = system?.type === 'upgrade' ? whyNotSpoken(r.versions.range, system.version) : null;

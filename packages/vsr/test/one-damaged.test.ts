@@ -111,14 +111,14 @@ test('both checkpoints are damaged, and the log begins behind the older one: it 
   const [newer, older] = node.disk.superblock.checkpoints;
   expect([newer?.header.op, older?.header.op]).toEqual([2 * interval, interval]);
   node.disk.checkpoints.damageAll();
-  expect(() => node.boot()).toThrow(/checkpoint at op 8 and at op 4.*op 3 of the log is gone.*kimberlite restore/);
+  expect(() => node.boot()).toThrow(/checkpoint at op 8 and at op 4.*op 3 of the log is missing.*kimberlite restore/);
 });
 
 test('an op that the state would have to be made of is damaged: it is named beside the checkpoint', () => {
   const { node } = grown(interval + 2);
   node.disk.checkpoints.damage();
   node.disk.slot(2).body = 'bad';
-  expect(() => node.boot()).toThrow(/checkpoint at op 4.*op 2 of the log is gone or damaged/);
+  expect(() => node.boot()).toThrow(/checkpoint at op 4.*op 2 of the log is missing or damaged/);
 });
 
 test('a committed op is gone without a trace, and so is the next, which would have named it: it is named all the same', () => {

@@ -422,7 +422,11 @@ test('a primary fences off nobody whom it hears, and a machine that was fenced o
   node.hear({ type: 'prepare-ok', from: replicaId(2), view: toView(4), ...said });
   const ask = () => node.send({ type: 'replace-member', replica: 2, ticket: 7 });
   expect(ask()).toMatchObject([
-    { type: 'member-replaced', ticket: 7, result: { ok: false, reason: 'the others hear it: it is not lost' } },
+    {
+      type: 'member-replaced',
+      ticket: 7,
+      result: { ok: false, reason: expect.stringContaining('is still reachable, so it is not lost') },
+    },
   ]);
   node.later(2000);
   // Nobody is fenced off whom the others could not agree on.
@@ -445,7 +449,7 @@ test('a primary fences off nobody whom it hears, and a machine that was fenced o
   if (fence === undefined) throw new Error('a fence');
   old.hear({ ...fence, commit: toOp(1) });
   old.send({ type: 'prepare-read', op: one.header.op, id: one.header.id, prepare: one });
-  expect(() => old.hear({ ...fence, commit: toOp(2) })).toThrow(/another machine has taken the place/);
+  expect(() => old.hear({ ...fence, commit: toOp(2) })).toThrow(/was replaced by another machine/);
 });
 
 test('whoever is unsure of its head asks everybody when its primary is itself, or does not answer', () => {

@@ -138,14 +138,14 @@ describe('at the primary', () => {
   });
 
   test.each<[string, MemberChange, boolean, RegExp]>([
-    ['a member is not added', { type: 'add', replica: 2, address: 'x:1' }, false, /member already/],
+    ['a member is not added', { type: 'add', replica: 2, address: 'x:1' }, false, /already a member/],
     ['a seventh has no number', { type: 'add', replica: 6, address: 'x:1' }, false, /0 to 5/],
     ['an address is needed', { type: 'add', replica: 3, address: '' }, false, /address/],
-    ['only a standby is promoted', { type: 'promote', replica: 3 }, false, /no standby/],
-    ['a voter is not promoted', { type: 'promote', replica: 2 }, false, /vote already/],
+    ['only a standby is promoted', { type: 'promote', replica: 3 }, false, /not a standby/],
+    ['a voter is not promoted', { type: 'promote', replica: 2 }, false, /already a voter/],
     ['the primary does not remove itself', { type: 'remove', replica: 1 }, false, /transfer/],
-    ['nobody is removed twice', { type: 'remove', replica: 4 }, false, /no member/],
-    ['a voter is not replaced by a voter', { type: 'replace', replica: 0, by: 2 }, false, /no standby/],
+    ['nobody is removed twice', { type: 'remove', replica: 4 }, false, /not a member/],
+    ['a voter is not replaced by a voter', { type: 'replace', replica: 0, by: 2 }, false, /not a standby/],
   ])('%s', (_, what, again, reason) => {
     const result = resultOf(change(primary(), what));
     expect(result).toMatchObject({ ok: false, again });
@@ -156,7 +156,9 @@ describe('at the primary', () => {
     const node = primary();
     node.replica.group = { ...node.replica.group, voters: [1], standbys: [0, 2] };
     const refused = resultOf(change(node, { type: 'replace', replica: 1, by: 0 }));
-    expect(refused?.ok === false ? refused.reason : '').toMatch(/member promote`, then `kimberlite transfer/);
+    expect(refused?.ok === false ? refused.reason : '').toMatch(
+      /member promote` for another replica, then `kimberlite transfer/,
+    );
   });
 
   test('nobody leaves whose clock the others need to agree on the time: nothing could be written after it, not even another change', () => {
@@ -180,7 +182,7 @@ describe('at the primary', () => {
     // Of replicas 0, 1 and 2 the first is silent: without replica 2 nobody could vote but the primary.
     const refused = resultOf(change(node, { type: 'remove', replica: 2 }));
     expect(refused).toMatchObject({ ok: false, again: true });
-    expect(refused?.ok === false ? refused.reason : '').toMatch(/replica 0 is not heard/);
+    expect(refused?.ok === false ? refused.reason : '').toMatch(/replica 0 is unreachable/);
     expect(resultOf(change(node, { type: 'remove', replica: 0 }, true))).toMatchObject({ ok: true });
   });
 });

@@ -132,11 +132,11 @@ test('an op that is found damaged while the log is replayed, and is in memory, i
 
 test('damage far behind the head hides nothing, since it appends in order; right behind it, it may', () => {
   expect(soleVoter([102, 103]).replica.intake.serving).toBe(true);
-  expect(() => soleVoter([101])).toThrow(/op 101 of the log, if there was one, is damaged/);
+  expect(() => soleVoter([101])).toThrow(/slot of op 101 is damaged and may have held a prepare/);
 });
 
 test('who has to begin anew is told that the standby has what was committed, perhaps more than any backup', () => {
-  expect(() => soleVoter([101])).toThrow(/"kimberlite restore" begins .* from the directory of replica 1/);
+  expect(() => soleVoter([101])).toThrow(/"kimberlite restore" to start .* from the directory of standby replica 1/);
 });
 
 // It cannot read its own, and of the log below nothing is left; or an op of its log is damaged, which its standby has let go of.

@@ -102,13 +102,13 @@ describe('the version in force', () => {
       [3, (w) => w.install(1, older)],
     ]);
     expect(() => walk.run()).toThrow(
-      /version 2 is in force in this cluster, .* speaks version 1: install a newer release/,
+      /version 2 is in force in this cluster, .* supports version 1; install a newer release/,
     );
   });
 
   test('a release that skips versions is told to go by way of one in between', () => {
     expect(whyNotSpoken({ oldest: 3, newest: 4 }, 1)).toMatch(
-      /install a release in between first, one that speaks 1 and 3/,
+      /first install an intermediate release that supports 1 and 3/,
     );
     expect(whyNotSpoken({ oldest: 1, newest: 2 }, 1)).toBe(null);
   });

@@ -154,7 +154,7 @@ export class ContentDecoder<S> {
 
   finish(): Result<CheckpointContent<S>, string> {
     const { schedule, sessions, living, membership, inForce } = this;
-    if (schedule === null || !this.isPastSessions) return err('it ends within the sessions');
+    if (schedule === null || !this.isPastSessions) return err('the content is truncated within the session table');
     const state = this.states.finish();
     return state.ok ? ok({ state: state.value, sessions, schedule, living, membership, inForce }) : state;
   }
@@ -182,12 +182,12 @@ export class ContentDecoder<S> {
   private readHead(reader: FixedReader): string | null {
     if (reader.remaining < headBytes + 8) return this.wait(reader);
     const form = reader.u32();
-    if (!forms.includes(form)) return 'its content is of a newer release';
+    if (!forms.includes(form)) return 'the content has an unknown format; install a newer release';
     if (form === 3) this.inForce = reader.u32();
     const [op, bytes] = [reader.u64(), reader.u64()];
     const living = Array.from({ length: replicasMax }, () => reader.u32());
     const membershipBytes = form === 1 ? 0 : reader.u32();
-    if (membershipBytes > membershipBytesMax) return 'its membership is out of bounds';
+    if (membershipBytes > membershipBytesMax) return 'the membership exceeds its size limit';
     if (reader.remaining < membershipBytes + 4) return this.wait(reader);
     if (membershipBytes > 0) {
       const membership = readMembership(new FixedReader(reader.raw(membershipBytes)));
@@ -195,7 +195,7 @@ export class ContentDecoder<S> {
       this.membership = membership.value;
     }
     const count = reader.u32();
-    if (reader.failed || count > largeSessionTable.max) return 'its head is out of bounds';
+    if (reader.failed || count > largeSessionTable.max) return 'the content header has an invalid value';
     this.schedule = { op, bytes };
     this.living = living;
     this.sessionsLeft = count;
@@ -207,7 +207,8 @@ export class ContentDecoder<S> {
     const client = reader.hex128() as ClientId;
     const session = reader.u64() as SessionNumber;
     const [floor, lastOp, executed, left] = [reader.u64(), reader.u64(), reader.u64(), reader.u32()];
-    if (reader.failed || left > sessionWindowMax || this.sessions.has(client)) return 'a session is out of bounds';
+    if (reader.failed || left > sessionWindowMax || this.sessions.has(client))
+      return 'a session is invalid or duplicated';
     const entry: SessionEntry = { session, floor, outcomes: new Map(), lastOp, executed, outcomeBytes: 0, seal: 0 };
     seal(entry);
     this.sessions.set(client, entry);
@@ -223,7 +224,7 @@ export class ContentDecoder<S> {
     const [op, timestamp, length] = [reader.u64(), reader.u64(), reader.u32()];
     const { entry } = current;
     if (reader.failed || length > replyBytesMax || number < entry.floor || entry.outcomes.has(number)) {
-      return 'an outcome is out of bounds';
+      return 'a stored outcome is invalid or duplicated';
     }
     if (reader.remaining < length) return this.wait(reader);
     const outcome = sealedOutcome({ checksum, op, timestamp, body: reader.raw(length).slice() });

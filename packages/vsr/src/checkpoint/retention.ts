@@ -55,7 +55,7 @@ export function setRefs<S>(r: Replica<S>, refs: readonly CheckpointRef[]): void 
   const c = r.checkpointing;
   const [newest] = refs;
   assert(newest !== undefined && refs.length <= checkpointsKept, 'a replica with checkpoints keeps one or two');
-  assert(newest.header.op <= r.commit, 'a checkpoint is of committed ops');
+  assert(newest.header.op <= r.commit, 'a checkpoint covers only committed ops');
   c.refs = refs;
   forgetDamaged(r);
   r.checkpoint = newest.header.op;

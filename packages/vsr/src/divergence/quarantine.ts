@@ -42,7 +42,7 @@ export function checkDivergence<S>(r: Replica<S>): void {
 function quarantineForDamage<S>(r: Replica<S>, where: string): void {
   if (isSoleVoter(r)) {
     throw new Error(
-      `the state in memory is damaged (${where}), and there is no other replica; the log is whole: start this node again`,
+      `the state in memory is damaged (${where}) and there is no other voter; restart this node to rebuild the state from disk`,
     );
   }
   r.mark('memory-damaged');
@@ -52,7 +52,7 @@ function quarantineForDamage<S>(r: Replica<S>, where: string): void {
 /** Quarantines a replica whose rewritten checkpoint differs from a quorum's. */
 export function quarantineForCheckpoint<S>(r: Replica<S>, own: CheckpointRef, majority: string): void {
   const { op } = own.header;
-  assert(!isSoleVoter(r), () => `the checkpoint at op ${op} came out different this time`);
+  assert(!isSoleVoter(r), () => `the rewritten checkpoint at op ${op} has a different checksum`);
   quarantine(r, { cause: 'checkpoint', op, own: own.checksum, majority });
 }
 

@@ -42,7 +42,7 @@ export function rebuildState<S>(r: Replica<S>): void {
 /** Resumes a quarantine recorded in the superblock. It lasts until the current commit number is applied. */
 export function rebuildAfterBoot<S>(r: Replica<S>): void {
   const { quarantine } = r.divergence;
-  assert(quarantine !== null, 'the superblock says that it had diverged');
+  assert(quarantine !== null, 'the superblock records a quarantine');
   r.divergence = { ...r.divergence, quarantine: { ...quarantine, until: r.commit } };
   rebuildState(r);
 }
@@ -59,7 +59,7 @@ export function goBackToFirstOp<S>(r: Replica<S>): boolean {
 
 /** Resets the state and replays the log. A sole voter discovers while reading whether its log reaches back that far. */
 export function replayFromFirstOp<S>(r: Replica<S>): void {
-  assert(r.checkpointing.trimmed === 0 || isSoleVoter(r), 'nothing of the log was let go of');
+  assert(r.checkpointing.trimmed === 0 || isSoleVoter(r), 'replay from the first op needs an untrimmed log');
   r.checkpointing.trimmed = 0;
   r.mark('state-made-from-the-first-op');
   stepBackTo(r, r.root);

@@ -58,10 +58,7 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
   assert(header.op === r.applied + 1, 'ops are applied in order');
   assert(header.parent === r.execution.appliedId, () => `op ${header.op} does not follow the applied op`);
-  assert(
-    header.timestamp > r.execution.appliedTimestamp,
-    () => `the timestamp goes back at op ${header.op} (pitfall 17)`,
-  );
+  assert(header.timestamp > r.execution.appliedTimestamp, () => `the timestamp does not increase at op ${header.op}`);
   const batch = decodeBatch(prepareBody(prepare));
   assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
   const effects: unknown[] = [];

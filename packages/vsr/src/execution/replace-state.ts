@@ -42,7 +42,7 @@ export function replaceState<S>(r: Replica<S>, state: S): void {
 
 /** Moves the applied op back to `header`, whose state is about to be loaded. */
 export function stepBackTo<S>(r: Replica<S>, header: PrepareHeader): void {
-  assert(!r.execution.stateLoaded, 'there is no state that has come further');
+  assert(!r.execution.stateLoaded, 'the applied op moves back only while no state is loaded');
   r.applied = header.op;
   r.execution.appliedId = header.id;
   r.execution.appliedTimestamp = header.timestamp;

@@ -20,8 +20,8 @@ export function enterNextEpoch<S>(r: Replica<S>): void {
   r.members.next = null;
   if (next === null || next.group.epoch <= r.group.epoch) return;
   const { group, boundary } = next;
-  assert(boundary !== null, 'an epoch but the first begins with an op');
-  assert(boundary.op >= r.commit, () => `op ${r.commit} is committed behind the end of its epoch`);
+  assert(boundary !== null, 'every epoch after the first has a boundary op');
+  assert(boundary.op >= r.commit, () => `op ${r.commit} is committed after the end of its epoch`);
   throwIfReplaced(r, r.self, group.incarnations[r.self] ?? 0);
   r.mark(isMember(r) ? 'epoch-entered' : 'left-the-group');
   const before = membersOf(r.group);

@@ -42,8 +42,8 @@ export function onChangeMembers<S>(r: Replica<S>, change: MemberChange, ticket: 
 
 function propose<S>(r: Replica<S>, change: MemberChange): Proposal {
   const reason = whyNotServing(r);
-  if (reason !== null) return refuseForNow(`this replica does not serve just now (${reason}); ask the primary`);
-  if (isChanging(r)) return refuseForNow('another change of the members is under way; try again when it is done');
+  if (reason !== null) return refuseForNow(`this replica is not serving (${reason}); ask the primary`);
+  if (isChanging(r)) return refuseForNow('another membership change is in progress; try again when it is done');
   switch (change.type) {
     case 'add':
       return add(r, change.replica, change.address);
@@ -72,16 +72,16 @@ function nextGroup<S>(r: Replica<S>, voters: readonly number[], standbys: readon
 function add<S>(r: Replica<S>, replica: number, address: string): Proposal {
   if (isMember(r, replica)) {
     return refuse(
-      `replica ${replica} is a member already; if its machine was lost, run \`kimberlite recover\` on the new one`,
+      `replica ${replica} is already a member; if its machine was lost, run \`kimberlite recover\` on the new one`,
     );
   }
   if (!Number.isInteger(replica) || replica < 0 || replica >= replicasMax) {
-    return refuse(`a cluster has replicas 0 to ${replicasMax - 1}`);
+    return refuse(`replica id ${replica} is invalid; use an integer from 0 to ${replicasMax - 1}`);
   }
   if (address.length === 0 || address.length > addressBytesMax)
-    return refuse('its peer address is missing or too long');
+    return refuse(`the peer address has ${address.length} characters; give one with 1 to ${addressBytesMax}`);
   if (membersOf(r.group).some((other) => r.group.addresses[other] === address)) {
-    return refuse(`another member has the address ${address}`);
+    return refuse(`another member has the address ${address}; choose a different one`);
   }
   const group = nextGroup(r, r.group.voters, [...r.group.standbys, replica]);
   // A new incarnation fences any machine that had this id before.
@@ -94,20 +94,22 @@ function add<S>(r: Replica<S>, replica: number, address: string): Proposal {
 function whyNotReady<S>(r: Replica<S>, replica: number): Refused | null {
   if (!r.group.standbys.includes(replica)) {
     return refuse(
-      `replica ${replica} is no standby; see \`kimberlite member list\`, and add it with \`kimberlite member add\``,
+      `replica ${replica} is not a standby; check \`kimberlite member list\`, or add it with \`kimberlite member add\``,
     );
   }
   const heard = r.members.heard.get(replica);
   if (heard === undefined || r.now - heard.atUs > silenceMs * 1000) {
-    return refuseForNow(`replica ${replica} was not heard for ${silenceMs / 1000} s; start its node first`);
+    return refuseForNow(`replica ${replica} has not responded for ${silenceMs / 1000} s; start its node first`);
   }
   if (heard.applied + lagMax >= r.commit && heard.applied > 0) return null;
-  return refuseForNow(`replica ${replica} has not caught up: it is at op ${heard.applied} of ${r.commit}`);
+  return refuseForNow(
+    `replica ${replica} has not caught up: it is at op ${heard.applied} of ${r.commit}; try again later`,
+  );
 }
 
 function promote<S>(r: Replica<S>, replica: number): Proposal {
   const { voters, standbys } = r.group;
-  if (isVoter(r, replica)) return refuse(`replica ${replica} has a vote already`);
+  if (isVoter(r, replica)) return refuse(`replica ${replica} is already a voter`);
   const refused = whyNotReady(r, replica);
   if (refused !== null) return refused;
   return checkAvailability(
@@ -123,12 +125,13 @@ function promote<S>(r: Replica<S>, replica: number): Proposal {
 /** The steps that an operator must take before removing this primary. */
 const whyPrimaryCannotLeave = <S>(r: Replica<S>): string =>
   isSoleVoter(r)
-    ? 'nobody else has a vote; give one to another replica first: `kimberlite member promote`, then `kimberlite transfer`'
-    : 'it is the primary; move that to another replica first: `kimberlite transfer`';
+    ? `replica ${r.self} is the only voter; run \`kimberlite member promote\` for another replica, then \`kimberlite transfer\``
+    : `replica ${r.self} is the primary; run \`kimberlite transfer\` first`;
 
 function remove<S>(r: Replica<S>, replica: number): Proposal {
   const { voters, standbys } = r.group;
-  if (!isMember(r, replica)) return refuse(`replica ${replica} is no member of the cluster`);
+  if (!isMember(r, replica))
+    return refuse(`replica ${replica} is not a member of the cluster; check \`kimberlite member list\``);
   if (!isVoter(r, replica)) {
     return checkAvailability(
       r,
@@ -152,7 +155,10 @@ function remove<S>(r: Replica<S>, replica: number): Proposal {
 
 function replace<S>(r: Replica<S>, replica: number, by: number): Proposal {
   const { voters, standbys } = r.group;
-  if (!isVoter(r, replica)) return refuse(`replica ${replica} has no vote that another could take over`);
+  if (!isVoter(r, replica))
+    return refuse(
+      `replica ${replica} is not a voter, so a standby cannot replace it; check \`kimberlite member list\``,
+    );
   if (replica === r.self) return refuse(whyPrimaryCannotLeave(r));
   const refused = whyNotReady(r, by);
   if (refused !== null) return refused;
@@ -188,25 +194,27 @@ function checkAvailability<S>(r: Replica<S>, group: Group): Proposal {
   const { replication, viewChange } = quorumsOfGroup(group);
   const silent = group.voters.filter((replica) => !isReachable(r, replica));
   if (group.voters.length === 1 && !isSoleVoter(r) && isDamaged(r)) {
-    return refuseForNow('the disk of the only one left is damaged, and being repaired from the others');
+    return refuseForNow(
+      'the only remaining voter has damaged or missing data; try again when it has been repaired from its peers',
+    );
   }
   const needed = Math.max(replication, viewChange);
   if (group.voters.length - silent.length < needed) {
     return refuseForNow(
-      `of the ${group.voters.length} that would vote ${needed} must be up, and replica ${silent.join(', ')} is not heard: ` +
-        'start it, or recover or replace it first',
+      `the new group needs ${needed} of ${group.voters.length} voters, but replica ${silent.join(', ')} is unreachable; ` +
+        'start, recover or replace it first',
     );
   }
   // Without clock agreement the new group could prepare nothing, not even a change that reverts this one.
   if (clockVerdict(r, group).type !== 'agreed') {
     return refuseForNow(
-      'the clocks of those who would vote do not agree yet, and nothing could be written: if it stays so, set the one ' +
-        'that is off, which `kimberlite status` shows',
+      'the clocks of the new group do not agree yet, so it could not accept writes; if this persists, ' +
+        'find the wrong clock with `kimberlite status` and correct it',
     );
   }
   const behind = group.voters.filter((replica) => !silent.includes(replica) && !hasCaughtUp(r, replica));
   if (group.voters.length - silent.length - behind.length >= replication) return { ok: true, group };
   return refuseForNow(
-    `writes would wait for replica ${behind.join(', ')}, which has not caught up, has diverged, or has a full disk`,
+    `writes would wait for replica ${behind.join(', ')}, which has not caught up, has diverged, or has a full disk; check \`kimberlite status\``,
   );
 }

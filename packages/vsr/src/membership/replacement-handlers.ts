@@ -14,20 +14,24 @@ export function onReplaceMember<S>(r: Replica<S>, replica: number, ticket: numbe
   const { members } = r;
   const refuse = (reason: string): void => answerReplacement(r, ticket, { ok: false, reason });
   const reason = whyNotServing(r);
-  if (reason !== null) return refuse(`this replica does not serve just now (${reason}); ask the primary`);
+  if (reason !== null) return refuse(`this replica is not serving (${reason}); ask the primary`);
   if (!isMember(r, replica)) {
-    return refuse(`replica ${replica} is no member of the cluster; add it with \`kimberlite member add\``);
+    return refuse(`replica ${replica} is not a member of the cluster; add it with \`kimberlite member add\``);
   }
-  if (isVoter(r, replica) && r.group.voters.length < 3) return refuse('without it the others are no majority');
-  if (replica === r.self) return refuse('it is the primary; it is not lost');
-  if (isReachable(r, replica)) return refuse('the others hear it: it is not lost');
-  if (isChanging(r)) return refuse('another change of the members is under way; try again');
+  if (isVoter(r, replica) && r.group.voters.length < 3)
+    return refuse(`the voters have no majority without replica ${replica}; restart it or restore a backup`);
+  if (replica === r.self) return refuse(`replica ${replica} is the primary, so it is not lost; check the replica id`);
+  if (isReachable(r, replica))
+    return refuse(
+      `replica ${replica} is still reachable, so it is not lost; check the replica id, or stop its node first`,
+    );
+  if (isChanging(r)) return refuse('another membership change is in progress; try again when it is done');
   // Require a quorum without the replica. Even an uncommitted fence excludes it, so it could not help if it returned.
   const others = r.group.voters.filter((voter) => voter !== replica && isReachable(r, voter));
   if (others.length < r.quorums.replication) {
     wantRound(r);
     return refuse(
-      `${r.quorums.replication} of the others have to agree, and ${others.length} are up; start them first`,
+      `the replacement needs ${r.quorums.replication} other voters, but only ${others.length} can be reached; start them first`,
     );
   }
   const incarnation = lowestIncarnation(r, replica) + 1;

@@ -44,7 +44,7 @@ function forgetReplica<S>(r: Replica<S>, { replica }: Fence): void {
 export function throwIfReplaced<S>(r: Replica<S>, replica: number, incarnation: number): void {
   if (replica !== r.self || incarnation <= r.members.incarnation) return;
   throw new Error(
-    'another machine has taken the place of this one (`kimberlite recover`, or `member remove` and `member add`): ' +
+    'this replica was replaced by another machine (`kimberlite recover`, or `member remove` and `member add`); ' +
       'this directory must not be used again',
   );
 }
@@ -68,7 +68,7 @@ export function applySystem<S>(r: Replica<S>, header: PrepareHeader, system: Pro
       return true;
     case 'reconfigure': {
       const { group } = system;
-      assert(group.epoch === (members.applied?.group.epoch ?? 0) + 1, 'epochs follow one another');
+      assert(group.epoch === (members.applied?.group.epoch ?? 0) + 1, 'epoch numbers are consecutive');
       setIncarnations(
         r,
         members.living.map((known, i) => Math.max(known, group.incarnations[i] ?? 0)),
@@ -122,7 +122,7 @@ export function abandonMemberChanges<S>(r: Replica<S>): void {
   r.members.changing = null;
   r.members.heard.clear();
   forgetPeerVersions(r);
-  const reason = 'the view changed meanwhile; see whether it was done (`kimberlite member list`), or try again';
+  const reason = 'the view changed during the request; check the result with `kimberlite member list`, or try again';
   if (replacing !== null) answerReplacement(r, replacing.ticket, { ok: false, reason });
   if (changing === null) return;
   // The next primary may commit a prepared change. An unprepared one is safe to retry.

@@ -52,6 +52,6 @@ export function decodeBatch(bytes: Uint8Array): Result<readonly ClientRequest[],
     requests.push({ client, session, number, floor, checksum, body: reader.raw(length) });
   }
   if (reader.failed) return err('batch ends too early');
-  if (reader.remaining !== 0) return err('bytes behind the last request');
+  if (reader.remaining !== 0) return err('trailing bytes after the last request');
   return ok(requests);
 }

@@ -159,7 +159,8 @@ function readMembershipAndVersions(
   if (!membership.ok) return membership;
   if (!isFounding && reader.remaining === 0) return ok({ membership: membership.value, ...first });
   const [foundedIn, versionInForce] = [reader.u32(), reader.u32()];
-  if (foundedIn < firstVersion || versionInForce < foundedIn) return err('a version below the one before it');
+  if (foundedIn < firstVersion || versionInForce < foundedIn)
+    return err(`invalid protocol versions: founded in ${foundedIn}, ${versionInForce} in force`);
   return ok({ membership: membership.value, foundedIn, versionInForce });
 }
 
@@ -208,7 +209,7 @@ export function decodeDurableState(bytes: Uint8Array): Result<DurableState, stri
   const logView = reader.u64() as View;
   const commit = reader.u64() as Op;
   const checkpoint = reader.u64() as Op;
-  if (reader.u32() !== pipelineMax) return err('written with another pipeline bound');
+  if (reader.u32() !== pipelineMax) return err('written with a different pipeline limit');
   const count = reader.u32();
   if (reader.failed || count > pipelineMax + 1) return err('damaged suffix length');
   const suffix: DurableSuffixEntry[] = [];
@@ -217,7 +218,7 @@ export function decodeDurableState(bytes: Uint8Array): Result<DurableState, stri
     const below = suffix.at(-1);
     if (entry === null || (below !== undefined && entry.op !== below.op + 1)) return err('damaged suffix');
     if (entry.header !== null && (entry.header.id !== entry.id || entry.header.op !== entry.op)) {
-      return err('a suffix header is not that of its id');
+      return err('a suffix header does not match its id or op');
     }
     suffix.push(entry);
   }
@@ -231,9 +232,10 @@ export function decodeDurableState(bytes: Uint8Array): Result<DurableState, stri
   if (!behind.ok) return behind;
   const { membership } = behind.value;
   if (logView > stateView) return err('log view above view');
-  if (checkpoint !== (checkpoints.value.checkpoints[0]?.header.op ?? 0)) return err('another newest checkpoint');
+  if (checkpoint !== (checkpoints.value.checkpoints[0]?.header.op ?? 0))
+    return err('the checkpoint op does not match the newest checkpoint');
   const epoch = membership?.group.epoch ?? 0;
-  if (epochOf(stateView) !== epoch) return err(`a view of another epoch than the group's`);
+  if (epochOf(stateView) !== epoch) return err('the view does not belong to the epoch of the group');
   return ok({
     view: stateView,
     logView,

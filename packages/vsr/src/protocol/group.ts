@@ -97,7 +97,8 @@ export function readGroup(reader: FixedReader): Result<Group, string> {
   const epoch = reader.u32();
   const voters = readReplicas(reader);
   const standbys = readReplicas(reader);
-  if (voters === null || standbys === null || voters.length === 0) return err('a group is out of bounds');
+  if (voters === null || standbys === null || voters.length === 0)
+    return err('a group has an invalid size or replica id');
   if (new Set([...voters, ...standbys]).size !== voters.length + standbys.length)
     return err('a replica is named twice');
   const incarnations: number[] = [];
@@ -105,10 +106,10 @@ export function readGroup(reader: FixedReader): Result<Group, string> {
   for (let replica = 0; replica < replicasMax; replica++) {
     incarnations.push(reader.u32());
     const address = decodeUtf8(reader.raw(reader.u8()));
-    if (address === undefined) return err('an address is no text');
+    if (address === undefined) return err('a peer address is not valid UTF-8');
     addresses.push(address);
   }
-  return reader.failed ? err('a group is cut short') : ok({ epoch, voters, standbys, incarnations, addresses });
+  return reader.failed ? err('a group is truncated') : ok({ epoch, voters, standbys, incarnations, addresses });
 }
 
 function readReplicas(reader: FixedReader): number[] | null {
@@ -157,9 +158,8 @@ export function readMembership(reader: FixedReader): Result<Membership, string> 
   const group = readGroup(reader);
   if (!group.ok) return group;
   const header = readHeader(reader);
-  if (reader.failed) return err('a membership is cut short');
-  if ((header.op === 0) !== (group.value.epoch === 0))
-    return err('an epoch begins with an op, and the first with none');
+  if (reader.failed) return err('a membership is truncated');
+  if ((header.op === 0) !== (group.value.epoch === 0)) return err('every epoch except epoch 0 must have a boundary op');
   return ok({ group: group.value, boundary: header.op === 0 ? null : header });
 }
 

@@ -32,9 +32,9 @@ export const foundingVersion: number = protocolVersionOldest;
 /** Why a release that supports `range` cannot run under `version`, or null if it can. */
 export function whyNotSpoken(range: VersionRange, version: number): string | null {
   if (speaks(range, version)) return null;
-  const own = `this release speaks ${describeVersions(range)}`;
+  const own = `this release supports ${describeVersions(range)}`;
   if (version > range.newest) {
-    return `protocol version ${version} is in force in this cluster, and ${own}: install a newer release, one that speaks ${version}`;
+    return `protocol version ${version} is in force in this cluster, but ${own}; install a newer release that supports ${version}`;
   }
-  return `protocol version ${version} is in force in this cluster, and ${own}: install a release in between first, one that speaks ${version} and ${range.oldest}`;
+  return `protocol version ${version} is in force in this cluster, but ${own}; first install an intermediate release that supports ${version} and ${range.oldest}`;
 }

@@ -23,7 +23,7 @@ export function onStart<S>(r: Replica<S>): void {
   const settled = r.view === r.logView;
   const facts: RestartFacts = { alone: isSoleVoter(r), settled, headCertain, primary: isPrimary(r) };
   const row = restartTable.find((candidate) => candidate.matches(facts));
-  assert(row !== undefined, 'Table E is total');
+  assert(row !== undefined, 'the restart rules cover every case');
   sendPings(r);
   restart(r, row.action);
   r.recovery.recovered = { slots: [], head: r.recovery.recovered.head, headCertain: r.recovery.recovered.headCertain };

@@ -66,5 +66,6 @@ export function refuseDamage<S>(r: Replica<S>): void {
   }
   // A sole voter appends in order, so if the slot after the head is certainly empty, all later ones are too.
   const [unsure] = r.recovery.recovered.undecided ?? [];
-  if (unsure === r.head + 1) throw irreparable(r, `op ${unsure} of the log, if there was one, is damaged`);
+  if (unsure === r.head + 1)
+    throw irreparable(r, `the log slot of op ${unsure} is damaged and may have held a prepare`);
 }

@@ -160,7 +160,7 @@ export function markUnreadable<S>(r: Replica<S>, op: number, id: Checksum): void
   // Ops that a checkpoint covers may be trimmed and are not needed.
   if (op <= Math.max(Math.min(r.wal.low, r.applied), r.checkpointing.trimmed)) return;
   if (op < r.wal.low) {
-    if (isOnlyHere(r, op) && idAt(r, op) === id) throw irreparable(r, `op ${op} of the log is gone or damaged`);
+    if (isOnlyHere(r, op) && idAt(r, op) === id) throw irreparable(r, `op ${op} of the log is missing or damaged`);
     r.wal.slots.set(op, { ...emptySlot, faulty: true });
     return startRepair(r);
   }

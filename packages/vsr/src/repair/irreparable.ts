@@ -11,14 +11,14 @@ export function irreparable<S>(r: Replica<S>, what: string): Error {
   const lost =
     ops.length === 0
       ? what
-      : `the state cannot be read (damaged: the checkpoint at op ${ops.join(' and at op ')}), and not be made again of the log: ${what}`;
+      : `the state cannot be read (damaged: the checkpoint at op ${ops.join(' and at op ')}) or rebuilt from the log: ${what}`;
   // Standbys cannot supply uncommitted ops or take over, but they usually have every committed op.
   const standbys = otherReplicas(r);
   const backup =
     standbys.length === 0
       ? 'the newest backup'
-      : `a backup, the newest of which you can take now from the directory of replica ${standbys.join(' or ')}: it has no vote, and follows this one`;
+      : `a backup, which you can take now from the directory of standby replica ${standbys.join(' or ')}`;
   return new Error(
-    `${lost}. There is no other replica to repair it from. "kimberlite verify DIR" lists what is damaged in the data directory; "kimberlite restore" begins a new cluster with ${backup}.`,
+    `${lost}. There is no other replica to repair it from. Run "kimberlite verify DIR" to list the damage, and "kimberlite restore" to start a new cluster from ${backup}.`,
   );
 }

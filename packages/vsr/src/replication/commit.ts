@@ -21,7 +21,7 @@ import { startPrepares } from './pipeline.ts';
 /** Counts an ack of this view for an op above the commit number. */
 export function countAck<S>(r: Replica<S>, op: number, replica: number): void {
   if (op <= r.commit || op > r.head) return;
-  assert(replica !== r.self || isDurableAt(r, op), 'the own ack counts only when the own write is done (pitfall 20)');
+  assert(replica !== r.self || isDurableAt(r, op), 'the primary counts its own ack only after its write is durable');
   r.replication.acks.set(op, withReplica(r.replication.acks.get(op) ?? 0, replica));
 }
 

@@ -33,7 +33,7 @@ function countQueued<S>(r: Replica<S>, admission: Admission, request: ClientRequ
   }
   assert(
     admission.queuedCount >= 0 && admission.queuedCount <= r.intake.queuedCount,
-    'a session has its part of the queue',
+    'the queued count of a session is between 0 and the total',
   );
 }
 
@@ -56,7 +56,7 @@ function admissionOf<S>(r: Replica<S>, request: ClientRequest): Admission {
 
 function admissionOfQueued<S>(r: Replica<S>, request: ClientRequest): Admission {
   const admission = r.intake.admissions.get(admissionKey(request));
-  assert(admission !== undefined, 'what is queued has been admitted');
+  assert(admission !== undefined, 'every queued request has an admission record');
   return admission;
 }
 
@@ -157,7 +157,7 @@ export function refuseQueued<S>(r: Replica<S>, reason: RefusalReason): void {
   refuseWaiting(r, reason);
   for (const [key, admission] of r.intake.admissions)
     if (admission.inFlight.size === 0) r.intake.admissions.delete(key);
-  assert(r.intake.queuedCount === 0 && r.intake.queuedBytes === 0, 'nothing is left of the queue');
+  assert(r.intake.queuedCount === 0 && r.intake.queuedBytes === 0, 'the queue is empty after all requests are refused');
 }
 
 /**

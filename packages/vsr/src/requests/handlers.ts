@@ -16,9 +16,10 @@ import { admissionKey } from './state.ts';
 function malformed(request: ClientRequest): string | null {
   if (request.client === systemClient) return 'this client id is reserved';
   const register = request.session === 0;
-  if (register !== (request.number === 0)) return 'session and request number are 0 together or not at all';
-  if (register && request.body.length > 0) return 'a registration has no body';
-  if (request.body.length > requestBodyBytesMax) return 'the request is too large';
+  if (register !== (request.number === 0)) return 'session and request number must both be 0 or both be nonzero';
+  if (register && request.body.length > 0) return 'a registration must have an empty body';
+  if (request.body.length > requestBodyBytesMax)
+    return `the request is too large: ${request.body.length} bytes, limit ${requestBodyBytesMax}; split it`;
   return null;
 }
 

@@ -27,7 +27,7 @@ export function isNewRequest<S>(r: Replica<S>, request: ClientRequest): boolean 
 /** Why the primary prepares no client request now, for operators; null if it does. */
 export function intakeProblem<S>(r: Replica<S>): string | null {
   const reason = whyNotServing(r);
-  if (reason !== null) return `the primary is ${reason}`;
+  if (reason !== null) return `the primary is not serving (${reason})`;
   if (r.wal.diskFull) return "the primary's disk is full";
   if (clockVerdict(r).type !== 'agreed') return "the primary's clock agrees with no majority";
   return checkpointsLag(r) ? 'the primary is waiting for a quorum to write checkpoints' : null;

@@ -70,7 +70,7 @@ export const sessionTable: readonly SessionRow[] = [
 
 export function sessionRow(facts: SessionFacts): SessionRow {
   const row = sessionTable.find((candidate) => candidate.matches(facts));
-  assert(row !== undefined, 'the last row of Table G matches everything');
+  assert(row !== undefined, 'the session rules cover every case');
   return row;
 }
 

@@ -35,7 +35,7 @@ function countBytes<S>(r: Replica<S>, entry: SessionEntry, by: number): void {
 
 function evict<S>(r: Replica<S>, client: ClientId): void {
   const entry = r.clientTable.sessions.get(client);
-  assert(entry !== undefined, 'a session that is evicted is there');
+  assert(entry !== undefined, 'a session exists until it is evicted');
   r.mark('evicted-to-make-room');
   countBytes(r, entry, -entry.outcomeBytes);
   r.clientTable.sessions.delete(client);

@@ -18,7 +18,7 @@ export function installReady<S>(r: Replica<S>): void {
   if (r.execution.stateLoaded && header.op <= r.applied) return endSync(r);
   if (r.status !== 'normal' || r.head < header.op) return;
   const known = idAt(r, header.op);
-  assert(known === null || known === header.id, () => `the checkpoint at op ${header.op} is of another log`);
+  assert(known === null || known === header.id, () => `the checkpoint at op ${header.op} belongs to a different log`);
   r.mark('checkpoint-installed');
   dropBelow(r, s.target);
   adoptCheckpoint(r, s.target, s.content);

@@ -39,9 +39,9 @@ export function flush<S>(r: Replica<S>): void {
   const { durable } = r;
   assert(
     state.view >= durable.view && state.logView >= durable.logView && state.commit >= durable.commit,
-    'view, log view and commit number never go back in the superblock (pitfall 3)',
+    'the view, log view and commit number in the superblock never decrease',
   );
-  assert(state.checkpoint >= durable.checkpoint, 'nor does the checkpoint');
+  assert(state.checkpoint >= durable.checkpoint, 'the checkpoint op in the superblock never decreases');
   r.superblock.flushSequence++;
   r.superblock.flushWanted = false;
   r.superblock.flushing = { sequence: r.superblock.flushSequence, state };

@@ -16,7 +16,7 @@ import { flush } from '../superblock/flush.ts';
 export function putInForce<S>(r: Replica<S>, version: number): void {
   const { versions } = r;
   const why = whyNotSpoken(versions.range, version);
-  if (why !== null) throw new Error(`${why}. Nothing of this directory was changed by it`);
+  if (why !== null) throw new Error(`${why}. That version has not changed this directory`);
   if (version === versions.inForce) return;
   versions.inForce = version;
   // Persist the version, so that an older release refuses to start before it reads the log.

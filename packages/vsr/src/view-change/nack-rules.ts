@@ -36,6 +36,6 @@ export const markTable: readonly MarkRow[] = [
 
 export function markOf(mark: Mark): MarkBits {
   const row = markTable.find((candidate) => candidate.matches(mark));
-  assert(row !== undefined, 'Table A, row 4 is total');
+  assert(row !== undefined, 'the nack rules cover every case');
   return row;
 }

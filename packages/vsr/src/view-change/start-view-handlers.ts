@@ -37,7 +37,7 @@ export function onStartView<S>(r: Replica<S>, m: StartViewMessage): void {
   // This view's log is already being installed.
   if (facts.sameView && r.status === 'view-change' && r.viewChange.phase !== 'collecting') return;
   const row = startViewTable.find((candidate) => candidate.matches(facts));
-  assert(row !== undefined, 'Table C is total');
+  assert(row !== undefined, 'the start_view rules cover every case');
   if (row.action === 'ignore') {
     r.mark('late-start-view-ignored');
     if (r.status === 'normal') stopAsking(r);
