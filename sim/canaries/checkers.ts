@@ -16,7 +16,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.1',
-    name: 'an idempotency id is forgotten with the op in which it was used',
+    name: 'an idempotency id expires right after the op that used it',
     patches: [kernel('timestamp - found.timestamp > idempotencyAgeMaxUs', 'timestamp > found.timestamp')],
     caughtBy: { kind: 'idempotency' },
     world: withWorkload({ sharedRate: 0.3 }),
@@ -24,7 +24,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.2',
-    name: 'a row that is given more time expires when it would have without',
+    name: 'extending a TTL keeps the old expiry time',
     patches: [kernel('return draft.timestamp + ttlMs * 1000;', 'return before ?? draft.timestamp + ttlMs * 1000;')],
     caughtBy: { kind: 'expiry' },
     world: withWorkload({ leases: 2 }),
@@ -32,7 +32,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.3',
-    name: 'an insert is not rejected for a row that is there',
+    name: 'an insert overwrites an existing row',
     // On ground where `log-order` does not look at values. Otherwise it always speaks first: a history that no order explains
     // is not explained by that of the log either.
     ground: [sim('                checkValues(row, placed);\n', '')],
@@ -51,7 +51,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.5',
-    name: 'the hash that the state keeps of itself still has the rows that were written over',
+    name: 'the state hash still includes overwritten rows',
     // On ground where the replicas do not add it up anew themselves, in the background.
     ground: [kernel('if (!isEqual(sum, state.digest))', 'if (false)')],
     patches: [
@@ -64,7 +64,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.6',
-    name: 'a row that is written over counts on in the projections of its table',
+    name: 'projections still count overwritten rows',
     patches: [kernel('if (old !== null && includes(', 'if (old !== null && row === null && includes(')],
     caughtBy: { kind: 'projections' },
     world: withWorkload({ projections: true }),
@@ -72,7 +72,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.7',
-    name: 'a primary speaks a newer version once it has proposed to',
+    name: 'a primary uses a newer protocol version as soon as it proposes it',
     patches: [
       vsr('    versions.proposed = version;', '    versions.proposed = version;\n    versions.inForce = version;'),
     ],

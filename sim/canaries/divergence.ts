@@ -10,7 +10,7 @@ export const divergence: readonly Canary[] = [
   {
     ...plain,
     id: '65.1',
-    name: 'whoever differs from the primary has diverged, and the primary never has',
+    name: 'state hashes are compared with the primary instead of a majority',
     patches: [
       importing(
         ['primaryOf'],
@@ -25,13 +25,13 @@ export const divergence: readonly Canary[] = [
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
     ],
     // Witness: a replica of which nothing was changed says that it has diverged.
-    caughtBy: { kind: 'divergence', message: 'and it has not' },
+    caughtBy: { kind: 'divergence', message: 'but its state is correct' },
     world: flips,
   },
   {
     ...plain,
     id: '65.2',
-    name: 'a replica that has diverged acknowledges',
+    name: 'a diverged replica sends acks',
     patches: [vsr('if (mayHaveDiverged(r))', 'if (false)', 'function acknowledge(')],
     caughtBy: { kind: 'divergence', message: 'sends prepare-ok' },
     // On a fast disk its state is made anew before the next prepare comes.
@@ -40,12 +40,12 @@ export const divergence: readonly Canary[] = [
   {
     ...plain,
     id: '65.3',
-    name: 'nobody looks through the memory, and reports are not compared',
+    name: 'the memory audit and the comparison of state hashes are disabled',
     patches: [
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
       vsr('!r.divergence.isFresh || !r.execution.stateLoaded', 'true || !r.execution.stateLoaded'),
     ],
-    caughtBy: { kind: 'divergence', message: 'it should know by now' },
+    caughtBy: { kind: 'divergence', message: 'should have detected' },
     world: flips,
   },
 ];

@@ -51,7 +51,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '6',
-    name: 'the session table has a request once it is prepared',
+    name: 'the session table is updated when a request is prepared',
     patches: [
       // The patch reseals the entry. Otherwise the audit would report the change as memory corruption.
       importing(
@@ -69,17 +69,17 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '13a',
-    name: 'reads stay when their view is left, and end in the next one in which this replica is primary',
+    name: 'reads survive a view change and complete when the replica is primary again',
     patches: [vsr("    refuseQueries(r, 'view-change');\n", '')],
     // Witness: the answer has no round of its view that began after the query, whether the state it shows is old or
     // not.
     caughtBy: { kind: 'read-confirmation' },
-    world: ploy(readReturns, { keys: 1, thinkUs: 10_000 }, { giveUpUs: 3_000_000 }),
+    world: ploy(readReturns, { readRate: 0.7 }),
   },
   {
     ...plain,
     id: '36',
-    name: 'a client is not told that its session was evicted',
+    name: 'a client is not notified that its session was evicted',
     ground: fewSessions,
     patches: [
       vsr(
@@ -109,7 +109,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '38',
-    name: 'whether a row exists is asked at admission, and not again when the command is applied',
+    name: 'row existence is not checked when a command is applied',
     patches: insertsOverRows,
     // Witness: the log's own order says that the row was there, which the answer of a check before consensus denies.
     // The search that knows only the calls sees the same later.
@@ -120,7 +120,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '39b',
-    name: 'of sessions that were quiet equally long the first in the table goes, which has another order after a restart',
+    name: 'session eviction breaks ties by table order, which changes after a restart',
     patches: [vsr(' || (a.client < b.client ? -1 : 1)', '')],
     caughtBy: { kind: 'divergence' },
     world: { ...faults('session-flood', 'crash', 'kill'), plan: { checkpointInterval: 16 } },
@@ -128,7 +128,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '39e',
-    name: 'a refusal that is remembered has its members in another order once it was read from a checkpoint',
+    name: 'a stored rejection changes its field order when read from a checkpoint',
     patches: [kernel('const first = asReadBack(known.outcome);', 'const first = known.outcome;')],
     // Witness: replicas of one log that tell a client different bytes, and so come to keep different sessions.
     caughtBy: { kind: 'state-hash' },
@@ -143,7 +143,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '39a',
-    name: 'the age of an outcome is taken by the clock of the machine',
+    name: 'the age of an outcome depends on the local clock',
     patches: [
       kernel(
         'const told = { idempotencyId: id, position, timestamp,',
@@ -158,7 +158,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '40a.1',
-    name: 'what was applied before the boot is handed on as new when it is applied again',
+    name: 'effects replayed after a boot are emitted as new',
     patches: [vsr('const replay = header.op <= r.execution.replayUntil;', 'const replay = false;')],
     caughtBy: { kind: 'effects' },
     world: faults('crash'),
@@ -180,7 +180,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '40b',
-    name: 'what a backup applies is not handed on there, and not later either',
+    name: 'backups never emit the effects of applied ops',
     patches: [vsr('if (effects.length > 0) {', 'if (effects.length > 0 && isNormalPrimary(r)) {')],
     caughtBy: { kind: 'effects' },
     world: faults('crash'),
@@ -221,7 +221,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '42',
-    name: 'a request sent again is another request',
+    name: 'a resent request is executed again',
     patches: executedTwice,
     caughtBy: { kind: 'exactly-once' },
     world: faults('client-cut', 'crash'),
@@ -230,14 +230,14 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '44a',
-    name: 'the workload calls nobody',
+    name: 'the workload makes no calls',
     patches: [
       sim(
         'if (this.running && this.epochs[index] === epoch && this.mayCall)\n                this.next(index, epoch);',
         '',
       ),
     ],
-    caughtBy: { kind: 'hollow', message: 'ask for too little' },
+    caughtBy: { kind: 'hollow', message: 'too few calls' },
     world: faults('crash'),
   },
   {
@@ -250,13 +250,13 @@ export const execution: readonly Canary[] = [
         "const effect = action.kind === 'calm' ? applyAction(this.world, action) : 'nothing';",
       ),
     ],
-    caughtBy: { kind: 'hollow', message: 'never struck' },
+    caughtBy: { kind: 'hollow', message: 'never injected' },
     world: faults('crash'),
   },
   {
     ...plain,
     id: '43a',
-    name: 'a watch that dials again goes on behind the position after the last one it was told of',
+    name: 'a watch skips one position when it reconnects',
     patches: [
       client(
         'const { through: after, credit, body } = watch;',
@@ -269,7 +269,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '43b',
-    name: 'a watch that is behind the oldest change kept goes on with that one',
+    name: 'a watch silently skips changes that are no longer retained',
     ground: shortHistory,
     patches: [kernel('if (from.through < floor && !isFromBeginning)', 'if (false)')],
     caughtBy: { kind: 'watch' },
@@ -278,7 +278,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '56',
-    name: 'a new primary does not index what is in flight',
+    name: 'a new primary does not index requests in flight',
     // On ground where only the primary looks whether a request was seen before.
     ground: [vsr("primary: 'resend-outcome', apply: 'skip' }", "primary: 'resend-outcome', apply: 'run' }")],
     patches: [
@@ -290,7 +290,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '57',
-    name: 'a session whose registration this primary has not applied yet is called evicted',
+    name: 'a session with an unapplied registration is reported as evicted',
     patches: [vsr('reached: r.applied >= request.session,', 'reached: true,')],
     // Witness: the word "evicted" itself, held against the sessions that the log makes. It follows the registrations of
     // the last committed op too, so it speaks long before a call that was given up for nothing could be missed.
@@ -321,7 +321,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '67',
-    name: 'not applied is said when the last transmission was refused',
+    name: 'the SDK reports not-applied when only the last transmission was refused',
     patches: [client('request.onWire === 0 && request.lost === 0', 'request.onWire === 0')],
     caughtBy: { kind: 'honest-outcomes' },
     world: {
@@ -332,7 +332,7 @@ export const execution: readonly Canary[] = [
   {
     ...plain,
     id: '69',
-    name: 'a transaction is rejected on the state it has changed already',
+    name: 'a rejected transaction keeps its partial changes',
     patches: halfTransactions,
     caughtBy: { kind: 'transactions' },
     world: {

@@ -34,7 +34,8 @@ interface Commands {
 const [, , root, id, taskText] = process.argv;
 if (root === undefined || id === undefined || taskText === undefined) throw new Error('give ROOT, CANARY and TASK');
 const { world } = canaryOf(id);
-if (world.type !== 'run') throw new Error(`canary ${id} compares what commands cost: it has no run to look into`);
+if (world.type !== 'run')
+  throw new Error(`canary ${id} compares costs between runs, so it has no single run to inspect`);
 const task = JSON.parse(taskText) as LookTask;
 const built = async (file: string): Promise<unknown> => import(pathToFileURL(join(root, file)).href);
 // Of that build, whatever it is: these very imports are what makes the process run the planted code.
@@ -60,7 +61,7 @@ async function look(): Promise<0 | 1> {
   if (task.type === 'replay') return commands.replaySchedule(context, task.file, execute, { ...left, replayFile });
   const { seed, shrinkSeconds } = task;
   if (execute(seed, options).failure === null) {
-    process.stderr.write(`seed ${seed} passes with this bug in it\n`);
+    process.stderr.write(`seed ${seed} passes despite the injected bug\n`);
     return 0;
   }
   const run = { seed, options, execute, replay: `${again} --seed ${seed}`, replayFile };

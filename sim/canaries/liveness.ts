@@ -57,7 +57,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '31a',
-    name: 'a primary that hears nobody goes on heartbeating',
+    name: 'a primary that receives nothing keeps sending heartbeats',
     patches: [vsr('r.detector.silent = true;', 'r.detector.silent = false;')],
     caughtBy: { kind: 'liveness' },
     world: ploy(deafPrimary),
@@ -66,7 +66,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '31b',
-    name: 'one vote makes everybody vote',
+    name: 'one vote makes every backup vote',
     patches: [
       vsr(
         'const handOver = isNormalBackup(r) && m.from === primaryOf(r, r.view);',
@@ -89,7 +89,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '32a',
-    name: 'whoever misses heartbeats goes on to the next view by itself',
+    name: 'a backup that misses heartbeats enters the next view without a quorum',
     patches: [
       importing(
         ['enterView'],
@@ -104,7 +104,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '32b',
-    name: 'clients are told of the view in memory',
+    name: 'clients are sent a view that is not durable',
     patches: [vsr('const view = toView(r.durable.logView);', 'const view = toView(r.view);')],
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash'),
@@ -113,7 +113,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '32b.2',
-    name: 'clients are told of a view that was only joined',
+    name: 'clients are sent a view that was entered but has not started',
     patches: [vsr('const view = toView(r.durable.logView);', 'const view = toView(r.durable.view);')],
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash'),
@@ -142,7 +142,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '34b',
-    name: 'what was asked of a slow peer stays asked of it, and counts against all peers',
+    name: 'repair requests to a slow peer never time out, and count against all peers',
     patches: [
       vsr(
         'if (same && !isOverdue(r, pending.peer, pending.sentUs))\n        return true;\n    const attempts = same ? pending.attempts + 1 : 0;\n    const asked = same ? pending.asked : [];\n    const holders',
@@ -156,7 +156,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '35a',
-    name: 'the timer that sends prepares again is armed once',
+    name: 'the prepare retransmission timer fires only once',
     patches: [vsr("    disarm(r, 'prepare');\n", '')],
     caughtBy: { kind: 'liveness' },
     world: faults('loss'),
@@ -181,7 +181,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '55',
-    name: 'the bound on undecided ops leaves inherited ones out',
+    name: 'the pipeline limit ignores inherited ops',
     patches: [
       vsr('r.head - r.commit < pipelineMax', 'r.head - Math.max(r.commit, r.replication.inherited) < pipelineMax'),
     ],
@@ -237,7 +237,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '60c',
-    name: 'a heartbeat said before counts as a live primary',
+    name: 'a replayed heartbeat resets the heartbeat timeout',
     patches: [vsr('if (m.number > r.detector.heartbeatSeen) {', 'if (m.number >= 0) {')],
     caughtBy: { kind: 'liveness' },
     world: ploy(echoes),
@@ -246,7 +246,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '61a',
-    name: 'a primary listens for prepare_ok only, and asks to be replaced when it hears none',
+    name: 'an idle primary abdicates because it receives no prepare_ok',
     patches: [
       vsr(
         'if (!noteBackupContact(r, m.from, m.view))\n        return;\n    commitByBackup',
@@ -265,7 +265,7 @@ export const liveness: readonly Canary[] = [
   {
     ...plain,
     id: '61b',
-    name: 'a primary that gave up goes on retransmitting, at the same pace, and its backups take that for life',
+    name: 'an abdicated primary keeps resending prepares, and backups treat them as heartbeats',
     patches: [
       vsr('    if (r.detector.silent)\n        return;\n    for (let op', '    for (let op'),
       vsr(' && mayResendTo(r, peer, sent)', ''),

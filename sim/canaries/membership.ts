@@ -23,9 +23,9 @@ export const membership: readonly Canary[] = [
   {
     ...plain,
     id: '64b',
-    name: 'a machine takes the place of a lost one in the view in which that was lost',
+    name: 'a replacement starts in the view in which its predecessor was lost',
     patches: [vsr('options.view : options.view + 2)', 'options.view : options.view)')],
-    caughtBy: { kind: 'replacement', message: 'has had the log of view' },
+    caughtBy: { kind: 'replacement', message: 'reached log view' },
     world: faults('lose-machine', 'crash'),
   },
   {
@@ -37,7 +37,7 @@ export const membership: readonly Canary[] = [
       vsr('from === r.self || !isVoter(r, from))', 'from === r.self)'),
     ],
     // Witness: the ack itself; whether it is one of those that make a quorum is chance.
-    caughtBy: { kind: 'epochs', message: 'has no vote in it' },
+    caughtBy: { kind: 'epochs', message: 'is not a voter' },
     world: changing('crash'),
   },
   {
@@ -53,15 +53,15 @@ export const membership: readonly Canary[] = [
         ),
       ),
     ],
-    caughtBy: { kind: 'epochs', message: 'have come to it' },
+    caughtBy: { kind: 'epochs', message: 'have entered it' },
     world: changing('crash'),
   },
   {
     ...plain,
     id: '68c',
-    name: 'a primary prepares on behind a reconfiguration',
+    name: 'a primary keeps preparing after a reconfiguration',
     patches: [vsr(' && !epochEnds(r);', ';')],
-    caughtBy: { kind: 'epochs', message: 'behind the last op of its epoch' },
+    caughtBy: { kind: 'epochs', message: 'after the last op of its epoch' },
     world: changing('crash'),
   },
   {
@@ -70,13 +70,13 @@ export const membership: readonly Canary[] = [
     name: 'a new voter acknowledges before it has everything from before its epoch',
     patches: [vsr('if (members.wholeEpoch === r.group.epoch)\n        return true;', 'return true;')],
     // Witness: what it has not when it acknowledges may be on no other disk once those who left are gone.
-    caughtBy: { kind: 'epochs', message: 'before it, it has' },
+    caughtBy: { kind: 'epochs', message: 'from before the epoch' },
     world: changing('isolate', 'crash', 'slow-disk'),
   },
   {
     ...plain,
     id: '68d.2',
-    name: 'a new voter acknowledges before it has everything, and the only others who have it are gone',
+    name: 'a new voter acknowledges before it has all earlier ops, and the other copies are lost',
     patches: [vsr('if (members.wholeEpoch === r.group.epoch)\n        return true;', 'return true;')],
     // The same bug by what it costs: acknowledged ops that are on no disk any more. That the ack came too soon is not
     // looked at here.
@@ -96,7 +96,7 @@ export const membership: readonly Canary[] = [
   {
     ...plain,
     id: '68f',
-    name: 'whoever misses the primary votes, whether it has a vote or not, and is counted',
+    name: 'standbys vote for view changes, and their votes count',
     patches: [
       vsr('r.durable.view !== r.view || !isVoter(r))\n', 'r.durable.view !== r.view)\n'),
       vsr(
@@ -105,7 +105,7 @@ export const membership: readonly Canary[] = [
       ),
       vsr('    if (!isVoter(r, m.from))\n        return;\n', ''),
     ],
-    caughtBy: { kind: 'epochs', message: 'has no vote in it' },
+    caughtBy: { kind: 'epochs', message: 'is not a voter' },
     world: changing('isolate', 'crash'),
   },
 ];

@@ -53,7 +53,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '49',
-    name: 'a start_view of the current view is installed, also a delayed one',
+    name: 'a delayed start_view of the current view is installed',
     patches: [vsr("f.sameView && !f.longer, action: 'ignore'", "f.sameView && !f.longer, action: 'install'")],
     caughtBy: { kind: 'agreement' },
     world: ploy(lateStartView),
@@ -61,7 +61,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '51',
-    name: 'any one do_view_change of the highest log view is taken, not their union',
+    name: 'log selection uses one log of the highest log view instead of their union',
     patches: [vsr('dvcs.filter((d) => d.logView === logView)', 'dvcs.filter((d) => d.logView === logView).slice(-1)')],
     caughtBy: { kind: 'agreement' },
     world: ploy(hole('split')),
@@ -69,7 +69,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '52.1',
-    name: 'after a restart the head is the highest intact prepare on the disk, of whatever view',
+    name: 'recovery takes the highest intact prepare of any view as the head',
     patches: [
       log("header.header.view === logView ? 'current' : 'other'", "'current'"),
       log('header?.view === wanted.logView ? header.id : null', 'header !== null ? header.id : null'),
@@ -111,7 +111,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '66b',
-    name: 'a prepare that is sent again in a later view is encoded anew, with that view in it',
+    name: 'a prepare resent in a later view is re-encoded with that view',
     patches: [
       importing(
         ['makePrepare', 'prepareBody'],

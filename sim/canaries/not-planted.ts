@@ -7,57 +7,57 @@ export interface NotPlanted {
 }
 
 export const notPlanted: readonly NotPlanted[] = [
-  { pitfall: '1b', reason: 'is 49, seen from the other side: the canary is there' },
+  { pitfall: '1b', reason: 'the same bug as 49, which has a canary' },
   {
     pitfall: '7b',
-    reason: 'hurts nobody while no client uses a number twice: the canary of 7a plants it along with that',
+    reason: 'harmless unless a client reuses a request number; canary 7a injects both bugs',
   },
-  { pitfall: '3c', reason: 'the log view is set where the view is set, and nowhere else: the canary of 3b moves both' },
+  { pitfall: '3c', reason: 'the log view is only set together with the view; canary 3b moves both back' },
   {
     pitfall: '30',
     reason:
-      'the primary of a view is given by its number, so nobody stands for it against another: replicas in step change the view together, and sooner',
+      'the view number determines the primary, so there are no competing candidates; synchronized timeouts only speed up a view change',
   },
   {
     pitfall: '34a',
     reason:
-      'repair asks for what commits wait for first, and in small windows: the other order costs a few round trips, and there is no bound on that to break',
+      'repair fetches uncommitted ops first, in small windows; the reverse order costs a few round trips, which breaks no bound',
   },
   {
     pitfall: '39c',
     reason:
-      'one process has one locale: the linter refuses what depends on it in the pure rooms, a probe shows that it does',
+      'a run has one process and so one locale; the linter bans locale-dependent calls in pure packages, and a probe tests that rule',
   },
   {
     pitfall: '39d',
     reason:
-      'one process has one engine; the language gives every digit of a number, and floats are kept as their eight bytes',
+      'a run has one JavaScript engine; the language specifies number formatting exactly, and floats are stored as 8 bytes',
   },
   {
     pitfall: '43c',
     reason:
-      'a run has one cluster, from its founding on, and a restore makes another one: what that tells a watch from before has a test of its own (kernel/test/read-changes)',
+      'a run never restores a backup into a new cluster; kernel/test/read-changes tests watches from before a restore',
   },
   {
     pitfall: '64c',
     reason:
-      'a number has one machine in the simulator: that the old one runs on beside the new cannot be played; that the primary refuses while it is heard has a test of its own (vsr/test)',
+      'the simulator cannot run two machines with one replica id; vsr/test checks that a reachable replica is not replaced',
   },
   {
     pitfall: '66a',
     reason:
-      'needs two prepares with one CRC, which chance does not bring: identities are 128 bits of SHA-256 by their type',
+      'needs two prepares with the same CRC, which random runs do not produce; the id type requires 128 bits of SHA-256',
   },
   {
     pitfall: '68g',
     reason:
-      'as 64c: what of the machine before is still under way speaks of an epoch that is over, and is not heard for that; two that run at once are played by walks (vsr/test)',
+      'as for 64c; delayed messages from the old machine are dropped for their old epoch, and randomized tests in vsr/test run both machines at once',
   },
 ];
 
 /** Why a kind of failure is named by no canary. */
 export const notNamed: Readonly<Partial<Record<FailureKind, string>>> = {
   nondeterminism:
-    'is what two runs of one seed come to, and a canary has one: a test changes something between the two (test/campaign)',
-  undecided: 'is no verdict: nobody who looks for a bug tells a run to stop before it has one',
+    'needs two runs of one seed, but a canary has one; test/campaign injects a difference between two runs',
+  undecided: 'means that a run was stopped before its verdict, which canary runs never request',
 };

@@ -8,7 +8,7 @@ export const published: readonly Canary[] = [
   {
     ...plain,
     id: '1a',
-    name: 'a replica that asks for the log of a newer view first cuts its own back to its commit number',
+    name: 'a replica truncates its log to its commit number before requesting start_view',
     patches: [
       importing(
         ['dropEntry'],
@@ -24,7 +24,7 @@ export const published: readonly Canary[] = [
   {
     ...plain,
     id: '2',
-    name: 'a view counts as log view once it is left, whether its log was ever installed or not',
+    name: 'a view becomes the log view when it is left, even if its log was never installed',
     patches: [
       vsr('    leaveView(r);\n    r.view = view;', '    leaveView(r);\n    r.logView = r.view;\n    r.view = view;'),
     ],
@@ -34,7 +34,7 @@ export const published: readonly Canary[] = [
   {
     ...plain,
     id: '3a',
-    name: 'the commit number follows every message, also a stale one',
+    name: 'a stale message lowers the commit number',
     patches: [vsr('if (known <= r.commit)', 'if (known === r.commit)')],
     caughtBy: { kind: 'never-back' },
     world: faults('reordering', 'replay'),
@@ -56,7 +56,7 @@ export const published: readonly Canary[] = [
   {
     ...plain,
     id: '4',
-    name: 'the view is kept in memory alone: superblock writes end without having been made',
+    name: 'superblock writes complete without reaching the disk',
     patches: [
       importing(
         ['onSuperblockWritten'],
@@ -73,7 +73,7 @@ export const published: readonly Canary[] = [
   {
     ...plain,
     id: '5',
-    name: 'whoever restarts waits for a running primary to tell it the log',
+    name: 'every restarted replica waits for start_view from a running primary',
     patches: [
       vsr("if (action === 'recovering-head')", 'if (r.group.voters.length > 1 && r.recovery.recovered.head > 0)'),
     ],
@@ -84,7 +84,7 @@ export const published: readonly Canary[] = [
   {
     ...plain,
     id: '7a',
-    name: 'a client that crashed comes back under its old name and counts its requests from one',
+    name: 'a restarted client reuses its id and its request numbers',
     patches: [
       sim('scheduler.random(`sdk client ${index} boot ${this.boots}`)', 'scheduler.random(`sdk client ${index}`)'),
       vsr("outcome.checksum === request.checksum ? 'same' : 'other'", "'same'"),

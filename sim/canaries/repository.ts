@@ -8,7 +8,7 @@ export function repositoryRoot(): string {
   while (!existsSync(join(directory, 'pnpm-workspace.yaml'))) {
     const above = dirname(directory);
     if (above === directory)
-      throw new Error('this is no checkout of the repository: bugs are planted in its built output');
+      throw new Error('canaries patch the built output of the repository; run this command in a checkout');
     directory = above;
   }
   return directory;

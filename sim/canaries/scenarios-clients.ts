@@ -2,7 +2,7 @@ import type { Stage } from '@kimberlite/sim';
 import { decodeBatch } from '@kimberlite/vsr';
 import { cast, commitOf, isPrimary, leads, settle, type Steps, steady, viewOf } from './scenarios.ts';
 
-// Schedules about sessions and clients. The letters are those of `ploys.ts`.
+// Schedules about sessions and clients. The letters are those of `scenarios.ts`.
 
 const prepareHeaderBytes = 128;
 
@@ -99,7 +99,7 @@ export function* viewsApart(stage: Stage): Steps {
   stage.judge(null);
   const before = stage.workload.history.answered;
   const answered = (): boolean => stage.workload.history.answered > before + 20;
-  yield stage.within(10, 'one replica is a view ahead of the other, and nothing is answered', answered);
+  yield stage.within(10, 'no calls complete while one replica is a view ahead of the other', answered);
   yield* settle(stage);
 }
 
@@ -131,8 +131,6 @@ export function* twoHiccups(stage: Stage): Steps {
     stage.judge(null);
     yield stage.after(pauseUs);
   }
-  yield stage.within(0.1, 'two votes of long after each other unseated the primary', () =>
-    isPrimary(stage, a, view - 1),
-  );
+  yield stage.within(0.1, 'two votes cast far apart deposed the primary', () => isPrimary(stage, a, view - 1));
   yield* settle(stage);
 }

@@ -13,7 +13,7 @@ import {
   watchPrepare,
 } from './scenarios.ts';
 
-// Schedules about what is on the disks when somebody goes down. The letters are those of `ploys.ts`.
+// Schedules about what is on the disks when somebody goes down. The letters are those of `scenarios.ts`.
 
 const everyone = (stage: Stage): readonly number[] => [...stage.cluster.machines.keys()];
 

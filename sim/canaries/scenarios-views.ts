@@ -12,7 +12,7 @@ import {
   watchPrepare,
 } from './scenarios.ts';
 
-// Schedules about what a new view inherits. The letters are those of `ploys.ts`.
+// Schedules about what a new view inherits. The letters are those of `scenarios.ts`.
 
 /**
  * An op that `a` and `b` committed. `b` and `c` leave the view and the next one never gets its log, since `b`, its
@@ -139,7 +139,7 @@ export function* slowPeer(stage: Stage): Steps {
     );
     stage.boot(c);
     const hasAll = (): boolean => (stage.state(c)?.applied ?? 0) >= reached;
-    yield stage.within(10, 'one peer is slow, and a backup never gets what it lacks', hasAll);
+    yield stage.within(10, 'a backup never finishes repair while one peer is slow', hasAll);
     stage.judge(null);
   }
   yield* settle(stage);

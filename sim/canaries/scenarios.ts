@@ -47,7 +47,7 @@ export function* settle(stage: Stage, without = 0): Steps {
   stage.judge(null);
   stage.heal();
   stage.boot(...stage.cluster.machines.keys());
-  yield stage.within(10, 'everybody is well, and no view is found', steady(stage, without));
+  yield stage.within(10, 'all replicas are healthy, but no view starts', steady(stage, without));
 }
 
 /**
@@ -183,7 +183,7 @@ export function* committedBy(
   // Time for the answer to reach its client.
   yield stage.after(5_000);
   const x = seen();
-  if (x === null) throw new Error('the op that was waited for is there');
+  if (x === null) throw new Error('the awaited op exists');
   return x;
 }
 
@@ -308,7 +308,7 @@ export function* deafPrimary(stage: Stage): Steps {
   stage.cluster.network.cut(c, a, true);
   const before = stage.workload.history.answered;
   const answered = (): boolean => stage.workload.history.answered > before + 50;
-  yield stage.within(10, 'the primary hears nobody, and nothing is answered', answered);
+  yield stage.within(10, 'no calls complete while the primary receives no messages', answered);
   yield* settle(stage);
 }
 
@@ -336,7 +336,9 @@ export function* deafBackup(stage: Stage): Steps {
   stage.cluster.network.cut(b, c, true);
   const view = viewOf(stage, a);
   yield stage.after(2_000_000);
-  yield stage.within(0.1, 'a backup that hears nobody unseated the primary', () => isPrimary(stage, a, view - 1));
+  yield stage.within(0.1, 'a backup that receives no messages deposed the primary', () =>
+    isPrimary(stage, a, view - 1),
+  );
   yield* settle(stage);
 }
 
@@ -354,7 +356,7 @@ export function* echoes(stage: Stage): Steps {
   stage.crash(a);
   const before = stage.workload.history.answered;
   const answered = (): boolean => stage.workload.history.answered > before + 50;
-  const enough = stage.within(10, 'the primary is dead, and nothing is answered', answered);
+  const enough = stage.within(10, 'no calls complete after the primary died', answered);
   while (!enough() && stage.cluster.failure === null) {
     if (last !== null) for (const backup of [b, c]) stage.send(a, backup, last);
     yield stage.after(30_000);
@@ -363,36 +365,32 @@ export function* echoes(stage: Stage): Steps {
 }
 
 /**
- * A query arrives at a primary that is cut off and does not know that others have gone on without it; two views later
- * that replica leads again. Whoever asked is connected to nobody else.
+ * A query waits at a new primary `b`, whose confirmation rounds reach no backup. Three views later, and before the
+ * query expires, `b` is primary again and reuses the same round numbers. Clients can reach only `b`.
  */
 export function* readReturns(stage: Stage): Steps {
-  const reader = 2;
+  // Let the clients register.
+  yield stage.after(500_000);
   yield steady(stage);
-  const first = cast(stage);
-  const [a, b, c] = [first.b, first.c, first.a];
-  const { links } = stage.cluster;
-  for (const node of [a, b, c]) links.cut(reader, node, true);
-  for (const client of [0, 1, 3, 4]) links.cut(client, a, true);
-  yield stage.after(1_000_000);
-  // A young view: what waits there waits for one of its first rounds, which the next view of this primary soon has.
-  stage.crash(c);
-  stage.boot(c);
-  yield () => leads(stage, 0, a) !== undefined;
+  const { a, b, c } = cast(stage);
   const view = viewOf(stage, a);
-  stage.part(a);
-  yield () => isPrimary(stage, b, view) && commitOf(stage, b) > commitOf(stage, a) + 2;
-  const { nowUs } = stage.cluster.scheduler;
-  const { calls } = stage.workload.history;
-  // It has to be asked after that, or an old answer is a true one.
-  yield () => calls.some(({ client, end, invokedUs }) => client === reader && end === null && invokedUs > nowUs);
-  links.cut(reader, a, false);
-  yield () => (stage.state(a)?.reading.queries.size ?? 0) > 0;
-  stage.crash(b);
-  stage.boot(b);
-  yield () => isPrimary(stage, c, view) && commitOf(stage, c) > commitOf(stage, a) + 6;
-  stage.part(c);
-  yield () => leads(stage, viewOf(stage, c), a, b) !== undefined;
+  const { links } = stage.cluster;
+  for (const client of [0, 1, 2, 3, 4]) for (const node of [a, c]) links.cut(client, node, true);
+  // Dropping the votes keeps `b` primary until a query arrives.
+  stage.judge((from, _to, { type }) =>
+    type === 'start-view-change' || (from === b && (type === 'heartbeat' || type === 'prepare')) ? 'lose' : 'pass',
+  );
+  stage.crash(a);
+  stage.boot(a);
+  const late = stage.after(3_000_000);
+  yield () => late() || (stage.state(b)?.reading.queries.size ?? 0) > 0;
+  stage.judge((from, _to, message) => (from === b && 'view' in message && message.view === view + 1 ? 'lose' : 'pass'));
+  // A restarted primary enters the next view at once.
+  for (const next of [c, a]) {
+    yield () => isPrimary(stage, next, view + 1);
+    stage.crash(next);
+    stage.boot(next);
+  }
   yield stage.after(1_000_000);
   links.heal();
   yield* settle(stage);

@@ -38,7 +38,8 @@ function runWorld(sim: typeof Sim, world: World, seed: number): Verdict {
 }
 
 const [, , root, id] = process.argv;
-if (root === undefined || id === undefined) throw new Error('give the root of the build and the canary');
+if (root === undefined || id === undefined)
+  throw new Error('expected two arguments: the build directory and the canary id');
 const { world } = canaryOf(id);
 // Of that build, whatever it is: this very import is what makes the process run the planted code.
 const sim = (await import(pathToFileURL(join(root, 'sim/dist/index.js')).href)) as typeof Sim;

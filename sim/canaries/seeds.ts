@@ -26,7 +26,7 @@ export class Seeds {
   }
 
   async run(seed: number): Promise<SeedVerdict> {
-    if (this.ended) return { seed, kind: 'died', message: 'the process is gone', seconds: 0 };
+    if (this.ended) return { seed, kind: 'died', message: 'the worker process exited', seconds: 0 };
     let late = false;
     const timer = setTimeout(() => {
       late = true;

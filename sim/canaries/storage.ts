@@ -19,7 +19,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '20a',
-    name: 'prepare_ok leaves when the write is handed over, not when it is synced',
+    name: 'prepare_ok is sent when the write starts instead of when it is synced',
     patches: [
       importing(
         ['onLogWritten'],
@@ -67,7 +67,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '21.1',
-    name: 'do_view_change leaves before the view is in the superblock',
+    name: 'do_view_change is sent before the view is durable',
     patches: [
       vsr("r.viewChange.phase !== 'collecting' || r.durable.view !== r.view)", "r.viewChange.phase !== 'collecting')"),
       importing(
@@ -85,7 +85,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '21.2',
-    name: 'start_view leaves before the log view is in the superblock',
+    name: 'start_view is sent before the log view is durable',
     patches: [
       vsr(
         '    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);',
@@ -98,7 +98,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '22',
-    name: 'what does not match its checksum is taken for a torn tail, and the log ends before it',
+    name: 'recovery treats any checksum mismatch as a torn tail and truncates the log',
     patches: [
       log(
         "if (verdict === 'durable' || verdict === 'faulty')",
@@ -112,7 +112,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '23',
-    name: 'a slot that holds a prepare of that op counts as holding this one',
+    name: 'a write is skipped if its slot holds any prepare of the same op',
     patches: [log('index.holds(op, id) ? index.place(op) : null', 'index.place(op)', 'class GroupCommit ')],
     // Witness: the ack is for a prepare that is not on the disk, since another one lies in that slot.
     caughtBy: { kind: 'persistence' },
@@ -121,7 +121,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '24',
-    name: 'the log is trimmed to the own newest checkpoint, whoever else has it',
+    name: 'the log is trimmed to the newest local checkpoint without a quorum',
     patches: [vsr('lowestKept(r.durable.checkpoints, r.durable.stable);', 'r.durable.checkpoints[0].header.op;')],
     caughtBy: { kind: 'log-trim' },
     world: { ...faults('slow-disk', 'crash', 'isolate'), plan: { checkpointInterval: 16 } },
@@ -147,7 +147,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '26',
-    name: 'a header record in the slot of another op counts as none',
+    name: 'a misdirected header record counts as absent',
     patches: [
       log(
         'if (reader.u64() !== op || reader.failed)\n        return bad;',
@@ -162,7 +162,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '27a',
-    name: 'after a sync that failed there is another one, which is believed',
+    name: 'a failed sync is retried and the retry is trusted',
     patches: [
       log(
         '        this.options = options;',
@@ -176,7 +176,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '27b',
-    name: 'a file gets its name without the directory being synced',
+    name: 'a file is renamed without syncing its directory',
     patches: [log('        (next) => disk.syncDirectory(next),\n', '', 'function createNumberedFile(')],
     caughtBy: { kind: 'fatal', message: 'is missing' },
     assertions: 'on',
@@ -207,7 +207,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '50b',
-    name: 'slots change before the superblock has the log view that wants it',
+    name: 'slots change before the new log view is durable',
     patches: [
       vsr('r.durable.logView === r.logView', 'true'),
       vsr("(r.status === 'view-change' && r.viewChange.phase === 'fetching')", "r.status === 'view-change'"),
@@ -219,7 +219,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '62',
-    name: 'the newest copy of the superblock is believed at once, and not written again',
+    name: 'the newest superblock copy is trusted at boot without being synced or rewritten',
     patches: [
       log(
         'withDisk((next) => disk.sync(superblockFile, next))((synced) => {',

@@ -34,7 +34,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '9a',
-    name: 'an op that none of the replicas heard has intact is truncated without proof',
+    name: 'an op that no reporting replica has intact is truncated without a nack quorum',
     patches: [vsr('nacks >= quorums.nack', '!dvcs.some((d) => heldBy(d, entry))')],
     caughtBy: { kind: 'agreement' },
     world: ploy(lastCopy(rots)),
@@ -72,7 +72,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '12a',
-    name: 'a prepare_ok counts whatever view it was sent in',
+    name: 'a prepare_ok from any view counts',
     patches: [
       vsr(
         'if (!noteBackupContact(r, m.from, m.view))\n        return;\n    if (idAt',
@@ -98,7 +98,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '13b',
-    name: 'the end of a write is acknowledged in whatever view and status it finds',
+    name: 'a completed write is acknowledged regardless of view and status',
     patches: [vsr("r.status !== 'normal' || r.stateSync.syncing", 'r.stateSync.syncing')],
     caughtBy: { kind: 'persistence' },
     world: ploy(writeOutlivesView),
@@ -122,7 +122,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '15',
-    name: 'a new primary takes the tail it inherits for committed',
+    name: 'a new primary treats inherited ops as committed',
     patches: [
       vsr('    r.replication.inherited = r.head;', '    r.replication.inherited = r.head;\n    r.commit = r.head;'),
     ],
@@ -133,7 +133,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '16',
-    name: 'a primary that restarts goes on in its view',
+    name: 'a restarted primary resumes its view',
     patches: [
       importing(
         ['setTimer', 'startRepair'],
@@ -154,7 +154,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '17a',
-    name: 'a new primary looks at the timestamps of its own log only, not at those it was told of',
+    name: 'a new primary ignores the timestamps reported in do_view_change',
     patches: [vsr('    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);\n', '')],
     caughtBy: { kind: 'timestamps' },
     world: ploy(slowClockLeads, busy),
@@ -162,7 +162,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '17b',
-    name: 'a timestamp is what the clock says, not more than the one before',
+    name: 'timestamps follow the clock even when it goes back',
     patches: [vsr('Math.max(clockUs, extrapolatedUs(r), r.clock.timestamp + 1)', 'clockUs')],
     caughtBy: { kind: 'timestamps' },
     world: faults('skew', 'crash', 'isolate'),
@@ -171,7 +171,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '18',
-    name: 'repair takes any prepare for the op it wants, during view changes too',
+    name: 'repair ignores prepare ids and also runs on backups during view changes',
     patches: [
       vsr('header.op > r.head || idAt(r, header.op) !== header.id)', 'header.op > r.head)'),
       vsr("(r.status === 'view-change' && r.viewChange.phase === 'fetching')", "r.status === 'view-change'"),
@@ -182,7 +182,7 @@ export const viewChange: readonly Canary[] = [
   {
     ...plain,
     id: '19',
-    name: 'a prepare that is known is thrown away, so that a lost prepare_ok is not sent again',
+    name: 'a duplicate prepare is dropped, so a lost prepare_ok is never resent',
     patches: [
       vsr(
         '    if (header.op <= r.head)\n        onKnownPrepare(r, m);',

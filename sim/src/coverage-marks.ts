@@ -5,12 +5,12 @@ export type CoverageMark = ReplicaMark | LogMark;
 
 /** Branches that few runs come to, or none, and why. Each has a test of its own, in the package where it is. */
 const beyondRuns: Partial<Record<CoverageMark, string>> = {
-  'no-majority': 'two wrong states among three: the faults leave a quorum right',
-  'diverged-again': 'the same wrong state made anew: a bug of the build, not a fault of its surroundings',
-  'applied-twice-skipped': 'a request twice in the log: no primary puts it there',
-  'mending-below-memory': 'more ops than memory keeps: most runs have too few',
-  'prepare-there-already': 'a prepare written again that is there: the replica hardly ever asks for it',
-  'headers-of-one-op-kept-apart': 'two views that replace one op within one write: views change more slowly',
+  'no-majority': 'needs two wrong states among three, but faults leave a quorum correct',
+  'diverged-again': 'needs a rebuild that diverges identically, which takes a bug rather than a fault',
+  'applied-twice-skipped': 'needs a duplicate request in the log, which no primary prepares',
+  'mending-below-memory': 'needs more ops than memory retains, which most runs do not reach',
+  'prepare-there-already': 'needs a rewrite of a stored prepare, which replicas rarely request',
+  'headers-of-one-op-kept-apart': 'needs two views to replace one op during one write, but views change more slowly',
 };
 
 /** Every branch of the protocol and the log that a campaign must have taken. What is missing was not tested. */

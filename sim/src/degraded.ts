@@ -219,12 +219,12 @@ export function degradedFailure({
   const performance = (message: string): Failure => ({ kind: 'performance', message, atUs: 0 });
   if (healthy.acknowledged < acknowledgedMin || degraded.acknowledged < healthy.acknowledged / degradedRatioMax) {
     return performance(
-      `${degraded.acknowledged} calls were answered without a backup, ${healthy.acknowledged} with all`,
+      `${degraded.acknowledged} calls were answered with one backup down, ${healthy.acknowledged} with all replicas up`,
     );
   }
   for (const [name, value] of Object.entries(ratio)) {
     if (value === null || value <= degradedRatioMax) continue;
-    return performance(`without a backup ${name} per call is ${value.toFixed(3)} times what it has to be`);
+    return performance(`with one backup down, ${name} per call is ${value.toFixed(3)} times the expected cost`);
   }
   return null;
 }

@@ -6,17 +6,17 @@ import { type RunResult, type RunStats, runSeed } from './run.ts';
 import { type CampaignSummary, Tally } from './statistics.ts';
 import { digestText } from './trace.ts';
 
-/** What a campaign keeps of one run. */
+/** The summary of one run in a campaign. */
 export interface RunReport {
   readonly seed: number;
   readonly failure: { readonly kind: string; readonly message: string } | null;
   readonly traceHash: string;
-  /** Null when the run never came to an end. */
+  /** Null if the run did not finish. */
   readonly stats: RunStats | null;
   readonly wallSeconds: number;
 }
 
-/** A run that ended neither well nor badly: whoever executed it is gone. */
+/** The report for a run whose worker exited without a result. */
 export const lostRun = (seed: number, message: string, wallSeconds: number): RunReport => ({
   seed,
   failure: { kind: 'fatal', message },
@@ -25,13 +25,22 @@ export const lostRun = (seed: number, message: string, wallSeconds: number): Run
   wallSeconds,
 });
 
-/** What all runs of a campaign have in common; the rest is drawn from each seed. */
+/** Options shared by all runs of a campaign. Each seed chooses the rest. */
 export interface CampaignOptions {
-  /** Left out: drawn from each seed. */
+  /**
+   * The number of replicas.
+   * @default chosen by each seed
+   */
   readonly nodes?: number;
-  /** Left out: drawn from each seed. */
+  /**
+   * The kinds of fault to inject.
+   * @default chosen by each seed
+   */
   readonly faults?: readonly FaultKind[];
-  /** Clients that follow all changes; left out: none. */
+  /**
+   * The number of clients that watch all changes.
+   * @default chosen by each seed
+   */
   readonly watchers?: number;
 }
 
@@ -49,14 +58,14 @@ export interface SimulationReport {
   readonly failures: readonly { readonly seed: number; readonly kind: string; readonly message: string }[];
   readonly simulatedSeconds: number;
   readonly wallSeconds: number;
-  /** Over the trace hashes of all runs in seed order: 16 hex digits. The same however many ran at once. */
+  /** A digest of all trace hashes in seed order, as 16 hex digits. It does not depend on `jobs`. */
   readonly traceHash: string;
-  /** Runs at once. */
+  /** The number of concurrent runs. */
   readonly jobs: number;
   readonly seedsPerSecond: number;
   readonly simulatedSecondsPerSecond: number;
   readonly summary: CampaignSummary;
-  /** Branches of protocol and log that no run took, of so many that some should have: the campaign has failed. */
+  /** Coverage marks that no run reached although the campaign was large enough. Any entry fails the campaign. */
   readonly untested: readonly CoverageMark[];
 }
 
@@ -70,20 +79,23 @@ export interface SimulationProgress {
 }
 
 export interface SimulationOptions extends CampaignOptions {
-  /** Of the first run; the next run has the next one. */
+  /** The first run's seed. Later runs use consecutive seeds. */
   readonly seed: number;
-  /** Left out with `minutes`: as many as there is time for. */
+  /** The number of runs. If it is omitted and `minutes` is set, runs continue until that time is used. */
   readonly runs?: number;
   readonly minutes?: number;
   /** 128 bits of SHA-256; the platform's is faster than the built-in one and gives the same run. */
   readonly hasher?: Hasher;
-  /** Left out: one run after the other in this very thread. */
+  /**
+   * Executes the runs.
+   * @default sequential execution on the calling thread
+   */
   readonly runner?: Runner;
   readonly onProgress?: (progress: SimulationProgress) => void;
   readonly signal?: { readonly aborted: boolean };
 }
 
-/** Every run whose seed this divides is executed twice, to see that nothing in it comes from anywhere but its seed. */
+/** Seeds divisible by this run twice, to check determinism. */
 export const repeatEvery = 50;
 
 const sameRun = (a: RunResult, b: RunResult): boolean =>
@@ -91,16 +103,13 @@ const sameRun = (a: RunResult, b: RunResult): boolean =>
   a.failure?.kind === b.failure?.kind &&
   JSON.stringify(a.stats) === JSON.stringify(b.stats);
 
-/**
- * Every run whose seed this divides is followed by the performance phase: what a call costs a cluster with one backup down, and a
- * healthy one.
- */
+/** Seeds divisible by this also compare the cost of a call in a healthy cluster and in one with a backup down. */
 export const compareEvery = 500;
 
-/** What a run is made of is drawn from its seed, and not given. */
+/** Whether the seed chooses both the cluster size and the faults. */
 const isDrawn = ({ nodes, faults }: CampaignOptions): boolean => nodes === undefined && faults === undefined;
 
-/** One run of a campaign. */
+/** Executes one run of a campaign. */
 export function executeRun(seed: number, options: CampaignOptions, hasher?: Hasher): RunReport {
   const report = executeFaults(seed, options, hasher);
   if (report.failure !== null || seed % compareEvery !== 0 || !isDrawn(options)) return report;
@@ -121,7 +130,7 @@ function executeFaults(seed: number, options: CampaignOptions, hasher?: Hasher):
   if (seed % repeatEvery !== 0) return report;
   const again = runSeed(seed, runOptions, hasher);
   if (sameRun({ traceHash, stats, failure, ...rest }, again)) return report;
-  const message = `the first time trace ${traceHash} and ${failure?.kind ?? 'no failure'}, the second ${again.traceHash} and ${again.failure?.kind ?? 'no failure'}`;
+  const message = `the first run gave trace ${traceHash} and ${failure?.kind ?? 'no failure'}, the second ${again.traceHash} and ${again.failure?.kind ?? 'no failure'}`;
   return { ...report, failure: { kind: 'nondeterminism', message } };
 }
 
@@ -163,7 +172,7 @@ class TraceChain {
 /** The rarest branch is taken by one run in a thousand or so. */
 const untestedRunsMin = 20_000;
 
-/** Many seeds from the first one on, as many at once as the runner can. */
+/** Runs a campaign of consecutive seeds, as concurrently as the runner allows. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
   const { onProgress, signal, minutes, seed: first } = options;
   const runner = options.runner ?? localRunner(options, options.hasher);

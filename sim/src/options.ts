@@ -11,45 +11,60 @@ import type { RunObserver } from './report/observer.ts';
 export { type FaultKind, faultKinds } from './nemesis/kinds.ts';
 
 /**
- * Parts of a replica that a test may replace by a broken one, to see that a checker notices. The shipped code
- * knows nothing of it: these are the ports and arguments it has anyway.
+ * Components that a test can replace with broken ones, to verify that a checker notices. They are ordinary ports and
+ * arguments, so the production code needs no test hooks.
  */
 export interface Plants {
   readonly disk?: (disk: CrashableDisk, replica: number) => CrashableDisk;
   readonly stateMachine?: (machine: StateMachine<KernelState>, replica: number) => StateMachine<KernelState>;
   readonly codec?: (codec: Codec, replica: number) => Codec;
-  /** After every input: may change the replica's state. */
+  /** Called after every input. It may change the replica's state. */
   readonly turned?: (state: Replica<KernelState>, replica: number) => void;
 }
 
 export interface RunOptions {
-  /** Drawn from the seed when left out: 3 mostly, 5 or 1 sometimes. */
+  /**
+   * The number of replicas.
+   * @default chosen by the seed: usually 3, sometimes 5 or 1
+   */
   readonly nodes?: number;
-  /** Kinds of fault this run uses; drawn from the seed when left out. */
+  /**
+   * The kinds of fault to inject.
+   * @default chosen by the seed
+   */
   readonly faults?: readonly FaultKind[];
-  /** Virtual seconds of faults and load; drawn from the seed when left out. */
+  /**
+   * The duration of faults and load, in virtual seconds.
+   * @default chosen by the seed
+   */
   readonly seconds?: number;
-  /** Clients that follow all changes, beside those that call; drawn from the seed when left out. */
+  /**
+   * The number of additional clients that watch all changes.
+   * @default chosen by the seed
+   */
   readonly watchers?: number;
-  /** The newest protocol version that a machine speaks until it is upgraded. Left out: as the faults require. */
+  /**
+   * The newest protocol version that a machine supports until it is upgraded.
+   * @default as the faults require
+   */
   readonly startVersion?: number;
-  /** Pins what the seed would draw; a run's own plan pins all of it. */
+  /** Overrides choices that the seed would make. The plan of an earlier run fixes all of them. */
   readonly plan?: Partial<RunPlan>;
-  /** Faults to do instead of drawing any. */
+  /** Faults to inject instead of random ones. */
   readonly script?: readonly FaultAction[];
-  /** A schedule that reacts to what happens, beside the faults; a run whose ploy does not come to its end is hollow. */
+  /** A scripted scenario that runs alongside the faults. If it does not finish, the run fails as `hollow`. */
   readonly ploy?: Ploy;
-  /** Ends the run there, undecided: for a search that has no use for a longer one. */
+  /** Stops the run as `undecided` after this many events, for searches that only need short runs. */
   readonly eventsMax?: number;
   /**
-   * Judges what clients saw as soon as the faults are over, without the phases after it. Replicas are not judged then:
-   * they were given no time to agree.
+   * Checks the client history as soon as the faults end, and skips the later phases. Final replica states are not
+   * checked, because they have had no time to converge.
    */
   readonly endsWhenCalm?: boolean;
-  /** Keep one line an event. */
+  /** Records one trace line per event. */
   readonly recordTrace?: boolean;
   readonly plants?: Plants;
-  /** Watches, and changes nothing: the trace hash is the same with and without it. */
+  /** Observes the run without affecting its trace hash. */
   readonly observer?: RunObserver;
   readonly timing?: Partial<Timing>;
 }

@@ -23,7 +23,7 @@ import { simTenant, Workload } from './workloads/workload.ts';
 
 export interface RunStats {
   readonly nodes: number;
-  /** Calls of all clients; what became of them is counted below. */
+  /** The total number of client calls. */
   readonly calls: number;
   /** Commands that were acknowledged, rejections included. */
   readonly acknowledged: number;
@@ -32,19 +32,19 @@ export interface RunStats {
   readonly unknown: number;
   readonly notApplied: number;
   readonly commits: number;
-  /** Since the phase of faults began; a replica alone has none. */
+  /** View changes since the faults began. Always 0 for a single replica. */
   readonly viewChanges: number;
   /** Boots while another replica was in a view change, or after a crash in the middle of one. */
   readonly restartsDuringViewChange: number;
   readonly crashes: number;
-  /** How often each kind struck. */
+  /** How often each kind of fault was injected. */
   readonly faults: Readonly<Record<string, number>>;
   /** Names of the coverage marks that were hit (`coverageMarks` lists all there are). */
   readonly marks: readonly string[];
   readonly messages: number;
   readonly events: number;
   readonly simulatedSeconds: number;
-  /** The disks lost more than the protocol can do without, and what became of it. */
+  /** Whether disk damage exceeded what the protocol tolerates, and if so whether the cluster continued. */
   readonly exceeded: 'no' | 'went-on' | 'stopped';
 }
 
@@ -54,13 +54,13 @@ export interface RunResult {
   readonly failure: Failure | null;
   readonly traceHash: string;
   readonly stats: RunStats;
-  /** Of each replica that runs at the end. */
+  /** The state hash of each replica that is running at the end. */
   readonly stateHashes: readonly string[];
-  /** Everything that was drawn beforehand; as `options.plan` it pins it. */
+  /** The choices made before the run. Pass it as `options.plan` to repeat them. */
   readonly plan: RunPlan;
-  /** The faults as they were done; as `options.script`, with the same seed and plan, they give the same run again. */
+  /** The injected faults. Pass them as `options.script`, with the same seed and plan, to reproduce the run. */
   readonly script: readonly FaultAction[];
-  /** One line an event, when the run was asked to keep them. */
+  /** One line per event, if `recordTrace` was set. */
   readonly trace: readonly string[];
 }
 
@@ -135,7 +135,8 @@ class Run {
     });
     this.watchers = Array.from({ length: plan.watchers ?? 0 }, (_, i) => {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index: plan.clients.length + i };
-      const failed = (why: string): void => cluster.fail('watch', `watcher ${shared.index} was sent away: ${why}`);
+      const failed = (why: string): void =>
+        cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
       return new Watcher({ ...shared, told: (told) => cluster.tellWatched(told), failed });
     });
     this.workload = new Workload({
@@ -281,31 +282,31 @@ class Run {
       const lately = cluster.scheduler.nowUs - (patienceSeconds / 2) * 1_000_000;
       // Clients that ask for nothing are not answered either, and the cluster may be well.
       if (answered() || workload.history.isWaitedFor(lately)) {
-        return this.stuck('the faults stopped, and nothing is answered');
+        return this.stuck('no calls are answered after the faults stopped');
       }
       // A run that was shrunk has nothing to prove: it passes once the bug is gone.
       if (this.plan.acknowledgedMin > 0) {
-        return cluster.fail('hollow', 'the faults stopped, and the clients ask for too little');
+        return cluster.fail('hollow', 'the clients make too few calls after the faults stopped');
       }
     }
     const settledUs = cluster.scheduler.nowUs;
     this.within(settledSeconds, () => false);
     workload.running = false;
     const ended = (): boolean => this.clients.every((client) => client.inFlight === 0);
-    if (!this.within(patienceSeconds, ended)) return this.stuck(`${workload.open} calls never end`);
+    if (!this.within(patienceSeconds, ended)) return this.stuck(`${workload.open} calls never complete`);
     this.expectAnswers(settledUs);
     for (const client of this.clients) client.stop();
     this.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
     // Those who held something are gone; their time is over long before the patience is.
     const allExpired = (): boolean => this.well.every(({ state }) => state.timers.size === 0);
-    if (!this.within(patienceSeconds, allExpired)) return this.stuck('what was to expire is still there');
+    if (!this.within(patienceSeconds, allExpired)) return this.stuck('rows remain after their expiry time');
     if (!this.within(patienceSeconds, () => this.converged())) return this.stuck('the replicas do not converge');
     cluster.note('phase', 'converged');
     if (this.brokenNow.size === 0 || !this.plan.mendsBroken) return;
     this.brokenNow.clear();
     this.nemesis.mend();
     cluster.note('phase', 'mended');
-    if (!this.within(patienceSeconds, () => this.converged())) this.stuck('what was broken does not catch up');
+    if (!this.within(patienceSeconds, () => this.converged())) this.stuck('a restored replica does not catch up');
   }
 
   /** Calls that were given up long after everything was well again: somebody forgot them. */
@@ -321,7 +322,7 @@ class Run {
       if (end.returnedUs - invokedUs < plan.giveUpUs) continue;
       const seconds = ((end.returnedUs - invokedUs) / 1_000_000).toFixed(1);
       const what = `its ${type} ${marker} of row ${key} after ${seconds} seconds: ${end.type}`;
-      cluster.fail('liveness', `all was well again, and client ${client} gave up ${what}`);
+      cluster.fail('liveness', `after the cluster recovered, client ${client} gave up ${what}`);
     }
   }
 
@@ -407,7 +408,7 @@ class Run {
       // While its connection was dead everybody whom it knew left the cluster: it has to be given other endpoints.
       const stuck = late().find(({ tried }) => tried.size === 0 || there.some((endpoint) => tried.has(endpoint)));
       if (stuck !== undefined)
-        this.stuck(`a watcher has heard up to position ${stuck.through}, and there are ${position}`);
+        this.stuck(`a watcher has received changes up to position ${stuck.through} of ${position}`);
     }
     for (const watcher of this.watchers) watcher.stop();
   }
@@ -425,7 +426,7 @@ class Run {
     const sent = (cluster.network.counts.sent - before) / seconds;
     const bound = idleMessagesPerPairMax * nodes * (nodes - 1);
     if (sent > bound) cluster.fail('liveness', `an idle cluster sent ${sent} messages a second, more than ${bound}`);
-    if (!this.converged()) this.stuck('an idle cluster fell apart');
+    if (!this.converged()) this.stuck('an idle cluster is no longer converged');
     if (this.well.some((state) => state.commit !== commit)) this.stuck('an idle cluster commits');
     if (this.well.some((state) => state.view !== view)) this.stuck('an idle cluster changes its view');
   }
@@ -439,8 +440,8 @@ class Run {
     const seconds = cluster.scheduler.nowUs / 1_000_000;
     if (seconds < plan.simulatedSecondsMin) hollow(`it ran for ${seconds} virtual seconds only`);
     const silent = plan.faults.filter((kind) => !nemesis.fired.has(kind));
-    if (!this.ployEnded) hollow(`the ploy got no further than its wait number ${this.play?.acts ?? 0}`);
-    if (silent.length > 0) hollow(`drawn, but never struck: ${silent.join(', ')}`);
+    if (!this.ployEnded) hollow(`the scripted scenario stalled at wait ${this.play?.acts ?? 0}`);
+    if (silent.length > 0) hollow(`faults selected but never injected: ${silent.join(', ')}`);
   }
 
   private describe(): string {
@@ -491,10 +492,10 @@ class Run {
 const describeState = (state: Replica<KernelState>): string =>
   `${state.status} view ${state.view} log view ${state.logView} head ${state.head} commit ${state.commit} applied ${state.applied} state ${state.machine.stateHash(state.state).slice(0, 8)}`;
 
-/** Something that runs seeds: `runSeed`, or it with a part replaced by a broken one. */
+/** Runs one seed: `runSeed`, or a variant with a broken component. */
 export type Execute = (seed: number, options: RunOptions) => RunResult;
 
-/** One run of one seed, from an empty cluster to its verdict. The same seed and options give the same trace hash. */
+/** Runs one seed from an empty cluster to a verdict. The same seed and options produce the same trace hash. */
 export function runSeed(seed: number, options: RunOptions = {}, hasher?: Hasher): RunResult {
   const run = new Run(seed, options, hasher);
   try {

@@ -25,7 +25,7 @@ const hello = (scene: Scene, replica: number, connection: number, number: number
 const replies: Record<string, Rejected> = {
   'an outcome to another client (pitfall 7)': {
     kinds: ['replies'],
-    says: /to client 0+2, for whom it was executed nowhere/,
+    says: /to client 0+2, but no replica executed it for that client/,
     make: after((scene) => {
       hello(scene, 0, 2, 2);
       scene.replyOutcome(0, 2, request(1, []));
@@ -33,7 +33,7 @@ const replies: Record<string, Rejected> = {
   },
   'the outcome of another request (pitfall 58)': {
     kinds: ['replies'],
-    says: /it is another one/,
+    says: /it differs from the executed outcome/,
     make: after((scene) => {
       write(scene, 'a');
       const session = scene.node(0).replica.clientTable.sessions.get(client(1));
@@ -45,7 +45,7 @@ const replies: Record<string, Rejected> = {
   },
   'an outcome of what was executed nowhere': {
     kinds: ['replies'],
-    says: /for whom it was executed nowhere/,
+    says: /but no replica executed it for that client/,
     make: after((scene) => {
       const made = request(2, [upsert('a')]);
       const body = encodeOutcomes([{ ok: true, position: 3, op: 3, timestamp: 3000, isReplay: false }]);
@@ -83,12 +83,12 @@ const replies: Record<string, Rejected> = {
   },
   'a live session called evicted (pitfalls 36, 57)': {
     kinds: ['replies'],
-    says: /calls session 1 evicted, and it is not/,
+    says: /wrongly reports session 1 as evicted/,
     make: after((scene) => scene.reply(0, 1, { type: 'evicted', session: request(1, []).session })),
   },
   'a mismatch that the client has not earned': {
     kinds: ['replies'],
-    says: /says request 2 of session 1 was another one before/,
+    says: /checksum mismatch for request 2 of session 1/,
     make: after((scene) => {
       const { session, number, floor, checksum, body } = request(2, [upsert('a')]);
       for (let i = 0; i < 2; i++)
@@ -119,7 +119,7 @@ const confirmed = (scene: Scene, round: number): void => {
 const reads: Record<string, Rejected> = {
   'an answer without a round (pitfall 41)': {
     kinds: ['read-confirmation'],
-    says: /answers query 1, and 1 of 2 confirmed round 1 of view 0/,
+    says: /answers query 1, but only 1 of 2 confirmed round 1 of view 0/,
     make: after((scene) => {
       scene.query(0, 1, 1);
       scene.answer(0, 1, 1, 2);
@@ -194,12 +194,12 @@ const calledAndDone = (scene: Scene, marker = 'a', more = {}): void => {
 const calls: Record<string, Rejected> = {
   'acknowledged, and executed nowhere': {
     kinds: ['nothing-lost'],
-    says: /client 0 was told that a has position 3, which was executed nowhere/,
+    says: /client 0 received a reply that a has position 3, which no replica executed/,
     make: after((scene) => void scene.call({ marker: 'a' }, ok(3, 3))),
   },
   'acknowledged, and something else is there': {
     kinds: ['nothing-lost'],
-    says: /there is b/,
+    says: /that position holds b/,
     make: after((scene) => {
       write(scene, 'b');
       scene.call({ marker: 'a' }, ok(3, 3));
@@ -244,7 +244,7 @@ const calls: Record<string, Rejected> = {
   },
   'not applied, and it was (pitfall 67)': {
     kinds: ['honest-outcomes'],
-    says: /client 0 was told a was not applied, and it was executed at positions 3/,
+    says: /client 0 received not-applied for a, but it was executed at positions 3/,
     make: after((scene) => {
       const call = scene.invoke({ marker: 'a' });
       write(scene, 'a');

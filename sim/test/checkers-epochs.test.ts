@@ -56,7 +56,7 @@ const scenes: Record<string, Rejected> = {
   },
   'something prepared behind the last op of an epoch': {
     kinds: ['epochs'],
-    says: /op 4 view 0 .* is prepared behind the last op of its epoch/,
+    says: /op 4 view 0 .* is prepared after the last op of its epoch/,
     make: after((scene) => {
       endOfEpoch(scene);
       scene.sendPrepare(0, scene.prepare([request(2, [upsert('a')])]));
@@ -64,7 +64,7 @@ const scenes: Record<string, Rejected> = {
   },
   'a primary that serves before a quorum of its group has come': {
     kinds: ['epochs'],
-    says: /replica 0 sends heartbeat of view 10000000001, and 1 of its voters have come to it/,
+    says: /replica 0 sends heartbeat of view 10000000001, but only 1 of its voters have entered it/,
     make: after((scene) => {
       const last = endOfEpoch(scene);
       enter(scene, last, [2]);
@@ -74,7 +74,7 @@ const scenes: Record<string, Rejected> = {
   },
   'the ack of a standby': {
     kinds: ['epochs'],
-    says: /replica 2 sends prepare-ok of view 10000000001, and has no vote in it/,
+    says: /replica 2 sends prepare-ok of view 10000000001, but is not a voter in it/,
     make: after((scene) => {
       const last = endOfEpoch(scene);
       enter(scene, last, [0, 1]);
@@ -87,7 +87,7 @@ const scenes: Record<string, Rejected> = {
   },
   'an ack in an epoch of whose beginning a part is missing': {
     kinds: ['epochs'],
-    says: /replica 1 acknowledges ops of view 10000000001; of op 3, before it, it has: not written/,
+    says: /replica 1 acknowledges ops of view 10000000001 without op 3 from before the epoch; found: not written/,
     make: after((scene) => {
       const last = scene.prepare([reconfigure]);
       scene.sendPrepare(0, last);

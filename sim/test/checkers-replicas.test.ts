@@ -118,12 +118,12 @@ const persistence: Record<string, Rejected> = {
   },
   'an ack of a prepare that nobody has seen': {
     kinds: ['persistence'],
-    says: /which nobody has seen/,
+    says: /which is not a known prepare/,
     make: after((scene) => scene.ack(1, scene.prepare([request(2, [upsert('a')])]))),
   },
   'a client told of a view that is not on disk (pitfall 32)': {
     kinds: ['persistence'],
-    says: /tells a client of view 1 with view 0, log view 0 on disk/,
+    says: /directs a client to view 1 with view 0, log view 0 on disk/,
     make: after((scene) => {
       const { replica } = scene.node(1);
       scene.superblock(1, { view: 1, commit: 0 }, false);
@@ -134,7 +134,7 @@ const persistence: Record<string, Rejected> = {
   },
   'a client told of a view that was joined, and whose log is not there (pitfall 32)': {
     kinds: ['persistence'],
-    says: /tells a client of view 1 with view 1, log view 0 on disk/,
+    says: /directs a client to view 1 with view 1, log view 0 on disk/,
     make: after((scene) => {
       const { replica } = scene.node(1);
       scene.superblock(1, { view: 1, logView: 0, commit: 0 });
@@ -145,7 +145,7 @@ const persistence: Record<string, Rejected> = {
   },
   'a refusal that names a view that is not on disk': {
     kinds: ['persistence'],
-    says: /tells a client of view 1/,
+    says: /directs a client to view 1/,
     make: after((scene) => {
       const view = scene.doViewChange(1, { view: 1, marks: [] });
       if (!('view' in view)) throw new Error('it has a view');
@@ -161,7 +161,7 @@ const leaveView0 = (scene: Scene, prepare: Prepare): void =>
 const nacks: Record<string, Rejected> = {
   'a nack of what was acknowledged (pitfall 9)': {
     kinds: ['nacks'],
-    says: /replica 2 acknowledged op 3 .* in view 0 and disowns it for view 1/,
+    says: /replica 2 acknowledged op 3 .* in view 0 but nacks it for view 1/,
     make: after((scene) => {
       const prepare = third(scene);
       leaveView0(scene, prepare);
@@ -170,7 +170,7 @@ const nacks: Record<string, Rejected> = {
   },
   'a head below what was acknowledged (pitfalls 47, 52)': {
     kinds: ['nacks'],
-    says: /disowns it/,
+    says: /nacks it/,
     make: after((scene) => {
       third(scene);
       const second = scene.log.slice(1, 2);
@@ -267,7 +267,7 @@ const execution: Record<string, Rejected> = {
   },
   'another state at the same place': {
     kinds: ['state-hash', 'replay'],
-    says: /replica 1 comes to another state at 3/,
+    says: /replica 1 reaches a different state at 3/,
     make: after(
       (scene) => {
         third(scene);
@@ -278,7 +278,7 @@ const execution: Record<string, Rejected> = {
   },
   'another reply at the same place': {
     kinds: ['state-hash', 'sessions'],
-    says: /replica 1 gives another reply/,
+    says: /replica 1 produces a different reply/,
     make: after(
       (scene) => {
         third(scene);
@@ -338,7 +338,7 @@ const requests: Record<string, Rejected> = {
   },
   'a committed request that nobody executes (pitfall 6)': {
     kinds: ['exactly-once'],
-    says: /it is the turn of request 2/,
+    says: /expected request 2 .* next/,
     make: after((scene) => {
       const entry = scene.node(0).replica.clientTable.sessions.get(request(2, []).client);
       if (entry === undefined) throw new Error('the client has a session');
@@ -351,7 +351,7 @@ const requests: Record<string, Rejected> = {
   },
   'a whole op that nobody executes': {
     kinds: ['exactly-once', 'sessions', 'replay'],
-    says: /request 2 of session 1 is committed at op 3 and executed nowhere/,
+    says: /request 2 of session 1 is committed at op 3 but no replica executed it/,
     make: after((scene) => {
       const twice = request(2, [upsert('a')]);
       for (const { replica } of scene.nodes) {
@@ -371,7 +371,7 @@ const requests: Record<string, Rejected> = {
   },
   'a session of another client': {
     kinds: ['exactly-once'],
-    says: /but its session is not there/,
+    says: /but its session does not exist/,
     make: after((scene) => {
       const foreign = request(2, [upsert('a')], { client: 2 });
       const { replica } = scene.node(0);
@@ -428,40 +428,40 @@ const twoUnderOneId = (scene: Scene, second = 'a'): void => {
 const idempotency: Record<string, Rejected> = {
   'the same id and command executed twice': {
     kinds: ['idempotency'],
-    says: /idempotency id id at position 4, op 5, was executed at position 3, and is again/,
+    says: /idempotency id id at position 4, op 5, is executed again after position 3/,
     make: after((scene) => twoUnderOneId(scene), { twist: outcomes(({ position, op }) => [done(position, op)]) }),
   },
   'a replay with another outcome than the first': {
     kinds: ['idempotency'],
-    says: /and is again/,
+    says: /is executed again/,
     make: after((scene) => twoUnderOneId(scene), {
       twist: outcomes(({ position, op }) => [position === 3 ? done(3, 3) : done(3, op, true)]),
     }),
   },
   'another command under a known id that is not refused': {
     kinds: ['idempotency'],
-    says: /is another command than the first, and is not refused/,
+    says: /is reused for a different command, but is not rejected/,
     make: after((scene) => twoUnderOneId(scene, 'b'), {
       twist: outcomes(({ position, op }) => [done(position, op)]),
     }),
   },
   'DuplicateIdempotencyId for a new id': {
     kinds: ['idempotency'],
-    says: /is new, and refused/,
+    says: /is new, but is rejected/,
     make: after((scene) => void replicate(scene, [request(2, [upsert('a', 'id')])], [0]), {
       twist: outcomes(({ position }) => [refused(position, 'DuplicateIdempotencyId')]),
     }),
   },
   'a replay of nothing': {
     kinds: ['idempotency'],
-    says: /is new, and gets the outcome of another place/,
+    says: /is new, but gets the outcome of another command/,
     make: after((scene) => void replicate(scene, [request(2, [upsert('a', 'id')])], [0]), {
       twist: outcomes(() => [done(2, 2, true)]),
     }),
   },
   'an outcome that tells of another place': {
     kinds: ['idempotency'],
-    says: /the outcome of position 3, op 3, tells of another place/,
+    says: /the outcome at position 3, op 3, reports a different place/,
     make: after((scene) => void third(scene), { twist: outcomes(({ op }) => [done(9, op)]) }),
   },
 };
@@ -469,7 +469,7 @@ const idempotency: Record<string, Rejected> = {
 const effects: Record<string, Rejected> = {
   'effects that are never handed on': {
     kinds: ['effects'],
-    says: /replica 1 has executed op 3 and never handed its effects on/,
+    says: /replica 1 executed op 3 but never emitted its effects/,
     make: after((scene) => {
       const prepare = replicate(scene, [request(2, [upsert('a')])], [0, 2]);
       scene.execute(1, prepare, false);
@@ -478,7 +478,7 @@ const effects: Record<string, Rejected> = {
   },
   'effects handed on twice (pitfall 40)': {
     kinds: ['effects'],
-    says: /hands on op 3 after op 3/,
+    says: /emits the effects of op 3 after op 3/,
     make: after((scene) => {
       third(scene);
       for (const effect of scene.node(1).replica.out) {
@@ -488,7 +488,7 @@ const effects: Record<string, Rejected> = {
   },
   'some of the effects of an op': {
     kinds: ['effects'],
-    says: /hands on 1 effects of op 3, not 2 of op 3/,
+    says: /emits 1 effects of op 3, not 2 of op 3/,
     make: after((scene) => {
       const prepare = replicate(scene, [request(2, [upsert('a'), upsert('b')])], []);
       scene.execute(0, prepare, false);
@@ -501,7 +501,7 @@ const effects: Record<string, Rejected> = {
   },
   'a backup that calls itself primary': {
     kinds: ['effects'],
-    says: /replica 1 hands on op 3 as primary with view 0 on disk/,
+    says: /replica 1 emits the effects of op 3 as primary with view 0 on disk/,
     make: after((scene) => {
       const prepare = replicate(scene, [request(2, [upsert('a')])], [0]);
       scene.execute(1, prepare, false);
@@ -512,7 +512,7 @@ const effects: Record<string, Rejected> = {
   },
   'a new op called replayed': {
     kinds: ['effects'],
-    says: /replica 1 calls op 3 replayed; op 0 was the last before its boot/,
+    says: /replica 1 marks op 3 as replayed; op 0 was the last before its boot/,
     make: after((scene) => {
       scene.node(1).replica.execution.replayUntil = 3;
       third(scene);
@@ -520,7 +520,7 @@ const effects: Record<string, Rejected> = {
   },
   'an op called new that the superblock knew committed': {
     kinds: ['effects'],
-    says: /replica 1 calls op 3 new; its superblock knew it committed/,
+    says: /replica 1 marks op 3 as new, but its superblock recorded it as committed/,
     make: after((scene) => {
       third(scene);
       scene.superblock(1, { commit: 3 });
@@ -530,7 +530,7 @@ const effects: Record<string, Rejected> = {
   },
   'a primary that hands an op on as a backup and answers it': {
     kinds: ['effects'],
-    says: /answers op 3 in the moment in which it handed it on as a backup/,
+    says: /replies for op 3 while emitting its effects as a backup/,
     make: after((scene) => {
       scene.superblock(0, {});
       scene.node(0).replica.view = 1;
@@ -554,7 +554,7 @@ const replays: Record<string, Rejected> = {
   },
   'a state that the log does not give': {
     kinds: ['replay'],
-    says: /replica 0 ends at op 3 in another state than a replay of the log/,
+    says: /replica 0 ends at op 3 in a state that differs from a replay of the log/,
     make: after((scene) => {
       third(scene);
       for (const { replica } of scene.nodes) replica.state = { ...replica.state, usedBytes: 1, budgetBytes: 1 };

@@ -239,7 +239,7 @@ const prepares: Record<string, Rejected> = {
   },
   'a prepare made by a backup': {
     kinds: ['one-prepare-per-view'],
-    says: /replica 1, not the primary of it/,
+    says: /replica 1 sends .* but is not the primary/,
     make: after((scene) => scene.sendPrepare(1, scene.prepare([request(2, [upsert('a')])]))),
   },
   'an id that is no checksum (pitfall 10)': {
@@ -264,7 +264,7 @@ const prepares: Record<string, Rejected> = {
   },
   'a header that is not the first bytes': {
     kinds: ['identity', 'timestamps'],
-    says: /is not its first bytes/,
+    says: /does not match its encoding/,
     make: after((scene) => {
       const { header, bytes } = scene.prepare([request(2, [upsert('a')])]);
       scene.sendPrepare(0, { header: { ...header, timestamp: scene.node(0).replica.root.timestamp }, bytes });
@@ -272,7 +272,7 @@ const prepares: Record<string, Rejected> = {
   },
   'a prepare that is encoded again on its way': {
     kinds: ['identity'],
-    says: /has other bytes from replica 1 than before/,
+    says: /from replica 1 has different bytes than before/,
     make: after((scene) => {
       const prepare = third(scene);
       const bytes = prepare.bytes.slice();
@@ -289,7 +289,7 @@ const prepares: Record<string, Rejected> = {
   },
   'a new primary below a timestamp it was told of': {
     kinds: ['timestamps'],
-    says: /its primary had been told of 9000/,
+    says: /its primary had received timestamp 9000/,
     make: after((scene) => {
       const kept = third(scene);
       const suffix = suffixOf([kept]);

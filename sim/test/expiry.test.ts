@@ -23,7 +23,10 @@ test('clients fight over leases, and every one of them is over in the end', () =
 test('a cluster that forgets its timers is noticed', () => {
   const forgets: RunOptions = { ...calm, plants: { stateMachine: (machine) => ({ ...machine, due: () => null }) } };
   const { failure } = runSeed(1, forgets, platformHasher);
-  expect(failure).toMatchObject({ kind: 'liveness', message: expect.stringContaining('what was to expire') });
+  expect(failure).toMatchObject({
+    kind: 'liveness',
+    message: expect.stringContaining('rows remain after their expiry'),
+  });
 });
 
 const lease = (type: string, ttlMs?: number) => ({
@@ -56,13 +59,13 @@ const fired = { atMs: 100, command: timer, effects: [expire] };
 test.each([
   ['nothing', [taken, fired, taken, { atMs: 5, command: lease('Delete') }], /^$/],
   ['one that expires early', [taken, { ...fired, atMs: 99 }], /1000 microseconds early/],
-  ['one that expires twice', [taken, fired, fired], /expires at op 3, and nobody holds it/],
-  ['one that a timer leaves', [taken, { ...fired, effects: [] }, fired], /left at op 2/],
+  ['one that expires twice', [taken, fired, fired], /expires at op 3 although it has no holder/],
+  ['one that a timer leaves', [taken, { ...fired, effects: [] }, fired], /remains at op 2/],
   ['one that expires without a timer', [taken, { ...taken, command: {}, effects: [expire] }, fired], /without a timer/],
   ['one with two holders', [taken, taken, fired], /is taken while the holder with token 1 has it/],
-  ['one that is refused though it is free', [{ ...taken, ok: false }], /is refused, and nobody holds it/],
-  ['one that is renewed after its end', [taken, fired, { ...taken, command: lease('Update', 5) }], /nobody holds it/],
-  ['one that is never over', [taken], /is still there/],
+  ['one that is refused though it is free', [{ ...taken, ok: false }], /is refused although it has no holder/],
+  ['one that is renewed after its end', [taken, fired, { ...taken, command: lease('Update', 5) }], /has no holder/],
+  ['one that is never over', [taken], /still exists/],
 ])('of leases the checker finds %s', (_, log, says) => {
   expect(judge(...log)).toMatch(says);
 });

@@ -37,7 +37,7 @@ test('a projection that has missed a write is noticed', () => {
   expect(judge(initialState())).toEqual([]);
   const said = judge({ ...state, projections: stateWith(['a']).projections });
   expect(said).toHaveLength(2);
-  expect(said[0]).toMatch(/replica 2 shows .*"n":1.* in together; it is .*"n":2/);
+  expect(said[0]).toMatch(/replica 2 shows .*"n":1.* in together; expected .*"n":2/);
 });
 
 test('projections outlive crashes and checkpoints', () => {

@@ -62,7 +62,7 @@ test('a cluster that is asked for little is not taken for one that does not answ
     const workload = { ...plan.workload, thinkUs: 10_000_000 };
     return runSeed(1, { plan: { ...quiet, workload }, script: [{ kind: 'calm', atUs: 0 }] }, platformHasher).failure;
   };
-  expect(failureOf(200)).toMatchObject({ kind: 'hollow', message: expect.stringContaining('ask for too little') });
+  expect(failureOf(200)).toMatchObject({ kind: 'hollow', message: expect.stringContaining('too few calls') });
   // A run that was shrunk has nothing to prove.
   expect(failureOf(0)).toBeNull();
 });

@@ -49,11 +49,11 @@ export function calls(ledger: Ledger, places: Places, fail: Fail): Checker {
     const answer = answerOf(call);
     if (answer === null || call.type === 'get') return;
     const { position } = answer;
-    const what = (): string => `client ${call.client} was told that ${call.marker} has position ${position}`;
+    const what = (): string => `client ${call.client} received a reply that ${call.marker} has position ${position}`;
     const entry = ledger.at(position);
-    if (entry === undefined) return fail('nothing-lost', `${what()}, which was executed nowhere`);
+    if (entry === undefined) return fail('nothing-lost', `${what()}, which no replica executed`);
     const marker = markerOf(entry.commands[position - entry.position]);
-    if (marker !== call.marker) return fail('nothing-lost', `${what()}; there is ${marker}`);
+    if (marker !== call.marker) return fail('nothing-lost', `${what()}; that position holds ${marker}`);
     const outcome = entry.outcomes[position - entry.position];
     if (outcome === undefined) return fail('nothing-lost', `${what()}, which has no outcome`);
     const { op, timestamp } = entry.request;
@@ -85,7 +85,7 @@ export function calls(ledger: Ledger, places: Places, fail: Fail): Checker {
         if (executed.length <= possible) continue;
         const where = `executed at positions ${executed.join(', ')}`;
         if (executed.length > count) fail('exactly-once', `${marker} was called ${count} times and ${where}`);
-        else fail('honest-outcomes', `client ${call.client} was told ${marker} was not applied, and it was ${where}`);
+        else fail('honest-outcomes', `client ${call.client} received not-applied for ${marker}, but it was ${where}`);
       }
     },
   };

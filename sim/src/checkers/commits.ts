@@ -19,7 +19,7 @@ interface Acks {
   replicas: number;
 }
 
-// PROTOCOL.md, replication quorum by number of replicas; not taken from the code that is judged.
+// Replication quorums by voter count, from docs/internals/protocol.md. Independent of the code under test.
 const replicationQuorums: readonly number[] = [1, 2, 2, 2, 3, 3];
 
 export function replicationQuorumOf(nodes: number): number {

@@ -29,10 +29,13 @@ export function divergence(world: World, fail: Fail): Checker {
     sent: (replica, message) => {
       if (!speaksUp(message)) return;
       const says = `replica ${replica} sends ${message.type}`;
-      if (quarantined.has(replica)) fail('divergence', `${says}, and has said that it has diverged`);
+      if (quarantined.has(replica)) fail('divergence', `${says} while quarantined`);
       const { flips } = world;
       if (flips.isOverdue(replica, world.nowUs())) {
-        fail('divergence', `${says}; its state is wrong (${flips.partOf(replica)}), and it should know by now`);
+        fail(
+          'divergence',
+          `${says}; its state is wrong (${flips.partOf(replica)}), which it should have detected by now`,
+        );
       }
     },
     journaled: (replica, { message, fields }) => {
@@ -43,16 +46,19 @@ export function divergence(world: World, fail: Fail): Checker {
       // A boot goes on with what the one before had found out, perhaps when all is well again.
       if (wasSaidBefore || fields['cause'] === 'restart' || world.flips.explains(replica, Number(fields['op']))) return;
       if (fields['cause'] === 'checkpoint' && world.flips.leftInCheckpoint(replica, world.nowUs())) return;
-      fail('divergence', `replica ${replica} says that it has diverged, and it has not: ${message}`);
+      fail('divergence', `replica ${replica} reports divergence, but its state is correct: ${message}`);
     },
     muted: (replica, messages) => {
       const isAnswer = messages.some(
         (message) => message.type === 'reply' && (message.reply.type === 'outcome' || message.reply.type === 'answer'),
       );
       if (!isAnswer) return;
-      if (quarantined.has(replica)) fail('divergence', `replica ${replica} answers, and has said that it has diverged`);
+      if (quarantined.has(replica)) fail('divergence', `replica ${replica} answers a client while quarantined`);
       if (world.flips.isOverdue(replica, world.nowUs())) {
-        fail('divergence', `replica ${replica} answers; its state is wrong, and it should know by now`);
+        fail(
+          'divergence',
+          `replica ${replica} answers a client; its state is wrong, which it should have detected by now`,
+        );
       }
     },
     told: (replica, _connection, messages) => {
@@ -60,7 +66,7 @@ export function divergence(world: World, fail: Fail): Checker {
         (message) => message.type === 'reply' && (message.reply.type === 'outcome' || message.reply.type === 'answer'),
       );
       if (isAnswer && quarantined.has(replica)) {
-        fail('divergence', `replica ${replica} answers, and has said that it has diverged`);
+        fail('divergence', `replica ${replica} answers a client while quarantined`);
       }
     },
   };

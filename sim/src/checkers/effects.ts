@@ -17,9 +17,9 @@ function isWhole({ lists }: Owed, effects: readonly unknown[]): boolean {
 }
 
 /**
- * KERNEL.md's table: what the state machine asks for is handed on once per boot, op by op, complete and in order, on
- * every replica; `primary` only on one that is, and on one that answers its client in the same moment; `replay` for
- * nothing that was not committed before the boot, and for all that its superblock says was (pitfall 40).
+ * Checks the effect rules of docs/internals/kernel.md. Every replica emits each op's effects once per boot, complete
+ * and in order. `primary` is set only on a primary, and always when the replica also replies to the client. `replay` is
+ * set only for ops committed before the boot, and for all that the superblock recorded as committed.
  */
 export function effects(world: World, groups: Groups, commits: Commits, fail: Fail): Checker {
   const owed: (Owed[] | undefined)[] = [];
@@ -31,12 +31,13 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
   const checkFlags = (replica: number, { op, primary, replay }: ApplyEffects): void => {
     const { view, logView } = world.superblock(replica);
     const is = view === logView && groups.primaryOf(view) === replica;
-    if (primary && !is) fail('effects', `replica ${replica} hands on op ${op} as primary with view ${view} on disk`);
+    if (primary && !is)
+      fail('effects', `replica ${replica} emits the effects of op ${op} as primary with view ${view} on disk`);
     const { onDisk, committed } = bootedAt[replica] ?? { onDisk: 0, committed: 0 };
     if (replay && op > committed)
-      fail('effects', `replica ${replica} calls op ${op} replayed; op ${committed} was the last before its boot`);
+      fail('effects', `replica ${replica} marks op ${op} as replayed; op ${committed} was the last before its boot`);
     if (!replay && op <= onDisk)
-      fail('effects', `replica ${replica} calls op ${op} new; its superblock knew it committed`);
+      fail('effects', `replica ${replica} marks op ${op} as new, but its superblock recorded it as committed`);
     if (!primary) asBackup[replica] = { op, atUs: world.nowUs() };
   };
 
@@ -44,12 +45,12 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
     const { op } = handed;
     const first = owed[replica]?.shift();
     if (op <= (lastOp[replica] ?? 0))
-      fail('effects', `replica ${replica} hands on op ${op} after op ${lastOp[replica]}`);
+      fail('effects', `replica ${replica} emits the effects of op ${op} after op ${lastOp[replica]}`);
     lastOp[replica] = op;
     if (first === undefined || first.op !== op || !isWhole(first, handed.effects)) {
       const count = first?.lists.reduce((sum, { length }) => sum + length, 0);
       const expected = first === undefined ? 'nothing' : `${count} of op ${first.op}`;
-      fail('effects', `replica ${replica} hands on ${handed.effects.length} effects of op ${op}, not ${expected}`);
+      fail('effects', `replica ${replica} emits ${handed.effects.length} effects of op ${op}, not ${expected}`);
     }
     checkFlags(replica, handed);
   };
@@ -81,17 +82,13 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
       if (backup === undefined || backup.atUs !== world.nowUs()) return;
       for (const message of messages) {
         if (message.type !== 'reply' || message.reply.type !== 'outcome' || message.reply.op !== backup.op) continue;
-        fail(
-          'effects',
-          `replica ${replica} answers op ${backup.op} in the moment in which it handed it on as a backup`,
-        );
+        fail('effects', `replica ${replica} replies for op ${backup.op} while emitting its effects as a backup`);
       }
     },
     ended: ({ replicas }) => {
       for (const { self } of replicas) {
         const left = owed[self]?.[0];
-        if (left !== undefined)
-          fail('effects', `replica ${self} has executed op ${left.op} and never handed its effects on`);
+        if (left !== undefined) fail('effects', `replica ${self} executed op ${left.op} but never emitted its effects`);
       }
     },
   };

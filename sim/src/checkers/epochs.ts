@@ -39,7 +39,7 @@ export function epochs(
 
   groups.onNew((replica, { group, boundary }: Membership) => {
     const what = `replica ${replica} is in ${describeGroup(group)}`;
-    if (boundary === null) return fail('epochs', `${what}, which no op has made`);
+    if (boundary === null) return fail('epochs', `${what}, which no op created`);
     commits.claim(boundary.op, () => `${what}, made by op ${boundary.op}`);
     const committed = commits.at(boundary.op);
     if (committed !== undefined && committed.id !== boundary.id) {
@@ -50,14 +50,14 @@ export function epochs(
     fail('epochs', `${what}, and op ${boundary.op} makes ${made === undefined ? 'none' : describeGroup(made)}`);
   });
   groups.onClash((replica, { view, membership }) => {
-    const group = membership === null ? 'that of the founders' : describeGroup(membership.group);
+    const group = membership === null ? 'of epoch 0' : describeGroup(membership.group);
     const known = describeGroup(groups.of(view));
     fail('epochs', `replica ${replica} is in view ${view} with the group ${group}; others have ${known}`);
   });
 
   const checkBehind = (last: PrepareHeader, group: Group, next: PrepareHeader): void => {
     if (epochOf(next.view) >= group.epoch) return;
-    fail('epochs', `${describeHeader(next)} is prepared behind the last op of its epoch, ${describeHeader(last)}`);
+    fail('epochs', `${describeHeader(next)} is prepared after the last op of its epoch, ${describeHeader(last)}`);
   };
   prepares.onNew((known) => {
     const { id, parent } = known.header;
@@ -77,7 +77,11 @@ export function epochs(
     const voters = groups.votersOf(view);
     const there = voters.filter((voter) => (views[voter] ?? 0) >= view).length;
     if (there >= quorumsOf(voters.length).viewChange) begun.add(view);
-    else fail('epochs', `replica ${replica} sends ${type} of view ${view}, and ${there} of its voters have come to it`);
+    else
+      fail(
+        'epochs',
+        `replica ${replica} sends ${type} of view ${view}, but only ${there} of its voters have entered it`,
+      );
   };
 
   /** Everything up to the beginning of the epoch lies on that disk. */
@@ -94,14 +98,14 @@ export function epochs(
       if (found === 'synced' || found === 'damaged') continue;
       return fail(
         'epochs',
-        `replica ${replica} acknowledges ops of view ${view}; of op ${op}, before it, it has: ${found}`,
+        `replica ${replica} acknowledges ops of view ${view} without op ${op} from before the epoch; found: ${found}`,
       );
     }
   };
 
   const checkVoter = (replica: number, view: number, type: string): void => {
     if (groups.votersOf(view).includes(replica)) return;
-    fail('epochs', `replica ${replica} sends ${type} of view ${view}, and has no vote in it`);
+    fail('epochs', `replica ${replica} sends ${type} of view ${view}, but is not a voter in it`);
   };
 
   return {

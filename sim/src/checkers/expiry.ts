@@ -38,13 +38,13 @@ export function expiry(ledger: Ledger, fail: Fail): Checker {
     const held = leases.get(id);
     const where = `lease ${id} at position ${position}`;
     if (entry.outcomes[index]?.ok !== true) {
-      if (type === 'Insert' && held === undefined) fail('expiry', `${where} is refused, and nobody holds it`);
+      if (type === 'Insert' && held === undefined) fail('expiry', `${where} is refused although it has no holder`);
       return;
     }
     if (type === 'Delete') return void leases.delete(id);
     const expiresAt = entry.request.timestamp + ttlMs * 1000;
     if (type === 'Update') {
-      if (held === undefined) return fail('expiry', `${where} is renewed, and nobody holds it`);
+      if (held === undefined) return fail('expiry', `${where} is renewed although it has no holder`);
       return void leases.set(id, { ...held, expiresAt });
     }
     if (held !== undefined) fail('expiry', `${where} is taken while the holder with token ${held.token} has it`);
@@ -57,14 +57,14 @@ export function expiry(ledger: Ledger, fail: Fail): Checker {
     const gone = new Set(effects.filter(isExpired).map(({ before }) => Number(before?.cells[0])));
     for (const id of gone) {
       const lease = leases.get(id);
-      if (lease === undefined) fail('expiry', `lease ${id} expires at op ${op}, and nobody holds it`);
+      if (lease === undefined) fail('expiry', `lease ${id} expires at op ${op} although it has no holder`);
       else if (lease.expiresAt > timestamp) {
         fail('expiry', `lease ${id} expires at op ${op}, ${lease.expiresAt - timestamp} microseconds early`);
       }
       leases.delete(id);
     }
     for (const [id, { expiresAt }] of leases) {
-      if (expiresAt <= timestamp) fail('expiry', `lease ${id} is left at op ${op}, though its time had come`);
+      if (expiresAt <= timestamp) fail('expiry', `lease ${id} remains at op ${op} although it is due to expire`);
     }
   };
 
@@ -79,7 +79,7 @@ export function expiry(ledger: Ledger, fail: Fail): Checker {
     name: 'expiry',
     ended: ({ replicas }) => {
       if (replicas.length === 0 || leases.size === 0) return;
-      fail('expiry', `lease ${[...leases.keys()].join(', ')} is still there, and everything is idle`);
+      fail('expiry', `lease ${[...leases.keys()].join(', ')} still exists although the cluster is idle`);
     },
   };
 }

@@ -53,7 +53,7 @@ export class Groups {
 
   get latest(): Group {
     const last = this.known.at(-1);
-    assert(last !== undefined, 'there is the group with which the cluster was founded');
+    assert(last !== undefined, 'the founding group is known');
     return last.group;
   }
 

@@ -65,11 +65,11 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
   const onSecond = (what: () => string, first: Remembered, command: string, outcome: Outcome): void => {
     const isDuplicate = !outcome.ok && outcome.error.code === 'DuplicateIdempotencyId';
     if (first.command !== command) {
-      if (!isDuplicate) fail('idempotency', `${what()} is another command than the first, and is not refused for it`);
+      if (!isDuplicate) fail('idempotency', `${what()} is reused for a different command, but is not rejected`);
       return;
     }
     const isReplay = sameOutcome(first.outcome, outcome) && (!outcome.ok || outcome.isReplay);
-    if (!isReplay) fail('idempotency', `${what()} was executed at position ${first.outcome.position}, and is again`);
+    if (!isReplay) fail('idempotency', `${what()} is executed again after position ${first.outcome.position}`);
   };
 
   const onCommand = (entry: LedgerEntry, command: unknown, outcome: Outcome, position: number): void => {
@@ -77,7 +77,8 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
     const id = isFields(command) ? command['idempotencyId'] : undefined;
     const own = isOwn(outcome, entry, position);
     if (!isFields(command) || typeof id !== 'string') {
-      if (!own) fail('idempotency', `the outcome of position ${position}, op ${op}, tells of another place`);
+      if (!own)
+        fail('idempotency', `the outcome at position ${position}, op ${op}, reports a different place in the log`);
       return;
     }
     const what = (): string => `idempotency id ${id} at position ${position}, op ${op},`;
@@ -87,9 +88,9 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
     if (first !== undefined && timestamp - first.timestamp <= idempotencyAgeMaxUs) {
       return onSecond(what, first, text, outcome);
     }
-    if (!own) fail('idempotency', `${what()} is new, and gets the outcome of another place`);
+    if (!own) fail('idempotency', `${what()} is new, but gets the outcome of another command`);
     if (!outcome.ok && outcome.error.code === 'DuplicateIdempotencyId')
-      fail('idempotency', `${what()} is new, and refused`);
+      fail('idempotency', `${what()} is new, but is rejected as reused`);
     const isKept = outcome.ok || (!outcome.error.retryable && outcome.error.code !== 'TenantNotFound');
     if (isKept) remember(window, id, { command: text, outcome, timestamp });
   };

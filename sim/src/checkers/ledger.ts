@@ -201,7 +201,7 @@ export class Ledger {
     }
     this.fail(
       'state-hash',
-      `replica ${replica} goes on from a checkpoint at ${state.position}, and nobody had that state`,
+      `replica ${replica} loads a checkpoint at ${state.position} with a state that no replica had`,
     );
   }
 
@@ -243,11 +243,12 @@ export class Ledger {
       return fail('agreement', `${who()}; there replica ${replica} executes ${describe(request)}`);
     }
     if (applied.state.position !== entry.positionAfter || !sameState(applied.state, entry)) {
-      return fail('state-hash', `${who()}; replica ${replica} comes to another state at ${applied.state.position}`);
+      return fail('state-hash', `${who()}; replica ${replica} reaches a different state at ${applied.state.position}`);
     }
-    if (!bytesEqual(applied.reply, entry.reply)) fail('state-hash', `${who()}; replica ${replica} gives another reply`);
+    if (!bytesEqual(applied.reply, entry.reply))
+      fail('state-hash', `${who()}; replica ${replica} produces a different reply`);
     if (applied.effects.length !== entry.effects.length) {
-      fail('effects', `${who()}; replica ${replica} has other effects`);
+      fail('effects', `${who()}; replica ${replica} produces different effects`);
     }
   }
 }

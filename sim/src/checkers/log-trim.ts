@@ -38,7 +38,7 @@ export function logTrim(world: World, groups: Groups, disks: Disks, commits: Com
       const own = world.superblock(replica).checkpoint;
       const what = `replica ${replica} removes ${file}, with ops up to ${op}`;
       if (own < op) return fail('log-trim', `${what}; its own checkpoint is at op ${own}`);
-      if (!hasQuorum(op)) fail('log-trim', `${what}; no quorum has a checkpoint of that`);
+      if (!hasQuorum(op)) fail('log-trim', `${what}; no quorum has a checkpoint that covers them`);
     },
   };
 }

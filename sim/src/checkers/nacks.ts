@@ -70,7 +70,7 @@ export function nackRules(fail: Fail): Checker {
           if (!nacks(message, op, id)) continue;
           fail(
             'nacks',
-            `replica ${replica} acknowledged op ${op} id ${id} in view ${known.view} and disowns it for view ${message.view}`,
+            `replica ${replica} acknowledged op ${op} id ${id} in view ${known.view} but nacks it for view ${message.view}`,
           );
         }
       }

@@ -75,7 +75,8 @@ export function persistence(world: World, disks: Disks, prepares: Prepares, fail
 
   const checkAck = (replica: number, { op, id }: PrepareOkMessage): void => {
     const bytes = prepares.get(id)?.bytes ?? null;
-    if (bytes === null) return fail('persistence', `replica ${replica} acks op ${op} id ${id}, which nobody has seen`);
+    if (bytes === null)
+      return fail('persistence', `replica ${replica} acks op ${op} id ${id}, which is not a known prepare`);
     const found = disks.lookUp(replica, op, bytes);
     if (found === 'synced' || found === 'damaged') return;
     fail('persistence', `replica ${replica} acks op ${op} id ${id}; on its disk it is: ${found}`);
@@ -127,7 +128,7 @@ export function persistence(world: World, disks: Disks, prepares: Prepares, fail
         if (told <= logView) continue;
         fail(
           'persistence',
-          `replica ${replica} tells a client of view ${told} with view ${view}, log view ${logView} on disk`,
+          `replica ${replica} directs a client to view ${told} with view ${view}, log view ${logView} on disk`,
         );
       }
     },

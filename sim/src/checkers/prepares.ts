@@ -116,7 +116,10 @@ export class Prepares {
     this.see(header, bytes, where);
     const isNew = message.type === 'prepare' && header.view === message.view;
     if (!isNew || this.groups.primaryOf(header.view) === replica) return;
-    this.fail('one-prepare-per-view', `replica ${replica}, not the primary of it, sends ${describeHeader(header)}`);
+    this.fail(
+      'one-prepare-per-view',
+      `replica ${replica} sends ${describeHeader(header)} but is not the primary of that view`,
+    );
   }
 
   /** A view has one prepare per op, made in it or inherited as it was (pitfall 66). */
@@ -149,7 +152,7 @@ export class Prepares {
       this.checkIdentity(header, bytes, where);
       known.bytes = bytes;
     } else if (!bytesEqual(known.bytes, bytes)) {
-      this.fail('identity', `${describeHeader(header)} has other bytes ${where} than before`);
+      this.fail('identity', `${describeHeader(header)} ${where} has different bytes than before`);
     }
   }
 
@@ -175,8 +178,8 @@ export class Prepares {
     if (is !== header.id) this.fail('identity', `${what()} has the checksum ${is}`);
     if (bytes === null) return;
     if (hasher(bytes.subarray(prepareHeaderBytes)) !== header.bodyChecksum) {
-      this.fail('identity', `the body of ${what()} is another one`);
+      this.fail('identity', `the body of ${what()} does not match its header`);
     }
-    if (!isHeaderOf(header, bytes)) this.fail('identity', `the header of ${what()} is not its first bytes`);
+    if (!isHeaderOf(header, bytes)) this.fail('identity', `the header of ${what()} does not match its encoding`);
   }
 }

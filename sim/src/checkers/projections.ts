@@ -6,7 +6,7 @@ import type { Checker, Fail, World } from './checker.ts';
 /** What the state answers, in words; null: there is no such table there, or not yet. */
 function answer(state: KernelState, input: QueryInput): string | null {
   const asked = validateQuery(input);
-  assert(asked.ok, 'the checker asks in the right way');
+  assert(asked.ok, 'the query of the checker is valid');
   const found = query(state, asked.value);
   if (!found.ok && found.error.code === 'TableNotFound') return null;
   return found.ok ? JSON.stringify(found.value.rows.map(toJson)) : found.error.message;
@@ -25,7 +25,7 @@ export function projections({ flips }: Pick<World, 'flips'>, tenantId: number, f
       if (shown === null || shown === is) continue;
       fail(
         'projections',
-        `at position ${state.position} replica ${replica} shows ${shown} in ${kept.table}; it is ${is}`,
+        `at position ${state.position} replica ${replica} shows ${shown} in ${kept.table}; expected ${is}`,
       );
     }
   };

@@ -59,7 +59,7 @@ export function readConfirmation(world: World, groups: Groups, asked: Asked, fai
     const { view, round } = first;
     fail(
       'read-confirmation',
-      `replica ${replica} answers query ${query}, and ${confirmations(replica, first)} of ${quorumOf(view)} confirmed round ${round} of view ${view}`,
+      `replica ${replica} answers query ${query}, but only ${confirmations(replica, first)} of ${quorumOf(view)} confirmed round ${round} of view ${view}`,
     );
   };
 

@@ -29,13 +29,13 @@ export function replacement(groups: Groups, prepares: Prepares, commits: Commits
   const onNewMachine = (replica: number, view: number, incarnation: number): void => {
     const what = `a new machine of replica ${replica} begins in view ${view} as incarnation ${incarnation}`;
     const [logViewBefore = 0, before = 0] = [logViews[replica], incarnations[replica]];
-    if (incarnation <= before) return fail('replacement', `${what}; the one before was ${before}`);
+    if (incarnation <= before) return fail('replacement', `${what}; the previous incarnation was ${before}`);
     const { voters, incarnations: named } = groups.of(view);
     if (named[replica] !== incarnation && !isFenced(replica, incarnation)) {
       return fail('replacement', `${what}, and no fence before it is committed`);
     }
     if (voters.includes(replica) && view <= logViewBefore) {
-      fail('replacement', `${what}; the one before has had the log of view ${logViewBefore}`);
+      fail('replacement', `${what}; the previous incarnation reached log view ${logViewBefore}`);
     }
   };
 

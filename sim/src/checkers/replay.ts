@@ -51,7 +51,7 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
       const known = onAnyDisk(op);
       if (known === null || known.bytes === null) return null;
       const done = player.apply({ header: known.header, bytes: known.bytes });
-      if (!done.ok) fail('replay', `the log on the disks cannot be played: ${done.error}`);
+      if (!done.ok) fail('replay', `the log on the disks cannot be replayed: ${done.error}`);
     }
     return state;
   };
@@ -60,7 +60,10 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
   const playAgain = (replica: Replica<KernelState>): void => {
     const state = stateAt(replica.applied);
     if (state === null || bytesEqual(bytesOf(state), bytesOf(replica.state))) return;
-    fail('replay', `replica ${replica.self} ends at op ${replica.applied} in another state than a replay of the log`);
+    fail(
+      'replay',
+      `replica ${replica.self} ends at op ${replica.applied} in a state that differs from a replay of the log`,
+    );
   };
 
   return {

@@ -33,11 +33,13 @@ export function replies(
   const onOutcome = (replica: number, client: string, reply: OutcomeReply): void => {
     const { session, number, op } = reply;
     const what = (): string =>
-      `replica ${replica} tells the outcome of request ${number} of session ${session}, op ${op}`;
+      `replica ${replica} sends the outcome of request ${number} of session ${session}, op ${op}`;
     const entry = requests.executionOf(client, session, number);
-    if (entry === undefined) return fail('replies', `${what()}, to client ${client}, for whom it was executed nowhere`);
+    if (entry === undefined)
+      return fail('replies', `${what()}, to client ${client}, but no replica executed it for that client`);
     const same = entry.request.op === op && entry.request.timestamp === reply.timestamp;
-    if (!same || !bytesEqual(entry.reply, reply.body)) fail('replies', `${what()}; it is another one`);
+    if (!same || !bytesEqual(entry.reply, reply.body))
+      fail('replies', `${what()}; it differs from the executed outcome`);
     if (!ledger.reached(replica, entry.index)) fail('replies', `${what()}, and has not executed it`);
     if (!hasBeenPrimary.has(replica)) fail('effects', `${what()}, and has not been primary since it booted`);
   };
@@ -57,13 +59,13 @@ export function replies(
       }
       case 'evicted':
         if (requests.sessionOf(client)?.session !== reply.session) return;
-        return fail('replies', `replica ${replica} calls session ${reply.session} evicted, and it is not`);
+        return fail('replies', `replica ${replica} wrongly reports session ${reply.session} as evicted`);
       case 'mismatch': {
         const { session, number } = reply;
         if (asked.isAmbiguous(client, session, number)) return;
         return fail(
           'replies',
-          `replica ${replica} says request ${number} of session ${session} was another one before`,
+          `replica ${replica} wrongly reports a checksum mismatch for request ${number} of session ${session}`,
         );
       }
       case 'answer':

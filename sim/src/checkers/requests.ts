@@ -61,7 +61,7 @@ class SessionModel {
   /** Table G, right column: the session in which the request runs now, or why it is to be passed over. */
   decide({ session, number, floor, client }: ClientRequest, op: number): LoggedSession | string {
     const entry = this.sessions.get(client);
-    if (entry === undefined || entry.session !== session) return 'its session is not there';
+    if (entry === undefined || entry.session !== session) return 'its session does not exist';
     if (floor > entry.floor) entry.floor = floor;
     entry.lastOp = op;
     const before = this.executionsOf(client, session)?.get(number);
@@ -147,7 +147,7 @@ export class Requests {
     const what = `replica ${entry.replica} executes at op ${op} a request of session ${entry.request.session}`;
     const which = batch.find((request) => isOf(request, entry));
     if (which === undefined) fail('agreement', `${what} that is not in the committed prepare`);
-    else if (expected !== null) fail('exactly-once', `${what}; it is the turn of ${nameOf(expected.request)}`);
+    else if (expected !== null) fail('exactly-once', `${what}; expected ${nameOf(expected.request)} next`);
     else fail('exactly-once', `${what}: ${nameOf(which)}, but ${String(this.sessions.decide(which, op))}`);
   }
 
@@ -185,7 +185,7 @@ export class Requests {
   private finishOp(): void {
     const left = this.nextToRun();
     if (left === null) return;
-    this.fail('exactly-once', `${nameOf(left.request)} is committed at op ${this.op} and executed nowhere`);
+    this.fail('exactly-once', `${nameOf(left.request)} is committed at op ${this.op} but no replica executed it`);
   }
 
   /** Ops that run nothing leave no trace in the ledger, and still make sessions and evict others. */
@@ -205,7 +205,7 @@ export class Requests {
       const bytes = id === undefined ? null : (this.prepares.get(id)?.bytes ?? null);
       const decoded = bytes === null ? null : decodeBatch(bytes.subarray(prepareHeaderBytes));
       this.batch = decoded?.ok === true ? decoded.value : [];
-      if (decoded?.ok !== true) this.fail('agreement', `op ${this.op} is executed, and nobody has seen its prepare`);
+      if (decoded?.ok !== true) this.fail('agreement', `op ${this.op} is executed, but its prepare was never observed`);
     }
   }
 }

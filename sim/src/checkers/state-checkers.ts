@@ -26,7 +26,7 @@ export function stateReports(flips: Flips, ledger: Ledger, fail: Fail): Checker 
     reported.set(op, hash);
     const is = ledger.lastOf(op)?.stateHash ?? hash;
     if (is !== hash)
-      fail('state-hash', `replica ${replica} reports the hash ${hash} at op ${op}; it executed to ${is}`);
+      fail('state-hash', `replica ${replica} reports the hash ${hash} at op ${op}; execution produced ${is}`);
   };
   return {
     name: 'state-hash',
@@ -47,7 +47,7 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
   const compare = (replica: Replica<KernelState>, session: LoggedSession): void => {
     const what = `replica ${replica.self} ends with session ${session.session}`;
     const entry = [...replica.clientTable.sessions].find(([client]) => client === session.client)?.[1];
-    if (entry?.session !== session.session) return fail('sessions', `${what} gone or another`);
+    if (entry?.session !== session.session) return fail('sessions', `${what} missing or replaced`);
     if (entry.floor !== session.floor || entry.lastOp !== session.lastOp || entry.executed !== session.last) {
       return fail(
         'sessions',
@@ -61,7 +61,7 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
       const outcome = entry.outcomes.get(number);
       const same = outcome?.op === request.op && outcome.timestamp === request.timestamp;
       if (!same || !bytesEqual(replica.machine.restoreReply?.(outcome.body) ?? outcome.body, reply))
-        fail('sessions', `${what} and another outcome of request ${number}`);
+        fail('sessions', `${what} and a different outcome for request ${number}`);
     }
   };
   return {

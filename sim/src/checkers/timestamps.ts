@@ -36,7 +36,7 @@ export function timestamps(groups: Groups, prepares: Prepares, commits: Commits,
     for (const after of prepares.after(id)) compare(known, after);
     const floor = floors.get(view);
     if (floor === undefined || timestamp > floor) return;
-    fail('timestamps', `${describeHeader(known.header)} at ${timestamp}; its primary had been told of ${floor}`);
+    fail('timestamps', `${describeHeader(known.header)} at ${timestamp}; its primary had received timestamp ${floor}`);
   });
   ledger.onEntry(({ request: { op, timestamp } }) => {
     const id = commits.at(op)?.id;

@@ -42,7 +42,7 @@ export function pipelineBound(fail: Fail): Checker {
       if (message.type !== 'prepare') return;
       const undecided = message.prepare.header.op - message.commit;
       if (undecided <= pipelineMax) return;
-      fail('pipeline-bound', `primary ${replica} has ${undecided} ops undecided, and ${pipelineMax} are allowed`);
+      fail('pipeline-bound', `primary ${replica} has ${undecided} uncommitted ops; the limit is ${pipelineMax}`);
     },
   };
 }

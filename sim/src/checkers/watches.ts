@@ -39,16 +39,16 @@ export function watches(ledger: Ledger, tenantId: number, fail: Fail): Checker {
     let next = 0;
     let before = 0;
     for (const { through, changes } of batches) {
-      if (through < before) return fail('watch', `${who} has seen position ${before}, and is told of ${through}`);
+      if (through < before) return fail('watch', `${who} has seen position ${before}, but then receives ${through}`);
       before = through;
       for (const change of changes) {
         const is = describe(change);
         const expected = due[next++]?.says ?? 'nothing';
-        if (is !== expected) return fail('watch', `${who} is told of ${is}; what comes next is ${expected}`);
+        if (is !== expected) return fail('watch', `${who} receives ${is}; expected ${expected}`);
       }
       const left = due[next];
       if (left !== undefined && left.position <= through) {
-        return fail('watch', `${who} is to have seen all up to position ${through}, but not ${left.says}`);
+        return fail('watch', `${who} is reported complete up to position ${through}, but missed ${left.says}`);
       }
     }
   };

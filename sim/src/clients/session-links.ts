@@ -40,7 +40,7 @@ export class SessionLinks {
 
   private dial(connection: number, endpoint: string): void {
     const node = Array.from({ length: replicasMax }, (_, i) => i).find((i) => endpointOf(i) === endpoint);
-    assert(node !== undefined, () => `the session dials an endpoint it was never told of: ${endpoint}`);
+    assert(node !== undefined, () => `the session connects to an unknown endpoint: ${endpoint}`);
     let link = -1;
     const current = (): boolean => this.connections.get(connection) === link;
     link = this.links.dial(this.client, node, {

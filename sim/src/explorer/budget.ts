@@ -46,7 +46,7 @@ export class BudgetTable {
     const known = this.budgets[number];
     if (known !== undefined) return known;
     const left = this.left[number];
-    assert(left !== undefined, 'a budget that is numbered is known');
+    assert(left !== undefined, 'the budget index exists');
     const { crashes, rot } = left;
     const budget: Budget = {
       same: number,

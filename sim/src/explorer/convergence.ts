@@ -62,7 +62,7 @@ export class Convergence {
   advance(states: number): void {
     for (let i = 0; i < states && !this.isDone && !this.isFull; i++) {
       const state = this.states[this.expanded];
-      assert(state !== undefined, 'a state that is met is kept');
+      assert(state !== undefined, 'every visited state is stored');
       this.space.successors(state, this.visit);
       this.expanded += 1;
     }
@@ -147,7 +147,7 @@ export class Convergence {
     const path: PathStep[] = last === null ? [] : [last];
     for (let at = number; this.parents.get(at) !== noParent; at = this.parents.get(at)) {
       const state = this.states[at];
-      assert(state !== undefined && state.length === stateWords, 'a state that is met is kept');
+      assert(state !== undefined && state.length === stateWords, 'every visited state is stored');
       path.push(this.space.pathStep(this.parentReplicas.get(at), this.parentEvents.get(at), state));
     }
     return { violation, schedule: spellOut(this.options, path.reverse()) };

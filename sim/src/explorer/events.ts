@@ -74,7 +74,7 @@ export class EventTable {
 
   at(number: number): LocalEvent {
     const event = this.events[number];
-    assert(event !== undefined, 'an event that is numbered is known');
+    assert(event !== undefined, 'the event index exists');
     return event;
   }
 

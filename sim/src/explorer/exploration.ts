@@ -158,7 +158,7 @@ export class Exploration {
       this.space.successors(state, (next) => {
         if (next.replica === replica && next.event === event) after = next.state.slice();
       });
-      assert(after !== null, 'a way that was gone can be gone again');
+      assert(after !== null, 'an explored path can be replayed');
       state = after;
       path.push(this.space.pathStep(replica, event, state));
     }

@@ -85,7 +85,7 @@ export class GhostTable {
 
   private at(number: number): Ghost {
     const ghost = this.ghosts[number];
-    assert(ghost !== undefined, 'a memory that is numbered is known');
+    assert(ghost !== undefined, 'the history index exists');
     return ghost;
   }
 

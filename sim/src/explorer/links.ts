@@ -107,7 +107,7 @@ export class LinkTable {
 
   private at(link: number): Link {
     const found = this.links[link];
-    assert(found !== undefined, 'a set that is numbered is known');
+    assert(found !== undefined, 'the set index exists');
     return found;
   }
 

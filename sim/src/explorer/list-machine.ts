@@ -20,7 +20,7 @@ function decode(pieces: readonly Uint8Array[]): Result<ListState, string> {
   const applied: string[] = [];
   for (const entry of digest.split(',').slice(0, -1)) {
     const [, body] = entry.split('=');
-    if (body === undefined) return err(`"${entry}" is no entry of a list`);
+    if (body === undefined) return err(`"${entry}" is not a list entry`);
     applied.push(body);
   }
   return ok({ applied, digest });

@@ -27,7 +27,7 @@ export class PrepareTable {
 
   id(number: number): Checksum {
     const id = this.ids[number];
-    assert(id !== undefined, 'a prepare that is numbered is known');
+    assert(id !== undefined, 'the prepare index exists');
     return id;
   }
 
@@ -69,13 +69,13 @@ export class LocalTable {
 
   at(number: number): Local {
     const local = this.locals[number];
-    assert(local !== undefined && local !== null, 'a local state that is numbered is known');
+    assert(local !== undefined && local !== null, 'the local state index exists');
     return local;
   }
 
   digestOf(number: number): Checksum {
     const digest = this.digestTexts[number];
-    assert(digest !== undefined && digest !== null, 'a local state that is numbered is known');
+    assert(digest !== undefined && digest !== null, 'the local state index exists');
     return digest;
   }
 

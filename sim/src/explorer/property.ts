@@ -1,15 +1,15 @@
 /** What has to hold in every state. */
 export const alwaysProperties = {
   agreement: 'no two replicas ever commit different prepares at one op',
-  'nothing-lost': 'what was committed in a view is in every log of a later view',
-  'one-prepare': 'a view has at most one prepare an op',
+  'nothing-lost': 'an op committed in a view is in every log of a later view',
+  'one-prepare': 'a view has at most one prepare per op',
   'never-back': 'view, log view, commit number and checkpoint on a disk never go back',
-  persistence: 'no message speaks for a view, or a log view, that is not in the superblock',
+  persistence: 'no message carries a view or log view that is not in the superblock',
   'acked-durable': 'no prepare_ok for a prepare that is not on the disk',
   'never-resumed': 'a primary that restarts does not resume its view',
-  'exactly-once': 'no request is executed twice, and a client is told only of what is committed',
-  'equal-state': 'equal ops, equal states',
-  converges: 'from every state the replicas can come to agree again',
+  'exactly-once': 'no request is executed twice, and clients receive only committed outcomes',
+  'equal-state': 'replicas at the same op have the same state',
+  converges: 'the replicas can converge from every state',
   assertion: 'no assertion of the replica fails',
 } as const;
 

@@ -135,7 +135,7 @@ export function spellOut(options: StateSpaceOptions, path: readonly PathStep[]):
   const schedule: { readonly event: ScheduledEvent; readonly aside: boolean }[] = [];
   for (const step of path) {
     for (let said = 0; ; said++) {
-      assert(said < sayingsMax, 'there is an end to what can be said');
+      assert(said < sayingsMax, 'the message exchange terminates');
       const event = player.play(step) === null ? player.leadingTo(step.replica, step.digest) : step;
       if (event !== null) {
         if (event !== step) player.play(event);

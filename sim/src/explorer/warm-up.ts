@@ -32,7 +32,7 @@ export function formView(world: World, hasher: Hasher): readonly Local[] {
   };
   const settle = (): void => {
     for (let count = 0; ; count++) {
-      assert(count < eventsMax, 'an undisturbed cluster comes to rest');
+      assert(count < eventsMax, 'a cluster without faults becomes idle');
       const next = nextEvent(locals, inFlight, runner.world);
       if (next === null) return;
       happen(next.replica, next.event);
@@ -52,7 +52,7 @@ export function formView(world: World, hasher: Hasher): readonly Local[] {
   const adopted = locals.map((local) => new EventRunner(world, hasher, ignore).adopt(local));
   for (const { replica } of adopted) {
     const ready = replica.status === 'normal' && replica.view === firstView && replica.applied === registrationOp;
-    assert(ready, () => `replica ${replica.self} has not come to view ${firstView}`);
+    assert(ready, () => `replica ${replica.self} has not reached view ${firstView}`);
   }
   return adopted;
 }

@@ -45,8 +45,11 @@ export function checkWorld(world: World): World {
     const value = world[name as keyof typeof worldBounds];
     assert(Number.isInteger(value) && value >= 0 && value <= most, () => `a world has 0 to ${most} ${name}`);
   }
-  assert(world.requests >= 1, 'a world without requests shows nothing');
-  assert(world.rot <= world.crashes, 'a prepare rots only while its replica is down');
+  assert(world.requests >= 1, 'a world needs at least one request');
+  assert(
+    world.rot <= world.crashes,
+    'corrupting a prepare needs a crash, because it happens while the replica is down',
+  );
   return world;
 }
 

@@ -60,7 +60,7 @@ export function failCall(
     world.later(stopWithinUs, () => {
       callOff();
       if (machine.incarnation !== incarnation || machine.power !== 'on') return;
-      world.cluster.fail('fatal', `replica ${replica} goes on after a ${kind}`);
+      world.cluster.fail('fatal', `replica ${replica} keeps running after a ${kind}`);
     });
   };
   traps.set({ on: 'failure', call: kind === 'failed-sync' ? 'sync' : 'write', spring });

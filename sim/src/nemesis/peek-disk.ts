@@ -2,8 +2,8 @@ import { assert, err, ok } from '@kimberlite/base';
 import type { Disk, DiskError } from '@kimberlite/log';
 import type { SimDisk } from '../environment/disk.ts';
 
-const missing = (file: string): DiskError => ({ code: 'missing', file, message: `${file} is not there` });
-const refuse = (): never => assert(false, 'a disk that is only looked at is not changed') as never;
+const missing = (file: string): DiskError => ({ code: 'missing', file, message: `${file} does not exist` });
+const refuse = (): never => assert(false, 'an inspected disk is read-only') as never;
 
 /** A simulated disk as it is at this moment, to be read by the log's own code at once and without a trace. */
 export const peekDisk = (platter: SimDisk): Disk => ({

@@ -97,7 +97,7 @@ export class Stage {
     const late = this.after(seconds * 1_000_000);
     return () => {
       if (reached()) return true;
-      if (late()) this.cluster.fail('liveness', `${seconds} seconds were not enough: ${what}`);
+      if (late()) this.cluster.fail('liveness', `timed out after ${seconds} seconds: ${what}`);
       return false;
     };
   }

@@ -229,7 +229,7 @@ export class EventLog implements RunObserver {
 
   private describe(from: Party, to: Party, frame: Uint8Array): MessageSummary {
     const { codec } = this;
-    assert(codec !== null, 'a log watches a cluster before it is told of its frames');
+    assert(codec !== null, 'the event log is attached to a cluster before it receives frames');
     if (from.type === 'client') {
       const read = codec.decodeClientFrame(frame);
       return read.ok ? describeClientFrame(read.value) : damagedFrame(read.error.message);

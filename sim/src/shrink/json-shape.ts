@@ -75,7 +75,7 @@ export const objectOf =
     if (!isObject(value)) return wrong(at, 'an object');
     const inside = (key: string): string => (at === '' ? key : `${at}.${key}`);
     const stray = Object.keys(value).find((key) => !Object.hasOwn(shapes, key));
-    if (stray !== undefined) return err(`${inside(stray)} is not known here`);
+    if (stray !== undefined) return err(`${inside(stray)} is an unknown field`);
     const made: Record<string, unknown> = {};
     for (const [key, shape] of Object.entries<Shape<unknown>>(shapes)) {
       const read = shape(value[key], inside(key));

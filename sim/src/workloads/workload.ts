@@ -295,6 +295,6 @@ function commandOf(call: Call): CommandInput {
     case 'delete':
       return { type: 'Delete', ...target, key: { id: key }, idempotencyId: marker };
     case 'get':
-      throw new Error('a get is no command');
+      throw new Error('a get is not a command');
   }
 }
