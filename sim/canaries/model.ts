@@ -1,4 +1,4 @@
-import { busy, type Canary, log, plain, ploy, vsr } from './canary.ts';
+import { busy, type Canary, importing, log, plain, ploy, vsr } from './canary.ts';
 import { hole, inMemoryOnly, oldTailHeals } from './scenarios.ts';
 import { ghostTail, lateStartView, prepareComesTwice } from './scenarios-storage.ts';
 import { sentAgainInNextView } from './scenarios-views.ts';
@@ -26,8 +26,8 @@ export const model: readonly Canary[] = [
     name: 'recovery stops at the first hole',
     patches: [
       vsr(
-        'const { slots, head } = r.recovered;',
-        "const found = r.recovered;\n    const hole = found.slots.find((slot) => slot.state !== 'durable' && slot.op > r.durable.commit);\n    const head = hole === undefined ? found.head : hole.op - 1;\n    const slots = found.slots.slice(0, head);",
+        'const { slots, head } = r.recovery.recovered;',
+        "const found = r.recovery.recovered;\n    const hole = found.slots.find((slot) => slot.state !== 'durable' && slot.op > r.durable.commit);\n    const head = hole === undefined ? found.head : hole.op - 1;\n    const slots = found.slots.slice(0, head);",
       ),
     ],
     // Witness: what lies above the hole was acknowledged, and the next do_view_change disowns it.
@@ -39,10 +39,12 @@ export const model: readonly Canary[] = [
     id: '48',
     name: 'a start_view clears the fault marks of the slots it names',
     patches: [
-      vsr('{ dropEntry, idAt, setEntry }', '{ dropEntry, idAt, setEntry, slotAt }'),
-      vsr(
-        'for (const { op, id, header } of suffix) {\n        if (op <= r.commit)',
-        'for (const { op, id, header } of suffix) {\n        r.slots.set(op, { ...slotAt(r, op), faulty: false });\n        if (op <= r.commit)',
+      importing(
+        ['slotAt'],
+        vsr(
+          'for (const { op, id, header } of suffix) {\n        if (op <= r.commit)',
+          'for (const { op, id, header } of suffix) {\n        r.wal.slots.set(op, { ...slotAt(r, op), faulty: false });\n        if (op <= r.commit)',
+        ),
       ),
     ],
     caughtBy: { kind: 'agreement' },
@@ -51,7 +53,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '49',
-    name: 'a start_view of the current view is installed, also a delayed one',
+    name: 'a delayed start_view of the current view is installed',
     patches: [vsr("f.sameView && !f.longer, action: 'ignore'", "f.sameView && !f.longer, action: 'install'")],
     caughtBy: { kind: 'agreement' },
     world: ploy(lateStartView),
@@ -59,7 +61,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '51',
-    name: 'any one do_view_change of the highest log view is taken, not their union',
+    name: 'log selection uses one log of the highest log view instead of their union',
     patches: [vsr('dvcs.filter((d) => d.logView === logView)', 'dvcs.filter((d) => d.logView === logView).slice(-1)')],
     caughtBy: { kind: 'agreement' },
     world: ploy(hole('split')),
@@ -67,7 +69,7 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '52.1',
-    name: 'after a restart the head is the highest intact prepare on the disk, of whatever view',
+    name: 'recovery takes the highest intact prepare of any view as the head',
     patches: [
       log("header.header.view === logView ? 'current' : 'other'", "'current'"),
       log('header?.view === wanted.logView ? header.id : null', 'header !== null ? header.id : null'),
@@ -109,11 +111,14 @@ export const model: readonly Canary[] = [
   {
     ...plain,
     id: '66b',
-    name: 'a prepare that is sent again in a later view is encoded anew, with that view in it',
+    name: 'a prepare resent in a later view is re-encoded with that view',
     patches: [
-      vsr(
-        '    round: r.startedRound,\n    prepare,',
-        '    round: r.startedRound,\n    prepare: prepare.header.view === r.view ? prepare : makePrepare({ ...prepare.header, view: r.view, body: prepareBody(prepare) }, r.hasher),',
+      importing(
+        ['makePrepare', 'prepareBody'],
+        vsr(
+          '    round: r.reading.startedRound,\n    prepare,',
+          '    round: r.reading.startedRound,\n    prepare: prepare.header.view === r.view ? prepare : makePrepare({ ...prepare.header, view: r.view, body: prepareBody(prepare) }, r.hasher),',
+        ),
       ),
     ],
     // Witness: its id is a right checksum of its new header; what is wrong is that the view has another prepare there.

@@ -5,7 +5,7 @@ import { assert } from './assert.ts';
 
 /**
  * The newest version of frames, prepares and state that this release supports. Raise it when any of them changes
- * meaning. `vsr/src/version.ts` lists the changes in each version.
+ * meaning. `vsr/src/protocol/version.ts` lists the changes in each version.
  */
 export const protocolVersion = 2;
 
@@ -39,7 +39,7 @@ export const commandsPerRequestMax = 512;
 /** Maximum requests in flight per session (W), and outcomes that the session table keeps for it. */
 export const sessionWindowMax = 512;
 
-/** Sessions in the table under protocol version 1. `vsr/src/session-eviction.ts` has the later limits. */
+/** Sessions in the table under protocol version 1. `vsr/src/sessions/eviction.ts` has the later limits. */
 export const sessionsMax = 1024;
 
 /**

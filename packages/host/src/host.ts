@@ -368,7 +368,7 @@ export class Host<State> {
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
-    if (replica.serving) this.heapMeter?.read(replica);
+    if (replica.intake.serving) this.heapMeter?.read(replica);
     this.warningLog.update(this.warnings());
   }
 

@@ -17,7 +17,7 @@ import {
   type Message,
   viewsPerEpoch,
 } from '../src/index.ts';
-import { systemRequest } from '../src/system-op.ts';
+import { systemRequest } from '../src/protocol/system-op.ts';
 import { chain, cluster, doViewChange, messages, ofType, replicaOfThree, startView, vote } from './replica-of-three.ts';
 
 // The group of three becomes another, seen from one replica whose peers are played by hand.
@@ -138,14 +138,14 @@ describe('at the primary', () => {
   });
 
   test.each<[string, MemberChange, boolean, RegExp]>([
-    ['a member is not added', { type: 'add', replica: 2, address: 'x:1' }, false, /member already/],
+    ['a member is not added', { type: 'add', replica: 2, address: 'x:1' }, false, /already a member/],
     ['a seventh has no number', { type: 'add', replica: 6, address: 'x:1' }, false, /0 to 5/],
     ['an address is needed', { type: 'add', replica: 3, address: '' }, false, /address/],
-    ['only a standby is promoted', { type: 'promote', replica: 3 }, false, /no standby/],
-    ['a voter is not promoted', { type: 'promote', replica: 2 }, false, /vote already/],
+    ['only a standby is promoted', { type: 'promote', replica: 3 }, false, /not a standby/],
+    ['a voter is not promoted', { type: 'promote', replica: 2 }, false, /already a voter/],
     ['the primary does not remove itself', { type: 'remove', replica: 1 }, false, /transfer/],
-    ['nobody is removed twice', { type: 'remove', replica: 4 }, false, /no member/],
-    ['a voter is not replaced by a voter', { type: 'replace', replica: 0, by: 2 }, false, /no standby/],
+    ['nobody is removed twice', { type: 'remove', replica: 4 }, false, /not a member/],
+    ['a voter is not replaced by a voter', { type: 'replace', replica: 0, by: 2 }, false, /not a standby/],
   ])('%s', (_, what, again, reason) => {
     const result = resultOf(change(primary(), what));
     expect(result).toMatchObject({ ok: false, again });
@@ -156,7 +156,9 @@ describe('at the primary', () => {
     const node = primary();
     node.replica.group = { ...node.replica.group, voters: [1], standbys: [0, 2] };
     const refused = resultOf(change(node, { type: 'replace', replica: 1, by: 0 }));
-    expect(refused?.ok === false ? refused.reason : '').toMatch(/member promote`, then `kimberlite transfer/);
+    expect(refused?.ok === false ? refused.reason : '').toMatch(
+      /member promote` for another replica, then `kimberlite transfer/,
+    );
   });
 
   test('nobody leaves whose clock the others need to agree on the time: nothing could be written after it, not even another change', () => {
@@ -180,7 +182,7 @@ describe('at the primary', () => {
     // Of replicas 0, 1 and 2 the first is silent: without replica 2 nobody could vote but the primary.
     const refused = resultOf(change(node, { type: 'remove', replica: 2 }));
     expect(refused).toMatchObject({ ok: false, again: true });
-    expect(refused?.ok === false ? refused.reason : '').toMatch(/replica 0 is not heard/);
+    expect(refused?.ok === false ? refused.reason : '').toMatch(/replica 0 is unreachable/);
     expect(resultOf(change(node, { type: 'remove', replica: 0 }, true))).toMatchObject({ ok: true });
   });
 });
@@ -217,7 +219,11 @@ describe('at the others', () => {
     for (const message of [vote(1, 7), vote(2, 7), doViewChange(2, 9, 1, [], 0), startView(10, [], 0)]) {
       expect(ofType(node.hear(message), 'new-epoch')).toHaveLength(1);
     }
-    expect([node.replica.view, node.replica.votes.size, node.replica.dvcs.size]).toEqual([before, 0, 0]);
+    expect([node.replica.view, node.replica.viewChange.votes.size, node.replica.viewChange.dvcs.size]).toEqual([
+      before,
+      0,
+      0,
+    ]);
   });
 
   test('a message of an epoch that is not known here is a question for it', () => {

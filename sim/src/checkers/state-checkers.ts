@@ -26,7 +26,7 @@ export function stateReports(flips: Flips, ledger: Ledger, fail: Fail): Checker 
     reported.set(op, hash);
     const is = ledger.lastOf(op)?.stateHash ?? hash;
     if (is !== hash)
-      fail('state-hash', `replica ${replica} reports the hash ${hash} at op ${op}; it executed to ${is}`);
+      fail('state-hash', `replica ${replica} reports the hash ${hash} at op ${op}; execution produced ${is}`);
   };
   return {
     name: 'state-hash',
@@ -46,8 +46,8 @@ export function stateReports(flips: Flips, ledger: Ledger, fail: Fail): Checker 
 export function sessionTables(requests: Requests, fail: Fail): Checker {
   const compare = (replica: Replica<KernelState>, session: LoggedSession): void => {
     const what = `replica ${replica.self} ends with session ${session.session}`;
-    const entry = [...replica.sessions].find(([client]) => client === session.client)?.[1];
-    if (entry?.session !== session.session) return fail('sessions', `${what} gone or another`);
+    const entry = [...replica.clientTable.sessions].find(([client]) => client === session.client)?.[1];
+    if (entry?.session !== session.session) return fail('sessions', `${what} missing or replaced`);
     if (entry.floor !== session.floor || entry.lastOp !== session.lastOp || entry.executed !== session.last) {
       return fail(
         'sessions',
@@ -61,7 +61,7 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
       const outcome = entry.outcomes.get(number);
       const same = outcome?.op === request.op && outcome.timestamp === request.timestamp;
       if (!same || !bytesEqual(replica.machine.restoreReply?.(outcome.body) ?? outcome.body, reply))
-        fail('sessions', `${what} and another outcome of request ${number}`);
+        fail('sessions', `${what} and a different outcome for request ${number}`);
     }
   };
   return {
@@ -69,10 +69,10 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
     ended: ({ replicas }) => {
       const live = requests.live();
       for (const replica of replicas) {
-        if (replica.sessions.size !== live.length) {
+        if (replica.clientTable.sessions.size !== live.length) {
           fail(
             'sessions',
-            `replica ${replica.self} ends with ${replica.sessions.size} sessions; the log has ${live.length}`,
+            `replica ${replica.self} ends with ${replica.clientTable.sessions.size} sessions; the log has ${live.length}`,
           );
         }
         for (const session of live) compare(replica, session);

@@ -27,7 +27,7 @@ export class PrepareTable {
 
   id(number: number): Checksum {
     const id = this.ids[number];
-    assert(id !== undefined, 'a prepare that is numbered is known');
+    assert(id !== undefined, 'the prepare index exists');
     return id;
   }
 
@@ -69,13 +69,13 @@ export class LocalTable {
 
   at(number: number): Local {
     const local = this.locals[number];
-    assert(local !== undefined && local !== null, 'a local state that is numbered is known');
+    assert(local !== undefined && local !== null, 'the local state index exists');
     return local;
   }
 
   digestOf(number: number): Checksum {
     const digest = this.digestTexts[number];
-    assert(digest !== undefined && digest !== null, 'a local state that is numbered is known');
+    assert(digest !== undefined && digest !== null, 'the local state index exists');
     return digest;
   }
 
@@ -105,9 +105,10 @@ export class LocalTable {
     this.commits.push(replica.commit);
     this.durableViews.push(image.superblock.view);
     for (let op = 0; op < opsMax; op++) {
-      const entry = replica.log.get(op);
+      const entry = replica.wal.entries.get(op);
       // Below a break in the hash chain nothing is trusted, so nothing is claimed.
-      const certain = entry !== undefined && op <= replica.head && (op >= replica.linkedLow || op <= replica.applied);
+      const certain =
+        entry !== undefined && op <= replica.head && (op >= replica.wal.linkedLow || op <= replica.applied);
       this.logs.push(certain ? this.prepares.of(entry.id, entry.header) : 0);
     }
   }

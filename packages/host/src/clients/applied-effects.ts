@@ -19,7 +19,7 @@ export interface AppliedEffectsOptions {
 /**
  * Executes what the state machine asks for beside the reply, once per committed op. Who is connected here is told here,
  * whether this is the primary or not, and never of an op that is applied again after a boot (pitfall 40): it may have been
- * told then. The checkpoints and the log are the replica's own affair (`vsr/src/apply.ts`).
+ * told then. The checkpoints and the log are the replica's own affair (`vsr/src/execution/apply.ts`).
  */
 export function runAppliedEffects(applied: AppliedOp, options: AppliedEffectsOptions): void {
   if (!applied.isOld) tellClients(applied.effects, options);

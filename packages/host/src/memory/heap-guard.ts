@@ -43,7 +43,7 @@ export class HeapGuard<State> {
     requests: readonly ClientRequest[],
     refuse: (request: ClientRequest, refusal: Refusal) => void,
   ): readonly ClientRequest[] {
-    if (!replica.serving) return requests;
+    if (!replica.intake.serving) return requests;
     const usedBytes = this.meter.read(replica);
     this.releaseApplied(replica, usedBytes);
     const admitted = requests.filter((request) => {

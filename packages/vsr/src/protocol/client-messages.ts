@@ -1,0 +1,116 @@
+import type {
+  Checksum,
+  ClientId,
+  Op,
+  ReplicaId,
+  RequestNumber,
+  SessionNumber,
+  Timestamp,
+  View,
+} from '@kimberlite/base';
+
+// Messages between a replica and its clients. The protocol treats their bodies as opaque.
+
+/** Registers a session when `session` and `number` are 0 and the body is empty. */
+export interface ClientRequest {
+  readonly client: ClientId;
+  readonly session: SessionNumber;
+  readonly number: RequestNumber;
+  /** The lowest request number whose outcome the client may still ask for. */
+  readonly floor: RequestNumber;
+  /** The body's checksum. It distinguishes a retry from a different request with the same number. */
+  readonly checksum: Checksum;
+  readonly body: Uint8Array;
+}
+
+/**
+ * `linearizable`: the primary confirms its view with a quorum. `at-least`: any replica answers once it has applied the
+ * position. `local`: any replica answers at once and reports its staleness.
+ */
+export type ReadLevel =
+  | { readonly type: 'linearizable' }
+  | { readonly type: 'at-least'; readonly position: number }
+  | { readonly type: 'local' };
+
+export interface ClientQuery {
+  readonly client: ClientId;
+  readonly session: SessionNumber;
+  /** The client's own number for this query; the answer carries it. */
+  readonly query: number;
+  /** The query takes effect after this request of its session and before any later one. 0 if there is none. */
+  readonly after: RequestNumber;
+  readonly level: ReadLevel;
+  readonly body: Uint8Array;
+}
+
+/**
+ * Why a transmission was refused. It was not admitted, though another transmission of the same request may have been.
+ */
+export type RefusalReason =
+  | 'not-primary'
+  | 'view-change'
+  | 'recovering'
+  | 'overloaded'
+  | 'window-full'
+  | 'clock-unsynchronized'
+  | 'quarantined'
+  | 'stopping'
+  | 'unavailable'
+  /** The primary's disk is full. Queries are still answered. */
+  | 'disk-full'
+  /** Some commands of the request would exhaust a replica's heap. Since protocol version 2. */
+  | 'heap-full'
+  /** The caller's token does not allow it. Since protocol version 2. */
+  | 'denied'
+  | 'invalid';
+
+export interface Refusal {
+  readonly reason: RefusalReason;
+  readonly retryAfterMs: number;
+  /** Durable log view of the refusing replica, and its primary: where to try next. */
+  readonly view: View;
+  readonly primary: ReplicaId;
+  /** What was wrong, for reasons `invalid` and `heap-full`. */
+  readonly message?: string;
+  /** For reason `denied`: the indexes of the request's commands that `message` applies to. */
+  readonly denied?: readonly number[];
+  /** For reason `heap-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
+  readonly heap?: {
+    readonly commands: readonly number[];
+    readonly usedBytes: number;
+    readonly neededBytes: number;
+    readonly limitBytes: number;
+  };
+}
+
+export type ClientReply =
+  | { readonly type: 'registered'; readonly session: SessionNumber }
+  | {
+      readonly type: 'outcome';
+      readonly session: SessionNumber;
+      readonly number: RequestNumber;
+      readonly op: Op;
+      readonly timestamp: Timestamp;
+      readonly body: Uint8Array;
+    }
+  | {
+      readonly type: 'refused';
+      readonly session: SessionNumber;
+      readonly number: RequestNumber;
+      readonly refusal: Refusal;
+    }
+  /** The session is gone; requests in flight have an unknown outcome. */
+  | { readonly type: 'evicted'; readonly session: SessionNumber }
+  /** The number was used before with another body: a client error. */
+  | { readonly type: 'mismatch'; readonly session: SessionNumber; readonly number: RequestNumber }
+  | {
+      readonly type: 'answer';
+      readonly query: number;
+      /** The op whose state was read, and that op's timestamp. */
+      readonly op: Op;
+      readonly timestamp: Timestamp;
+      readonly body: Uint8Array;
+      /** For level `local`: microseconds since the replica last had all known commits applied. Null if it never had. */
+      readonly staleForUs?: number | null;
+    }
+  | { readonly type: 'query-refused'; readonly query: number; readonly refusal: Refusal };

@@ -1,0 +1,40 @@
+import { describeVersions, protocolVersionOldest, speaks, type VersionRange } from '@kimberlite/base';
+
+// Rolling upgrades. Each release supports a range of protocol versions, and all replicas behave as the version in force
+// requires. That version is replicated state and never decreases. The primary raises it with an op once every member
+// has reported support for a newer one; see upgrade/version-in-force.ts.
+
+/**
+ * The version that introduced each feature. A feature stays off until its version is in force, so that different
+ * releases derive equal states and checkpoints from equal logs. Unlisted behaviour is version 1.
+ */
+export const features = {
+  /** Checkpoints record the version in force (content form 3). */
+  'version-in-checkpoints': 2,
+  /** Stored replies and remembered rejections depend on neither error messages nor the MessagePack library. */
+  'stable-replies': 2,
+  /** The session table has a place for every client that a node can admit. */
+  'large-session-table': 2,
+  /** A restored cluster takes its first position from the clock, and a Query in the log refuses lost positions. */
+  'fresh-positions': 2,
+} as const satisfies Readonly<Record<string, number>>;
+export type Feature = keyof typeof features;
+
+/** Whether a feature is enabled under version `inForce`. Every version check must use this. */
+export const isInForce = (feature: Feature, inForce: number): boolean => inForce >= features[feature];
+
+/** The version of clusters that predate upgrades. */
+export const firstVersion = 1;
+
+/** The version in which this release founds a cluster. It rises automatically once all members are reachable. */
+export const foundingVersion: number = protocolVersionOldest;
+
+/** Why a release that supports `range` cannot run under `version`, or null if it can. */
+export function whyNotSpoken(range: VersionRange, version: number): string | null {
+  if (speaks(range, version)) return null;
+  const own = `this release supports ${describeVersions(range)}`;
+  if (version > range.newest) {
+    return `protocol version ${version} is in force in this cluster, but ${own}; install a newer release that supports ${version}`;
+  }
+  return `protocol version ${version} is in force in this cluster, but ${own}; first install an intermediate release that supports ${version} and ${range.oldest}`;
+}

@@ -1,0 +1,125 @@
+import { op as toOp, pipelineMax } from '@kimberlite/base';
+import { isSoleVoter } from '../core/role.ts';
+import { broadcast } from '../core/send.ts';
+import { jittered, setTimer } from '../core/timers.ts';
+import { mayHaveDiverged } from '../divergence/state.ts';
+import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
+import { bodyAt, isDurableAt } from '../log/entries.ts';
+import { hasEpochPrefix } from '../membership/epoch-prefix.ts';
+import { startRepair } from '../repair/fetch.ts';
+import type { Replica } from '../replica.ts';
+import { advanceApply, commitByAcks, countAck } from '../replication/commit.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { openAdmission } from '../requests/admission.ts';
+import { sentNow } from '../retransmission/policy.ts';
+import { enterView } from './enter-view.ts';
+import { becomeNormal, installLog } from './install-log.ts';
+import { select } from './log-selection.ts';
+import { startViewMessage } from './messages.ts';
+
+/**
+ * Selects and installs a log, or forfeits (Table B.1 to B.7). `isLate` means that the view-change timer has expired.
+ */
+export function choose<S>(r: Replica<S>, isLate = false): void {
+  const dvcs = [...r.viewChange.dvcs.values()].sort((a, b) => a.from - b.from);
+  const { quorums, mark } = r;
+  const replicaCount = r.group.voters.length;
+  const selection = select({ dvcs, replicaCount, quorums, pipelineMax, mark });
+  if (selection.type === 'wait') return;
+  if (isFarBehind(r, selection.commit)) return enterView(r, r.view + 1);
+  if (isBehindLogs(r) && r.viewChange.attempts <= replicaCount) return enterView(r, r.view + 1);
+  if (lacksState(r))
+    return isLate || r.viewChange.attempts <= replicaCount ? enterView(r, r.view + 1) : waitForState(r);
+  const suffix = selection.suffix.map(({ op, id, header }) => ({ op: toOp(op), id, header }));
+  installLog(r, suffix, selection.head, selection.commit);
+  r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);
+}
+
+/**
+ * Delays forfeiting after every voter has had a view and none had a state. The first to obtain one proceeds. Changing
+ * views as fast as the disks allow would keep all of them from rebuilding.
+ */
+function waitForState<S>(r: Replica<S>): void {
+  const { viewChangeMs } = r.timing;
+  if (r.viewChange.delayMs === viewChangeMs) return;
+  r.viewChange.delayMs = viewChangeMs;
+  setTimer(r, 'view-change', jittered(r, viewChangeMs));
+}
+
+/** The most ops that a new primary may have to repair while clients wait. */
+const forfeitBehindMax = 1024;
+
+/**
+ * Forfeit rule: this replica could not serve until a long repair ends, while the replica that reported `commit` can
+ * serve at once. Never true for the longest reported log.
+ */
+const isFarBehind = <S>(r: Replica<S>, commit: number): boolean =>
+  (r.viewChange.dvcs.get(r.self)?.head ?? 0) + forfeitBehindMax < commit;
+
+/**
+ * Forfeit rule: an unapplied op is missing and lies below a peer's checkpoint, so it may be trimmed everywhere. That
+ * peer is further ahead and can serve at once.
+ */
+function isBehindLogs<S>(r: Replica<S>): boolean {
+  if (!r.execution.stateLoaded) return false;
+  const last = Math.max(0, ...[...r.viewChange.dvcs.values()].map(({ checkpoint }) => checkpoint));
+  for (let op = r.applied + 1; op <= last; op++) if (!isDurableAt(r, op) && bodyAt(r, op) === null) return true;
+  return false;
+}
+
+/**
+ * Forfeit rule: the state has diverged or is being fetched. A sole voter that is fetching has no peer to forfeit to.
+ */
+const lacksState = <S>(r: Replica<S>): boolean =>
+  r.divergence.quarantine !== null || (!r.execution.stateLoaded && r.stateSync.syncing !== null && !isSoleVoter(r));
+
+/** Fetches the missing headers and bodies of the selected suffix by id (Table B.8). */
+export function beginFetching<S>(r: Replica<S>): void {
+  r.viewChange.phase = 'fetching';
+  finishFetching(r);
+  if (r.status !== 'view-change') return;
+  r.mark('inherited-bodies-fetched');
+  startRepair(r);
+}
+
+/** Starts the view once the suffix is complete (Table B.9). */
+export function finishFetching<S>(r: Replica<S>): void {
+  if (r.status !== 'view-change' || r.viewChange.phase !== 'fetching') return;
+  for (const { op } of r.viewChange.suffix) {
+    const header = r.wal.entries.get(op)?.header ?? null;
+    if (header === null || (op > r.commit && bodyAt(r, op) === null)) return;
+  }
+  becomePrimary(r);
+}
+
+function becomePrimary<S>(r: Replica<S>): void {
+  becomeNormal(r);
+  r.replication.inherited = r.head;
+  // An epoch's first op is a checkpoint, ahead of any scheduled command.
+  if (r.head === (r.boundary?.op ?? -1)) r.members.queue = [{ type: 'checkpoint' }];
+  r.detector.progress = { applied: r.applied, atUs: r.now };
+  r.detector.diskLag = null;
+  broadcast(r, startViewMessage(r, ''));
+  sendHeartbeat(r);
+  setTimer(r, 'heartbeat', r.timing.heartbeatMs);
+  for (let op = r.commit + 1; op <= r.head; op++) {
+    r.replication.sent.set(op, sentNow(r));
+    if (isDurableAt(r, op) && hasEpochPrefix(r) && !mayHaveDiverged(r)) countAck(r, op, r.self);
+  }
+  armPrimary(r);
+  commitByAcks(r);
+  advanceApply(r);
+  openAdmission(r);
+  startPrepares(r);
+  startRepair(r);
+}
+
+function armPrimary<S>(r: Replica<S>): void {
+  if (r.head === r.commit) return;
+  r.armed.add('prepare');
+  setTimer(r, 'prepare', jittered(r, r.timing.prepareResendMs));
+  r.detector.waitingSinceUs = r.now;
+  if (isSoleVoter(r)) return;
+  r.armed.add('abdicate');
+  setTimer(r, 'abdicate', r.timing.abdicateMs);
+}
