@@ -83,7 +83,7 @@ export class TokenVerifier {
       if (Date.now() >= caller.expiresAtMs) {
         return `the token expired at ${new Date(caller.expiresAtMs).toISOString()}; get a new one`;
       }
-      const isTrusted = key === null || this.options.keys().some((known) => known === key || known.equals(key));
+      const isTrusted = key === null || this.options.keys().some((known) => pemOf(known) === pemOf(key));
       return isTrusted ? null : untrusted;
     };
     const message = this.audienceProblem(payload.aud) ?? lapsed();
@@ -96,6 +96,18 @@ export class TokenVerifier {
     if ([claim].flat().some((name) => name === cluster || name === (audience ?? cluster))) return null;
     return `the token is not meant for this cluster; create it with the audience "${audience ?? cluster}"`;
   }
+}
+
+const pems = new WeakMap<KeyObject, string>();
+
+/** For comparing keys. `KeyObject.equals` on different key types makes Node 20 fail its next, unrelated OpenSSL call. */
+function pemOf(key: KeyObject): string {
+  let pem = pems.get(key);
+  if (pem === undefined) {
+    pem = key.export({ type: 'spki', format: 'pem' }).toString();
+    pems.set(key, pem);
+  }
+  return pem;
 }
 
 async function isSigned(token: string, key: JWTVerifyGetKey): Promise<boolean> {

@@ -17,6 +17,8 @@ const good = {
   peerSecret: 'a-secret-of-enough-length',
 };
 
+const tls = { tlsCert: '/cert', tlsKey: '/key', tlsCa: '/ca' };
+
 function write(name: string, content: string): string {
   const file = join(directory, name);
   writeFileSync(file, content);
@@ -33,6 +35,13 @@ function complaint(changes: Record<string, unknown>): string {
 
 describe('sources', () => {
   it('takes the flag before the variable before the file before the default, for every key', () => {
+    const texts = 'tlsCert tlsKey tlsCa tlsPeerCert tlsPeerKey tlsPeerName authKeys authIssuer authAudience'.split(' ');
+    const security = {
+      ...Object.fromEntries(texts.map((key) => [key, ['/a', '/b', '/c']])),
+      tlsMode: ['allow', 'prefer', 'require'],
+      authMode: ['allow', 'require', 'allow'],
+      authJwksUrl: ['https://a', 'https://b', 'https://c'],
+    };
     const samples: Record<string, readonly [string, string, string]> = {
       clusterId: ['1'.repeat(32), '2'.repeat(32), '3'.repeat(32)],
       clientPortActions: ['allow', 'deny', 'allow'],
@@ -55,9 +64,11 @@ describe('sources', () => {
       checkpointInterval: ['16', '17', '18'],
       scrubSeconds: ['1', '2', '3'],
       stopGraceMs: ['1', '2', '3'],
+      ...security,
     };
     expect(Object.keys(samples).sort()).toEqual(configKeys.map(({ key }) => key).sort());
-    const wildcardPeer = { ...good, peer: '0.0.0.0:7011' };
+    const secured = Object.fromEntries(Object.entries(security).map(([key, [first]]) => [key, first]));
+    const wildcardPeer = { ...good, ...secured, peer: '0.0.0.0:7011' };
     for (const { key, kind } of configKeys) {
       const [inFile, inEnv, inFlag] = samples[key] ?? ['', '', ''];
       const listed = (text: string): unknown => (kind === 'list' ? text.split(',') : text);
@@ -118,7 +129,7 @@ describe('sources', () => {
   });
 
   it('warns of a mistyped variable and ignores those that Kubernetes sets', () => {
-    const file = write('good.json', JSON.stringify(good));
+    const file = write('good.json', JSON.stringify({ ...good, ...tls }));
     const env = { KIMBERLITE_REPLICAA: '1', KIMBERLITE_CLIENT_SERVICE_HOST: '1', KIMBERLITE_CLIENT_PORT: 'tcp://1:1' };
     const loaded = loadConfig({ file, env });
     expect(loaded.ok && loaded.value.warnings.map((warning) => warning.key)).toEqual(['KIMBERLITE_REPLICAA']);
@@ -126,11 +137,11 @@ describe('sources', () => {
 });
 
 describe('messages name the key, what is wrong and the fix', () => {
-  it('accepts what is right without a word', () => expect(complaint({})).toBe(''));
+  it('accepts what is right without a word', () => expect(complaint(tls)).toBe(''));
   it('accepts every kind of host', () =>
-    expect(complaint({ allowedHosts: ['db', 'db.example.com.', '10.0.0.1', '::1', 'fd00::12', '[fd00::12]'] })).toBe(
-      '',
-    ));
+    expect(
+      complaint({ ...tls, allowedHosts: ['db', 'db.example.com.', '10.0.0.1', '::1', 'fd00::12', '[fd00::12]'] }),
+    ).toBe(''));
 
   it.each<[string, Record<string, unknown>, RegExp]>([
     ['a missing id', { clusterId: undefined }, /clusterId is missing\n {2}fix: .*--cluster-id.*KIMBERLITE_CLUSTER_ID/],
