@@ -1,12 +1,14 @@
+import { type AccessOptions, openAccess } from './access/access.ts';
+import { redactTokens } from './access/token-text.ts';
 import { Database } from './api/database.ts';
 import { Driver, durationRule, isDuration, isSignal, signalRule } from './transport/driver.ts';
 import { failure, KimberliteError } from './session/failure.ts';
 import type { ClientTiming } from './session/limits.ts';
 import type { Notice } from './session/session-types.ts';
-import { awaitsDnsText, lookupWaitMaxMs, platform } from './transport/socket.ts';
+import { awaitsDnsText, lookupWaitMaxMs } from './transport/socket.ts';
 
 /** Options for {@link connect}. */
-export interface ConnectOptions {
+export interface ConnectOptions extends AccessOptions {
   /**
    * Client URLs, as `ws://host:port` or `wss://host:port`. One reachable node is enough; the client discovers the
    * others.
@@ -43,7 +45,7 @@ const connectTimeoutMsDefault = 5_000;
 
 function checkEndpoints(endpoints: unknown): asserts endpoints is readonly string[] {
   const complain = (what: string): never => {
-    throw new TypeError(`connect: ${what}; give endpoints like ['ws://127.0.0.1:7001'].`);
+    throw new TypeError(`connect: ${redactTokens(what)}; give endpoints like ['ws://127.0.0.1:7001'].`);
   };
   if (!Array.isArray(endpoints) || endpoints.length === 0) complain('endpoints must be a non-empty array');
   for (const endpoint of endpoints as readonly unknown[]) {
@@ -56,12 +58,13 @@ function checkEndpoints(endpoints: unknown): asserts endpoints is readonly strin
 const pageAdvice = (origin: string | null): string =>
   origin === null
     ? ''
-    : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}.`;
+    : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}. A node with TLS needs a wss:// endpoint, and a certificate that this browser trusts.`;
 
 /**
  * Connects to a cluster. Resolves as soon as any replica answers, even if there is currently no primary.
- * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, or `Aborted` if the signal fires.
- * @throws `TypeError` for an invalid endpoint, timeout or signal.
+ * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, `Unauthenticated` if the token is
+ * missing or refused, or `Aborted` if the signal fires.
+ * @throws `TypeError` for an invalid option.
  * @example
  * const db = await connect({ endpoints: ['ws://127.0.0.1:7001'] });
  * const ada = await db.tenant(1).table('patients').get({ id: 1 });
@@ -79,17 +82,24 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   const abortedFailure = (): KimberliteError =>
     new KimberliteError(failure('Aborted', 'not-applied', 'The signal was aborted while connecting.'));
   const isAborted = (): boolean => signal?.aborted === true;
-  const here = await platform();
+  const access = await openAccess('connect', endpoints, options);
+  const { platform: here, tokens } = access;
   // Also in the meantime: a signal that has fired does so no second time.
   if (isAborted()) throw abortedFailure();
-  const driver = new Driver(here, endpoints, timing, options.onNotice ?? (() => {}));
+  const driver = new Driver(access, endpoints, timing, options.onNotice ?? (() => {}));
   const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
   const welcomed = await driver.open(connectTimeoutMs, lookupMs, signal);
   if (welcomed) return new Database(driver, ints);
   const unresolved = endpoints.filter(here.awaitsDns).map((endpoint) => `${endpoint}: ${awaitsDnsText}`);
   const troubles = [...unresolved, ...driver.look().troubles];
+  const tokenProblem =
+    tokens.current() === null
+      ? (tokens.problem ??
+        `the token function did not return within ${connectTimeoutMs} ms; check it, or raise connectTimeoutMs`)
+      : null;
   await driver.close();
   if (isAborted()) throw abortedFailure();
+  if (tokenProblem !== null) throw new KimberliteError(failure('Unauthenticated', 'not-applied', `${tokenProblem}.`));
   const said = troubles.length > 0 ? troubles.join('; ') : `${endpoints.join(', ')}: no answer`;
   const text = `No Kimberlite node answered within ${connectTimeoutMs} ms (${said}). Check that the cluster is running, that these are its client ports, and that nothing in between blocks WebSockets.${pageAdvice(here.origin)}`;
   throw new KimberliteError({ ...failure('ConnectFailed', 'not-applied', text), retryable: true });

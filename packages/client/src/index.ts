@@ -1,4 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+export type { AccessOptions, TlsOptions } from './access/access.ts';
+export type { Token } from './access/token-source.ts';
+export type { Credential, Credentials } from './session/credentials.ts';
 export { type Derived, isBuilding, untilBuilt } from './api/await-build.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export type {

@@ -49,6 +49,9 @@ export async function untilBuilt(
       // Its tenant went, and it with that.
       if (error.code === 'TenantNotFound') return;
       if (error.code === 'Aborted' || error.code === 'Closed') throw end({ code: error.code, message: unfinished });
+      if (error.code === 'Unauthenticated' || error.code === 'PermissionDenied') {
+        throw end({ code: error.code, message: `${unfinished}, but its progress cannot be read: ${error.message}` });
+      }
       if (!error.retryable) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, lookMs));

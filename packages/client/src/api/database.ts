@@ -15,7 +15,7 @@ import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { CallResult, Level } from '../session/session-types.ts';
 import { awaitTimestamp } from './await-timestamp.ts';
-import { type ClusterStatus, clusterStatus } from '../status/status.ts';
+import { type ClusterStatus, statusWith } from '../status/status.ts';
 import { type RowChange, Watch, type WatchOptions } from '../watch/watch.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
 import { Tenant } from './tenant.ts';
@@ -145,7 +145,7 @@ export class Database {
    * @param options `timeoutMs` is the time allowed for each endpoint, 1000 ms by default.
    */
   status(options: { readonly timeoutMs?: number } = {}): Promise<ClusterStatus> {
-    return clusterStatus(this.driver.look().endpoints, options);
+    return statusWith(this.driver.access, this.driver.look().endpoints, options.timeoutMs);
   }
 
   /**
@@ -210,6 +210,7 @@ function again(result: CallResult): CallResult {
   if (result.type !== 'failure' || result.failure.outcome !== 'unknown') return result;
   const { code } = result.failure;
   if (code === 'Closed' || code === 'Aborted' || code === 'ProtocolError') return result;
+  if (code === 'Unauthenticated' || code === 'PermissionDenied') return result;
   return { type: 'failure', failure: { ...result.failure, retryable: true } };
 }
 

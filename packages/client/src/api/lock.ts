@@ -1,5 +1,6 @@
 import type { Tenant } from './tenant.ts';
 import { type CallOptions, durationRule, invalidOption, isDuration } from '../transport/driver.ts';
+import { inBackground, type Timer } from '../transport/timers.ts';
 import { randomClientId } from '../random-client-id.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import type { TransactionTable } from './transaction.ts';
@@ -50,15 +51,6 @@ async function changeOf(
     tx.require({ table, key: { name }, where: { holder } });
     build(tx.table(table));
   }, options);
-}
-
-type Timer = ReturnType<typeof setTimeout>;
-
-/** A lock that was not given back, and whose client is closed, must not keep the process alive until its time is over. */
-function inBackground(work: () => void, afterMs: number): Timer {
-  const timer: Timer & { readonly unref?: () => unknown } = setTimeout(work, afterMs);
-  timer.unref?.();
-  return timer;
 }
 
 /**

@@ -1,5 +1,14 @@
-import { backoffMs, type ClientId, type ClusterId, type ReplicaId, type View } from '@kimberlite/base';
+import {
+  backoffMs,
+  type ClientId,
+  clientId,
+  type ClusterId,
+  encodeUtf8,
+  type ReplicaId,
+  type View,
+} from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire/client';
+import type { Credential } from './credentials.ts';
 import type { ReconnectPolicy } from './reconnect-policy.ts';
 import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
@@ -31,6 +40,10 @@ export interface Link {
   askedMs: number;
   /** It has not told that yet. */
   isAsked: boolean;
+  /** What its hello carried. */
+  credential?: Credential;
+  /** When it stopped taking new calls because a newer token arrived. */
+  outdatedMs?: number;
 }
 
 /** So many times longer than others a dial that is late may take, while those others are tried. */
@@ -56,8 +69,7 @@ export class Connections {
   private readonly policy: ReconnectPolicy;
   private readonly timing: ClientTiming;
   private readonly flight: RequestsInFlight;
-  private readonly client: ClientId;
-  private readonly codec: SessionOptions['codec'];
+  private readonly options: SessionOptions;
   private readonly emit: (output: SessionOutput) => void;
   private nextNumber = 1;
   /** A session with a scout is told the time every few milliseconds. */
@@ -87,8 +99,7 @@ export class Connections {
     flight: RequestsInFlight,
     emit: (output: SessionOutput) => void,
   ) {
-    this.client = options.client;
-    this.codec = options.codec;
+    this.options = options;
     this.policy = policy;
     this.timing = timing;
     this.flight = flight;
@@ -111,17 +122,44 @@ export class Connections {
   }
 
   connected(link: Link, nowMs: number): void {
+    const credential = this.options.credentials?.current();
+    if (credential === null) return void this.drop(link, null, nowMs);
+    if (credential !== undefined) link.credential = credential;
     link.phase = 'greeting';
     link.sinceMs = nowMs;
     link.heardMs = nowMs;
-    const { client, cluster } = this;
-    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.codec.versions;
+    const { cluster } = this;
+    const client = this.clientFor(credential?.identityChanges ?? 0);
+    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
     const hello = { type: 'hello', protocolVersion, protocolVersionOldest, client, cluster } as const;
-    const frame = this.codec.encodeClientFrame([hello]);
+    const frame = this.options.codec.encodeClientFrame([{ ...hello, ...credential?.reveal() }]);
     this.emit({ type: 'send', connection: link.number, frame });
   }
 
+  /** A client that returns to an earlier identity must not find that identity's old session, whose numbers are used. */
+  private clientFor(identityChanges: number): ClientId {
+    const { client, hasher } = this.options;
+    return identityChanges === 0 ? client : clientId(hasher(encodeUtf8(`${client}/${identityChanges}`)));
+  }
+
+  /**
+   * Closes the connections if there is a newer token, and returns true if it did. It first waits for replies in flight:
+   * a repeated query could see later writes, and a new identity cannot learn the outcomes of the old one.
+   */
+  retireOutdated(nowMs: number): boolean {
+    const { active } = this;
+    const newest = this.options.credentials?.current();
+    if (active === null) return false;
+    if (newest && newest !== active.credential) active.outdatedMs ??= nowMs;
+    if (active.outdatedMs === undefined) return false;
+    const isDrained = this.flight.oldestSentMs() === Number.POSITIVE_INFINITY;
+    if (!isDrained && nowMs - active.outdatedMs < this.timing.deadLinkMs) return false;
+    this.closeAll();
+    return true;
+  }
+
   welcomed(link: Link, welcome: Welcome, nowMs: number): void {
+    if (link.credential !== undefined) this.options.credentials?.accepted(link.credential);
     this.cluster ??= welcome.cluster;
     link.phase = 'ready';
     link.sinceMs = nowMs;
@@ -146,13 +184,13 @@ export class Connections {
     this.quiet = null;
   }
 
-  /** Forgets a link that ended. True when it was the active one. */
-  ended(link: Link, reason: string, nowMs: number): boolean {
+  /** Forgets a link that ended; without a reason, its endpoint is not at fault. True when it was the active one. */
+  ended(link: Link, reason: string | null, nowMs: number): boolean {
     if (this.quiet === link) {
       this.quiet = null;
       return false;
     }
-    this.policy.failed(link.endpoint, reason, nowMs);
+    if (reason !== null) this.policy.failed(link.endpoint, reason, nowMs);
     if (this.active !== link) {
       if (this.scout === link) this.scout = null;
       else if (this.shortcut === link) this.shortcut = null;
@@ -164,7 +202,7 @@ export class Connections {
   }
 
   /** Ends a link from this side, because of what it did or did not do. True when it was the active one. */
-  drop(link: Link, reason: string, nowMs: number): boolean {
+  drop(link: Link, reason: string | null, nowMs: number): boolean {
     this.emit({ type: 'disconnect', connection: link.number });
     return this.ended(link, reason, nowMs);
   }
@@ -269,7 +307,7 @@ export class Connections {
     if (active === null || active.isAsked) return;
     active.askedMs = nowMs;
     active.isAsked = true;
-    const frame = this.codec.encodeClientFrame([{ type: 'status' }], active.version);
+    const frame = this.options.codec.encodeClientFrame([{ type: 'status' }], active.version);
     this.emit({ type: 'send', connection: active.number, frame });
   }
 
@@ -386,7 +424,8 @@ export class Connections {
     if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
   }
 
-  private open(endpoint: string, nowMs: number): Link {
+  private open(endpoint: string, nowMs: number): Link | null {
+    if (this.options.credentials?.current() === null) return null;
     const number = this.nextNumber++;
     const times = {
       sinceMs: nowMs,

@@ -18,6 +18,10 @@ export type ClientErrorCode =
   | 'RequestTooLarge'
   /** No endpoint answered in time. */
   | 'ConnectFailed'
+  /** The token is missing, invalid, expired or revoked, or the token function failed. */
+  | 'Unauthenticated'
+  /** The token's role, tenant or tables do not allow the call. */
+  | 'PermissionDenied'
   /** A watch cannot continue without a gap: the next changes are no longer retained, or the cluster was restored. */
   | 'Resync'
   /** The node's reply was invalid or unexpected. */

@@ -1,6 +1,7 @@
 import { backoffMs, assert, epochOf, randomFloat, type RandomState, type ReplicaId } from '@kimberlite/base';
 import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire/client';
 import { type ClientTiming, endpointsMax } from './limits.ts';
+import { withTls } from './tls-url.ts';
 
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 
@@ -64,12 +65,20 @@ export class ReconnectPolicy {
   private wasForwarded = false;
   /** Only endpoints with TLS were given: no others are dialled, whoever tells of them. */
   private readonly isSecure: boolean;
+  private readonly requiresTls: boolean;
 
-  constructor(endpoints: readonly string[], timing: ClientTiming, random: RandomState, forwarding = false) {
+  constructor(
+    endpoints: readonly string[],
+    timing: ClientTiming,
+    random: RandomState,
+    forwarding = false,
+    requiresTls = false,
+  ) {
     assert(endpoints.length > 0, 'a client knows at least one endpoint');
     this.timing = timing;
     this.random = random;
     this.forwarding = forwarding;
+    this.requiresTls = requiresTls;
     this.isSecure = endpoints.every((endpoint) => endpoint.startsWith('wss:'));
     for (const endpoint of endpoints) this.add(endpoint, null, true);
   }
@@ -137,7 +146,10 @@ export class ReconnectPolicy {
     return this.members.some(({ endpoint }) => endpoint === null);
   }
 
-  told(epoch: number, members: readonly MemberAddress[]): void {
+  told(epoch: number, advertised: readonly MemberAddress[]): void {
+    const members = this.requiresTls
+      ? advertised.map((member) => ({ ...member, endpoint: member.endpoint && withTls(member.endpoint) }))
+      : advertised;
     this.epoch = Math.max(this.epoch, epoch);
     const before = this.members;
     if (members.length > 0) this.members = members;

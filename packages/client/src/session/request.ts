@@ -21,11 +21,31 @@ export interface Request {
   sentMs: number;
   /** When it turned out that the last transmission had arrived; infinity: not yet. */
   arrivedMs: number;
+  /** The connection of the last transmission, and the value of `lost` before the first transmission there. */
+  connection: number;
+  lostElsewhere: number;
+  /** The calls of longer bodies that may have been admitted under this number before a denial. */
+  earlierBodies?: readonly (readonly Call[])[];
+  /** A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch. */
+  fillsGap: boolean;
 }
 
 export function makeRequest(number: RequestNumber, calls: readonly Call[], hasher: Hasher): Request {
   const body = joinCommands(calls.map((call) => call.packed));
-  return { number, calls, body, checksum: hasher(body), onWire: 0, lost: 0, attempts: 0, sentMs: 0, arrivedMs: 0 };
+  return {
+    number,
+    calls,
+    body,
+    checksum: hasher(body),
+    onWire: 0,
+    lost: 0,
+    attempts: 0,
+    sentMs: 0,
+    arrivedMs: 0,
+    connection: 0,
+    lostElsewhere: 0,
+    fillsGap: false,
+  };
 }
 
 /** True when no transmission of this number can have been admitted: none was made, or each was refused. */
@@ -39,6 +59,28 @@ export function rebuild(request: Request, hasher: Hasher): void {
   assert(certainlyNotAdmitted(request), 'a number that may have been admitted keeps its body');
   const calls = request.calls.filter((call) => !call.settled);
   if (calls.length === request.calls.length) return;
+  setCalls(request, calls, hasher);
+}
+
+/**
+ * Drops denied calls, even if an earlier transmission may have been admitted. The cluster runs at most one body per
+ * number, and the number of outcomes shows which one.
+ */
+export function dropDenied(request: Request, denied: ReadonlySet<Call>, hasher: Hasher): void {
+  if (!certainlyNotAdmitted(request)) request.earlierBodies = [...(request.earlierBodies ?? []), request.calls];
+  request.fillsGap = denied.size > 0;
+  setCalls(
+    request,
+    request.calls.filter((call) => !denied.has(call)),
+    hasher,
+  );
+}
+
+/** The calls that a reply with this many outcomes belongs to. */
+export const answeredCalls = (request: Request, outcomes: number): readonly Call[] =>
+  request.earlierBodies?.find(({ length }) => length === outcomes) ?? request.calls;
+
+function setCalls(request: Request, calls: readonly Call[], hasher: Hasher): void {
   request.calls = calls;
   request.body = joinCommands(calls.map((call) => call.packed));
   request.checksum = hasher(request.body);

@@ -1,7 +1,7 @@
 import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
 import type { Call } from './call-queue.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax } from './limits.ts';
-import { certainlyNotAdmitted, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
+import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
 
 /** A query that was taken from the queue. */
 export interface QueryInFlight {
@@ -100,10 +100,26 @@ export class RequestsInFlight {
     this.bytes += request.body.length;
   }
 
+  /** Sends the request again without these calls. */
+  resendWithout(request: Request, denied: readonly Call[]): void {
+    this.bytes -= request.body.length;
+    dropDenied(request, new Set(denied), this.hasher);
+    this.bytes += request.body.length;
+    this.resendWanted = true;
+  }
+
+  private hasCallsAfter({ number }: Request): boolean {
+    return (
+      [...this.requests.values()].some((later) => later.number > number && later.calls.some((call) => !call.settled)) ||
+      [...this.queries.values()].some(({ after }) => after >= number)
+    );
+  }
+
   /** Numbers at the low end that nobody waits for: the floor passes them, and the primary with it. */
   advance(): void {
     for (const request of this.requests.values()) {
       if (request.calls.some((call) => !call.settled)) return;
+      if (request.fillsGap && this.hasCallsAfter(request)) return;
       this.forget(request);
       if (request.onWire > 0 && request.number >= this.unheardFrom) {
         this.givenUp.requests += 1;

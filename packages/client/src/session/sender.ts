@@ -87,6 +87,7 @@ export class Sender {
 
   private issueAll(nowMs: number): void {
     if (this.flight.resendWanted) this.resend(nowMs);
+    if (this.links.active?.outdatedMs !== undefined) return;
     const { queue } = this.calls;
     for (let call = queue.peek(); call !== undefined; call = queue.peek()) {
       if (call.type === 'command' && this.flight.isHeldBack()) break;
@@ -119,10 +120,13 @@ export class Sender {
   }
 
   private sendRequest(request: Request, nowMs: number): void {
-    if (this.links.toPrimary() === null || this.session === noSession) {
+    const link = this.links.toPrimary();
+    if (link === null || this.session === noSession) {
       this.flight.resendWanted = true;
       return;
     }
+    if (request.connection !== link.number) request.lostElsewhere = request.lost;
+    request.connection = link.number;
     request.onWire++;
     request.attempts++;
     request.sentMs = nowMs;

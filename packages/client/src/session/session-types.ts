@@ -1,6 +1,7 @@
 import type { ClientId, ClusterId, Hasher, RandomState } from '@kimberlite/base';
 import type { Outcome } from '@kimberlite/kernel';
 import type { ClientCodec, MemberAddress, TypedAnswer } from '@kimberlite/wire/client';
+import type { Credentials } from './credentials.ts';
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';
 
@@ -31,6 +32,13 @@ export interface SessionOptions {
    * @default false
    */
   readonly forwarding?: boolean;
+  /** Supplies tokens. Without it the session sends none, and treats a refused login like any failed connection. */
+  readonly credentials?: Credentials;
+  /**
+   * Whether to dial an advertised `ws://` endpoint as `wss://`.
+   * @default false
+   */
+  readonly requiresTls?: boolean;
 }
 
 /** An event for {@link ClientSession.step}. */

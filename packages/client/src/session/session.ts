@@ -1,6 +1,7 @@
 import { type RequestNumber, type SessionNumber, speaks, unreachable } from '@kimberlite/base';
 import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
+import { failDenied, permissionDenied } from './denial.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type ClientErrorCode, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
@@ -9,7 +10,7 @@ import { type Link, Connections } from './connections.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { type Refusal, Refusals } from './refusals.ts';
 import { rejection } from './rejection.ts';
-import { certainlyNotAdmitted, type Request } from './request.ts';
+import { answeredCalls, certainlyNotAdmitted, type Request } from './request.ts';
 import { RequestsInFlight } from './requests-in-flight.ts';
 import { noSession, Sender } from './sender.ts';
 import type {
@@ -65,7 +66,13 @@ class Session implements ClientSession {
   constructor(options: SessionOptions) {
     this.options = options;
     this.timing = { ...defaultTiming, ...options.timing };
-    this.policy = new ReconnectPolicy(options.endpoints, this.timing, options.random, options.forwarding);
+    this.policy = new ReconnectPolicy(
+      options.endpoints,
+      this.timing,
+      options.random,
+      options.forwarding,
+      options.requiresTls,
+    );
     const emit = (output: SessionOutput): void => {
       this.outputs.push(output);
     };
@@ -174,6 +181,7 @@ class Session implements ClientSession {
       const { reason, message } = this.refusals.last;
       return `the cluster refused with "${reason}"${message === undefined ? '' : ` (${message})`}`;
     }
+    if (this.options.credentials?.current() === null) return 'the token function has not returned';
     const troubles = this.policy.troubles().join('; ') || 'still connecting';
     if (active === null) return `no endpoint answers (${troubles})`;
     if (!this.links.isPrimary(active))
@@ -187,7 +195,9 @@ class Session implements ClientSession {
     this.listenedMs += Math.min(nowMs - this.turnMs, stallMs);
     this.turnMs = nowMs;
     this.expire(nowMs, false);
+    this.requireToken();
     this.flight.advance();
+    if (this.links.retireOutdated(nowMs)) this.sender.loseWire();
     if (this.calls.size === 0) this.links.releaseQuiet();
     const doubt = this.hasDoubt(nowMs);
     const promoted = this.links.maintain(nowMs, doubt, doubt && this.flight.hasWeakQuery());
@@ -197,6 +207,13 @@ class Session implements ClientSession {
     }
     this.sender.loseLate(nowMs);
     if (!this.refusals.isPaused(nowMs) && !this.links.isDraining()) this.sender.pump(nowMs);
+  }
+
+  /** Fails the waiting calls if they need a new connection and there is no token for it. */
+  private requireToken(): void {
+    const problem = this.calls.size === 0 ? null : this.options.credentials?.request();
+    if (typeof problem !== 'string' || this.links.toPrimary() !== null) return;
+    for (const id of this.calls.ids()) this.giveUp(id, 'Unauthenticated', `${problem}.`);
   }
 
   /** The active link does not do what is asked of it: it refuses, or it is silent with something in flight. */
@@ -257,11 +274,9 @@ class Session implements ClientSession {
       case 'view':
         return this.onView(this.links.learn(message.view, message.primary));
       case 'reply':
-        return this.onReply(message.reply, nowMs);
+        return this.onReply(link, message.reply, nowMs);
       case 'error':
-        if (this.links.find(link.number) === null) return;
-        if (this.links.drop(link, `${message.code}: ${message.message}`, nowMs)) this.sender.loseWire();
-        return;
+        return this.onError(link, message, nowMs);
       case 'notice': {
         const { position, notice, message: text } = message;
         // After a failover the next primary may tell it once more.
@@ -284,6 +299,13 @@ class Session implements ClientSession {
     }
   }
 
+  private onError(link: Link, { code, message }: Extract<ServerMessage, { type: 'error' }>, nowMs: number): void {
+    if (this.links.find(link.number) === null) return;
+    const refused = code === 'unauthenticated' ? link.credential : undefined;
+    if (refused !== undefined) this.options.credentials?.refused(refused, message);
+    if (this.links.drop(link, refused === undefined ? `${code}: ${message}` : null, nowMs)) this.sender.loseWire();
+  }
+
   /** In a new view nothing sent before counts as on its way: what was queued there is gone. */
   private onView(isNew: boolean): void {
     if (!isNew) return;
@@ -291,7 +313,7 @@ class Session implements ClientSession {
     this.sender.loseWire();
   }
 
-  private onReply(reply: Reply, nowMs: number): void {
+  private onReply(link: Link, reply: Reply, nowMs: number): void {
     switch (reply.type) {
       case 'registered':
         if (this.sender.registered(reply.session)) this.refusals.wrote();
@@ -301,6 +323,7 @@ class Session implements ClientSession {
       case 'answer':
         return this.onAnswer(reply);
       case 'refused':
+        if (reply.refusal.reason === 'denied') return this.onDenied(link, reply, nowMs);
         return this.onRefused(reply.session, reply.number, reply.refusal, nowMs);
       case 'query-refused':
         return this.onQueryRefused(reply.query, reply.refusal, nowMs);
@@ -320,12 +343,13 @@ class Session implements ClientSession {
     this.links.answered(nowMs - request.sentMs);
     this.refusals.wrote();
     const outcomes = decodeOutcomes(reply.body);
-    if (!outcomes.ok || outcomes.value.length !== request.calls.length) {
+    const calls = outcomes.ok ? answeredCalls(request, outcomes.value.length) : [];
+    if (!outcomes.ok || outcomes.value.length !== calls.length) {
       const text = `cannot decode the reply: ${outcomes.ok ? 'the number of outcomes does not match the request' : outcomes.error.message}`;
       for (const call of request.calls) this.calls.fail(call, failure('ProtocolError', 'unknown', text));
       return;
     }
-    request.calls.forEach((call, i) => {
+    calls.forEach((call, i) => {
       const outcome = outcomes.value[i];
       if (outcome?.ok === true) this.calls.settle(call, { type: 'outcome', outcome });
       else if (outcome !== undefined) this.calls.fail(call, rejection(outcome.error, outcome.position));
@@ -349,11 +373,25 @@ class Session implements ClientSession {
     this.calls.settle(query.call, { type: 'answer', answer: answer.value.value, op: reply.op, staleForUs });
   }
 
+  private onDenied(link: Link, { session, number, refusal }: Extract<Reply, { type: 'refused' }>, nowMs: number): void {
+    const request = session === this.sender.session ? this.flight.requests.get(number) : undefined;
+    if (request === undefined || link !== this.links.active) return;
+    if (request.lost > request.lostElsewhere) {
+      // A second copy on this connection would be denied too, with indexes into a body that has changed by then.
+      this.links.drop(link, null, nowMs);
+      return this.sender.loseWire();
+    }
+    request.onWire = 0;
+    this.flight.resendWithout(request, failDenied(this.calls, request, refusal));
+  }
+
   private onRefused(session: SessionNumber, number: RequestNumber, refusal: Refusal, nowMs: number): void {
     if (session !== this.sender.session) return;
     if (number === 0) this.sender.registrationSentMs = null;
     const request = this.flight.requests.get(number);
     if (request !== undefined && request.onWire > 0) request.onWire--;
+    // Reads must not wait for an empty batch that cannot be written.
+    if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
     if (refusal.reason === 'heap-full') {
       if (request !== undefined) failRefusedGrowth(this.calls, request, refusal);
       this.refusals.wentWell();
@@ -390,6 +428,10 @@ class Session implements ClientSession {
     const query = this.flight.queries.get(number);
     if (query === undefined) return;
     query.onWire = false;
+    if (refusal.reason === 'denied') {
+      this.flight.queries.delete(number);
+      return this.calls.fail(query.call, permissionDenied(refusal.message));
+    }
     if (refusal.reason === 'invalid') {
       this.flight.queries.delete(number);
       const message = refusal.message ?? 'the replica rejected the query as invalid';
@@ -418,7 +460,7 @@ class Session implements ClientSession {
         continue;
       }
       const text =
-        'The session was evicted while the command was in flight (too many clients, or idle for too long). Check whether it took effect, or retry with its idempotency key.';
+        'The session was evicted while the command was in flight (too many clients, idle for too long, or a token for another identity). Check whether it took effect, or retry with its idempotency key.';
       for (const call of request.calls) this.calls.fail(call, failure('SessionEvicted', 'unknown', text));
     }
     for (const { call } of this.flight.queries.values()) again.push(call);
@@ -428,13 +470,24 @@ class Session implements ClientSession {
     this.refusals.startOver();
   }
 
-  /** Our number under another body: a bug somewhere, and no way to tell what became of these calls. */
+  /** Our number under another body: a denied batch had already run, or a bug. There is no way to tell what became of these calls. */
   private onMismatch(session: SessionNumber, number: RequestNumber): void {
     const request = session === this.sender.session ? this.flight.requests.get(number) : undefined;
     if (request === undefined) return;
     this.flight.forget(request);
-    const text = `Request ${number} of session ${session} was already used with a different body.`;
-    for (const call of request.calls) this.calls.fail(call, failure('ProtocolError', 'unknown', text));
+    const problem =
+      request.earlierBodies === undefined
+        ? failure(
+            'ProtocolError',
+            'unknown',
+            `Request ${number} of session ${session} was already used with a different body.`,
+          )
+        : failure(
+            'PermissionDenied',
+            'unknown',
+            'The command ran in a batch whose results the current token may not read. Check whether it took effect.',
+          );
+    for (const call of request.calls) this.calls.fail(call, problem);
   }
 
   // ---- the end

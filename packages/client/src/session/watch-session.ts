@@ -15,11 +15,13 @@ import {
   type ServerMessage,
   type WatchedChange,
 } from '@kimberlite/wire/client';
+import type { Credential } from './credentials.ts';
+import { permissionDenied } from './denial.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
-import type { ConnectionNumber, SessionInput, SessionOutput } from './session-types.ts';
+import type { ConnectionNumber, SessionInput, SessionOptions, SessionOutput } from './session-types.ts';
 
 const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
 
@@ -27,7 +29,7 @@ const tooMany = `A client can have at most ${watchesPerConnectionMax} open watch
 export type WatchId = number;
 
 /** Options for {@link WatchSession}. */
-export interface WatchSessionOptions {
+export interface WatchSessionOptions extends Pick<SessionOptions, 'credentials' | 'requiresTls'> {
   readonly endpoints: readonly string[];
   /** Must differ from the id used for calls, because a node replies to each id on one connection. */
   readonly client: ClientId;
@@ -82,6 +84,8 @@ interface Link {
   version: number;
   /** It was asked whether it is still there. */
   isProbed: boolean;
+  /** What its hello carried. */
+  credential?: Credential;
 }
 
 interface Watch {
@@ -142,6 +146,7 @@ export class WatchSession {
       this.timing,
       random,
       options.forwarding,
+      options.requiresTls,
     );
     if (typeof options.reached === 'string') this.policy.reached(options.reached);
   }
@@ -214,6 +219,11 @@ export class WatchSession {
       this.unwelcomed += 1;
       return this.drop(link, `no handshake reply within ${welcomeMs} ms`, nowMs);
     }
+    const newest = this.options.credentials?.current();
+    if (newest && newest !== link.credential) {
+      this.drop(link, null, nowMs);
+      return this.open(link.endpoint, nowMs);
+    }
     if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
     // On a slow line a large message is as quiet until all of it is there, and would begin anew on the next connection.
     const patienceMs = backoffMs(timing.deadLinkMs, this.silences, { doublingsMax: silencesMax });
@@ -232,8 +242,18 @@ export class WatchSession {
   }
 
   private dial(nowMs: number): void {
+    const { credentials } = this.options;
+    const problem = credentials?.request() ?? null;
+    if (problem !== null) {
+      for (const watch of this.watches.keys())
+        this.fail(watch, failure('Unauthenticated', 'not-applied', `${problem}.`));
+    }
+    if (credentials?.current() === null) return;
     const endpoint = this.policy.next(null, nowMs);
-    if (endpoint === null) return;
+    if (endpoint !== null) this.open(endpoint, nowMs);
+  }
+
+  private open(endpoint: string, nowMs: number): void {
     const number = this.nextNumber++;
     const version = this.options.codec.versions.newest;
     this.link = { number, endpoint, sinceMs: nowMs, heardMs: nowMs, isReady: false, version, isProbed: false };
@@ -241,10 +261,20 @@ export class WatchSession {
   }
 
   private greet(link: Link, nowMs: number): void {
+    const credential = this.options.credentials?.current();
+    if (credential === null) return this.drop(link, null, nowMs);
+    if (credential !== undefined) link.credential = credential;
     link.heardMs = nowMs;
     const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
     const { client } = this.options;
-    this.outbox.push({ type: 'hello', protocolVersion, protocolVersionOldest, client, cluster: this.cluster });
+    this.outbox.push({
+      type: 'hello',
+      protocolVersion,
+      protocolVersionOldest,
+      client,
+      cluster: this.cluster,
+      ...credential?.reveal(),
+    });
   }
 
   private hangUp(): void {
@@ -253,13 +283,14 @@ export class WatchSession {
     this.outbox = [];
   }
 
-  private drop(link: Link, reason: string, nowMs: number): void {
+  /** Without a reason, the endpoint is not at fault. */
+  private drop(link: Link, reason: string | null, nowMs: number): void {
     this.hangUp();
     this.lose(link, reason, nowMs);
   }
 
-  private lose(link: Link, reason: string, nowMs: number): void {
-    this.policy.failed(link.endpoint, reason, nowMs);
+  private lose(link: Link, reason: string | null, nowMs: number): void {
+    if (reason !== null) this.policy.failed(link.endpoint, reason, nowMs);
     this.link = null;
     this.outbox = [];
     // The next replica tells of that position from its beginning.
@@ -303,6 +334,7 @@ export class WatchSession {
         if (!speaks(this.options.codec.versions, message.protocolVersion)) {
           return this.drop(link, `the node chose unsupported protocol version ${message.protocolVersion}`, nowMs);
         }
+        if (link.credential !== undefined) this.options.credentials?.accepted(link.credential);
         this.cluster ??= message.cluster;
         this.strangers = 0;
         this.unwelcomed = 0;
@@ -316,6 +348,10 @@ export class WatchSession {
       case 'watch-ended':
         return this.onEnded(link, message, nowMs);
       case 'error':
+        if (message.code === 'unauthenticated' && link.credential !== undefined) {
+          this.options.credentials?.refused(link.credential, message.message);
+          return this.drop(link, null, nowMs);
+        }
         this.drop(link, `${message.code}: ${message.message}`, nowMs);
         if (message.code === 'wrong-cluster') this.onStranger(message.message);
         return;
@@ -351,6 +387,7 @@ export class WatchSession {
   private onEnded(link: Link, ended: Extract<ServerMessage, { type: 'watch-ended' }>, nowMs: number): void {
     const watch = this.watches.get(ended.watch);
     if (watch === undefined) return;
+    if (ended.reason === 'denied') return this.fail(ended.watch, permissionDenied(ended.message));
     // The tenant was there when the watch began, with the columns that it names. A replica that lags behind has not come
     // to them yet; one of the others has.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;

@@ -1,6 +1,7 @@
 import { protocolVersion, protocolVersionOldest } from '@kimberlite/base';
 import { createClientCodec, type StatusRow } from '@kimberlite/wire/client';
-import { timerMsMax } from '../transport/driver.ts';
+import type { Credential } from '../session/credentials.ts';
+import { timerMsMax } from '../transport/timers.ts';
 import { randomClientId } from '../random-client-id.ts';
 import { awaitsDnsText, lookupWaitMaxMs, type Platform } from '../transport/socket.ts';
 
@@ -8,12 +9,16 @@ export type StatusAnswer =
   | { readonly ok: true; readonly row: StatusRow }
   | { readonly ok: false; readonly trouble: string; readonly timedOut?: true };
 
+/** Starts the trouble of a node that refused the token. */
+export const unauthenticatedPrefix = 'Unauthenticated: ';
+
 /** Interval between checks whether a dial is still waiting for DNS. */
 const dnsCheckMs = 100;
 
 /** Asks the node at a URL for its row, on a connection of its own. The timeout restarts while DNS stalls the dial. */
 export function requestStatus(
   platform: Platform,
+  credential: Credential,
   url: string,
   timeoutMs: number,
   signal: AbortSignal,
@@ -38,14 +43,16 @@ export function requestStatus(
         const client = randomClientId();
         const hello = { type: 'hello', protocolVersion, protocolVersionOldest, client, cluster: null } as const;
         // A greeting as well: it is understood before a version is agreed on.
-        socket.send(codec.encodeClientFrame([hello, { type: 'status' }]));
+        socket.send(codec.encodeClientFrame([{ ...hello, ...credential.reveal() }, { type: 'status' }]));
       },
       onFrame: (frame) => {
         const messages = codec.decodeServerFrame(frame);
         if (!messages.ok) return end({ ok: false, trouble: messages.error.message });
         for (const message of messages.value) {
           if (message.type === 'status') return end({ ok: true, row: message.row });
-          if (message.type === 'error') return end({ ok: false, trouble: message.message });
+          if (message.type !== 'error') continue;
+          const prefix = message.code === 'unauthenticated' ? unauthenticatedPrefix : '';
+          return end({ ok: false, trouble: prefix + message.message });
         }
       },
       onClose: (reason) => end({ ok: false, trouble: reason }),

@@ -1,7 +1,9 @@
 import { replicasMax } from '@kimberlite/base';
 import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire/client';
-import type { Platform } from '../transport/socket.ts';
-import { requestStatus, type StatusAnswer } from './status-request.ts';
+import type { Access } from '../access/access.ts';
+import type { Credential } from '../session/credentials.ts';
+import { withTls } from '../session/tls-url.ts';
+import { requestStatus, type StatusAnswer, unauthenticatedPrefix } from './status-request.ts';
 
 /** A replica's own row, and the endpoint through which it came. */
 type Row = StatusRow & { readonly via: string };
@@ -25,8 +27,13 @@ const headStartMs = 250;
 const balancerDialsMax = replicasMax;
 
 /** Fetches every member's row from the member itself: directly where possible, otherwise through another node. */
-export async function survey(platform: Platform, endpoints: readonly string[], timeoutMs: number): Promise<Survey> {
-  const finder = new RowFinder(platform, timeoutMs);
+export async function survey(
+  access: Access,
+  credential: Credential,
+  endpoints: readonly string[],
+  timeoutMs: number,
+): Promise<Survey> {
+  const finder = new RowFinder(access, credential, timeoutMs);
   const given = await finder.askGiven([...new Set(endpoints)]);
   const answered = [...given.values()].filter((found) => typeof found !== 'string');
   const unanswered = [...given].flatMap(([endpoint, trouble]) =>
@@ -57,10 +64,12 @@ export async function survey(platform: Platform, endpoints: readonly string[], t
 /** The ways to get a row. */
 class RowFinder {
   private readonly ask: (url: string, signal: AbortSignal) => Promise<StatusAnswer>;
+  private readonly requiresTls: boolean;
   private given: ReadonlyMap<string, Row | string> = new Map();
 
-  constructor(platform: Platform, timeoutMs: number) {
-    this.ask = (url, signal) => requestStatus(platform, url, timeoutMs, signal);
+  constructor({ platform, requiresTls }: Access, credential: Credential, timeoutMs: number) {
+    this.requiresTls = requiresTls;
+    this.ask = (url, signal) => requestStatus(platform, credential, url, timeoutMs, signal);
   }
 
   /** Asks whichever node is at each endpoint. A lone endpoint may be a balancer, and gets a second attempt. */
@@ -78,7 +87,7 @@ class RowFinder {
     const advertised = rows.flatMap(
       ({ members }) => members.find(({ replica }) => replica === wanted.replica)?.endpoint ?? [],
     );
-    return [...new Set(advertised)].map((url) => {
+    return [...new Set(this.requiresTls ? advertised.map(withTls) : advertised)].map((url) => {
       const known = this.given.get(url);
       return known === undefined ? this.attempt(url, url, wanted, 1) : async () => checked(known, wanted);
     });
@@ -94,17 +103,20 @@ class RowFinder {
     });
   }
 
-  /** Dials again after any failure but a timeout. */
+  /** Dials again after any failure but a timeout or a refused token. */
   private attempt(url: string, via: string, wanted: Wanted | null, dialsMax: number): Attempt {
     return async (signal) => {
       for (let dials = 1; ; dials++) {
         const answer = await this.ask(url, signal);
         const found = answer.ok ? checked({ ...answer.row, via }, wanted) : answer.trouble;
         if (typeof found !== 'string' || dials === dialsMax || 'timedOut' in answer || signal.aborted) return found;
+        if (isUnauthenticated(found)) return found;
       }
     };
   }
 }
+
+export const isUnauthenticated = (trouble: string): boolean => trouble.startsWith(unauthenticatedPrefix);
 
 function checked(found: Row | string, wanted: Wanted | null): Row | string {
   if (typeof found === 'string' || wanted === null) return found;
@@ -117,7 +129,7 @@ function mayBeBalancer({ via, endpoint, members }: Row): boolean {
   return via !== endpoint || members.every((member) => member.endpoint === null || member.endpoint === via);
 }
 
-/** Starts each attempt when the one before has failed or had its head start. The first row cancels the rest. */
+/** Starts each attempt when the one before has failed or had its head start. The first row or refused token cancels the rest. */
 async function firstRow(attempts: readonly Attempt[]): Promise<Row | string> {
   const cancel = new AbortController();
   const started: Promise<Row | string>[] = [];
@@ -128,7 +140,7 @@ async function firstRow(attempts: readonly Attempt[]): Promise<Row | string> {
     await new Promise<void>((next) => {
       const timer = setTimeout(next, headStartMs);
       void result.then((found) => {
-        if (typeof found !== 'string') cancel.abort();
+        if (typeof found !== 'string' || isUnauthenticated(found)) cancel.abort();
         clearTimeout(timer);
         next();
       });
@@ -137,6 +149,7 @@ async function firstRow(attempts: readonly Attempt[]): Promise<Row | string> {
   const results = await Promise.all(started);
   return (
     results.find((found) => typeof found !== 'string') ??
+    results.find((found) => typeof found === 'string' && isUnauthenticated(found)) ??
     ([...new Set(results)].join('; ') || 'its endpoint is unknown')
   );
 }

@@ -1,7 +1,15 @@
 import type { ClusterId } from '@kimberlite/base';
 import { clusterHealth, type StatusRow } from '@kimberlite/wire/client';
-import { platform } from '../transport/socket.ts';
-import { type Survey, survey } from './status-survey.ts';
+import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
+import { unauthenticatedPrefix } from './status-request.ts';
+import { isUnauthenticated, type Survey, survey } from './status-survey.ts';
+
+/** Why a node gave no status. */
+interface Trouble {
+  readonly trouble: string;
+  /** Present if the node refused the token, or the token function failed. */
+  readonly code?: 'Unauthenticated';
+}
 
 /**
  * The status of one replica, as in `kimberlite status`. An unreachable replica has only the fields that its peers
@@ -13,16 +21,14 @@ export type ReplicaStatus =
       /** The endpoint through which it answered: its own, another node's or a balancer's. */
       readonly via?: string;
     })
-  | {
+  | (Trouble & {
       readonly replica: number;
       readonly reachable: false;
       readonly endpoint: string | null;
       readonly adminUrl: string | null;
       readonly role: null;
       readonly status: null;
-      /** Why it did not answer. */
-      readonly trouble: string;
-    };
+    });
 
 /** The status of a cluster. `cluster`, `view` and `primary` are null if no node answered. */
 export interface ClusterStatus {
@@ -36,20 +42,53 @@ export interface ClusterStatus {
   /** Every voter and standby, ordered by id. */
   readonly replicas: readonly ReplicaStatus[];
   /** Endpoints that did not answer and belong to no known replica. */
-  readonly unanswered: readonly { readonly endpoint: string; readonly trouble: string }[];
+  readonly unanswered: readonly (Trouble & { readonly endpoint: string })[];
 }
 
 /**
- * Discovers the replicas through these endpoints and returns their status. Never rejects: unreachable nodes are listed
- * in the result.
+ * Discovers the replicas through these endpoints and returns their status. Nodes that are unreachable or refuse the
+ * token are listed in the result.
+ * @throws `TypeError` for an invalid `token` or `tls` option.
  * @param options `timeoutMs` is the time allowed for each endpoint, 1000 ms by default. It excludes waiting for DNS.
  */
 export async function clusterStatus(
   endpoints: readonly string[],
-  options: { readonly timeoutMs?: number } = {},
+  options: AccessOptions & { readonly timeoutMs?: number } = {},
 ): Promise<ClusterStatus> {
-  return summarise(await survey(await platform(), endpoints, options.timeoutMs ?? 1_000));
+  const access = await openAccess('clusterStatus', endpoints, options);
+  try {
+    return await statusWith(access, endpoints, options.timeoutMs);
+  } finally {
+    access.tokens.close();
+  }
 }
+
+/** Repeats the survey once if a node refuses a token that can be refreshed. */
+export async function statusWith(
+  access: Access,
+  endpoints: readonly string[],
+  timeoutMs = 1_000,
+): Promise<ClusterStatus> {
+  const { tokens } = access;
+  const first = await tokens.acquire();
+  if (!first.ok) {
+    const unanswered = endpoints.map((endpoint) => ({ endpoint, trouble: unauthenticatedPrefix + first.error }));
+    return summarise({ rows: [], troubles: new Map(), unanswered });
+  }
+  const status = summarise(await survey(access, first.value, endpoints, timeoutMs));
+  const refusal = [...status.unanswered, ...status.replicas.filter((row) => !row.reachable)].find(({ code }) => code);
+  if (refusal === undefined || !tokens.canRefresh) return status;
+  if (status.cluster !== null) tokens.accepted(first.value);
+  tokens.refused(first.value, refusal.trouble);
+  const second = await tokens.acquire();
+  if (!second.ok || second.value === first.value) return status;
+  return summarise(await survey(access, second.value, endpoints, timeoutMs));
+}
+
+const troubleOf = (trouble: string): Trouble =>
+  isUnauthenticated(trouble)
+    ? { trouble: trouble.slice(unauthenticatedPrefix.length), code: 'Unauthenticated' }
+    : { trouble };
 
 function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
   const newest = rows.reduce<StatusRow | null>(
@@ -76,7 +115,7 @@ function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
       adminUrl,
       role: null,
       status: null,
-      trouble: troubles.get(replica) ?? 'its endpoint is unknown',
+      ...troubleOf(troubles.get(replica) ?? 'its endpoint is unknown'),
     });
   }
   const listed = new Set(replicas.map((row) => row.endpoint));
@@ -86,6 +125,8 @@ function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
     primary: newest?.primary ?? null,
     canLose: clusterHealth(replicas.filter((row) => row.reachable)).canLose,
     replicas,
-    unanswered: unanswered.filter(({ endpoint }) => !listed.has(endpoint)),
+    unanswered: unanswered
+      .filter(({ endpoint }) => !listed.has(endpoint))
+      .map(({ endpoint, trouble }) => ({ endpoint, ...troubleOf(trouble) })),
   };
 }

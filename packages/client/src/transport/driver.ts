@@ -1,5 +1,6 @@
 import { assert, seedRandom } from '@kimberlite/base';
 import { createClientCodec } from '@kimberlite/wire/client';
+import type { Access } from '../access/access.ts';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type { ClientTiming } from '../session/limits.ts';
@@ -50,9 +51,6 @@ export const signalRule = 'must be an AbortSignal; for an AbortController, pass 
 /** Between two looks whether it is time to give up on connecting. */
 const lookMs = 100;
 
-/** Longer ones fire at once. */
-export const timerMsMax = 2 ** 31 - 1;
-
 /** An option that makes no sense: said before anything is sent. */
 export const invalidOption = (message: string): CallFailure => ({
   code: 'InvalidCommand',
@@ -100,6 +98,7 @@ class AbortWatch {
 
 /** The shell around a session: sockets, timers and promises, and no decisions. */
 export class Driver {
+  readonly access: Access;
   private readonly platform: Platform;
   private readonly session: ClientSession;
   private readonly sockets: Sockets;
@@ -119,11 +118,13 @@ export class Driver {
   private readonly onNotice: (notice: Notice) => void;
 
   constructor(
-    platform: Platform,
+    access: Access,
     endpoints: readonly string[],
     timing: Partial<ClientTiming>,
     onNotice: (notice: Notice) => void,
   ) {
+    const { platform, tokens, requiresTls } = access;
+    this.access = access;
     this.platform = platform;
     this.onNotice = onNotice;
     this.timing = timing;
@@ -140,7 +141,10 @@ export class Driver {
       random: seedRandom(seed),
       timing,
       forwarding: true,
+      credentials: tokens,
+      requiresTls,
     });
+    tokens.subscribe(() => this.input({ type: 'flush' }));
   }
 
   look(): SessionView {
@@ -150,16 +154,16 @@ export class Driver {
   /** The client's watches, which have a connection of their own: a slow reader holds up no call. */
   watches(): WatchDriver {
     if (this.closed !== null) throw thrown(failure('Closed', 'not-applied', 'The client was closed.'));
-    const { platform, timing } = this;
+    const { access, timing } = this;
     const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
-    this.watching ??= new WatchDriver({ platform, endpoints, reached, cluster, members, timing });
+    this.watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing });
     return this.watching;
   }
 
   /**
-   * Resolves with true at the first welcome from any endpoint, or false after the timeout. The timeout excludes time in
-   * which the process stalled, and up to `lookupMs` of waiting for DNS.
+   * Resolves with true at the first welcome from any endpoint, or false after a failed login or the timeout. The
+   * timeout excludes time in which the process stalled, and up to `lookupMs` of waiting for DNS.
    */
   open(timeoutMs: number, lookupMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     let lookupLeftMs = lookupMs;
@@ -171,6 +175,7 @@ export class Driver {
       const end = (welcomed: boolean): void => {
         clearTimeout(timer);
         signal?.removeEventListener('abort', aborted);
+        unsubscribe();
         this.onWelcome = null;
         resolve(welcomed);
       };
@@ -188,6 +193,11 @@ export class Driver {
       let timer = setTimeout(look, Math.min(timeoutMs, lookMs));
       signal?.addEventListener('abort', aborted);
       this.onWelcome = () => end(true);
+      const { tokens } = this.access;
+      const unsubscribe = tokens.subscribe(() => {
+        if (tokens.problem !== null) end(false);
+      });
+      tokens.request();
       this.input({ type: 'tick' });
     });
   }
@@ -210,6 +220,7 @@ export class Driver {
   private async end(): Promise<void> {
     this.input({ type: 'close' });
     this.ticker.stop();
+    this.access.tokens.close();
     await Promise.all([this.sockets.closed(), this.watching?.close()]);
   }
 

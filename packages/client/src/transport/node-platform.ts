@@ -3,7 +3,8 @@ import dns from 'node:dns';
 import { crc32 } from 'node:zlib';
 import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } from '@kimberlite/base';
 import { WebSocket as NodeSocket } from 'ws';
-import { closeGraceMs, describeError, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
+import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
+import { describeDialError } from './tls-advice.ts';
 
 const refusalLengthMax = 500;
 
@@ -32,9 +33,10 @@ function createResolver(): NameResolver {
 export function nodePlatform(): Platform {
   const resolver = createResolver();
   const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
-  const dial = (endpoint: string, listener: SocketListener): Socket => {
+  const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
     const socket = new NodeSocket(endpoint, {
       ...socketOptions,
+      ...(ca !== undefined && { ca }),
       perMessageDeflate: false,
       skipUTF8Validation: true,
       maxPayload: frameBytesMax,
@@ -48,7 +50,7 @@ export function nodePlatform(): Platform {
     });
     let refusal: string | null = null;
     socket.on('error', (error) => {
-      reason = describeError(error);
+      reason = describeDialError(error);
     });
     socket.on('unexpected-response', (_request, response) => {
       const refused = (text: string): void => {

@@ -18,8 +18,8 @@ export interface SocketListener {
 
 /** What the shell needs of the platform. */
 export interface Platform {
-  /** Whoever dials decides how long to wait, and closes. */
-  readonly dial: (endpoint: string, listener: SocketListener) => Socket;
+  /** Whoever dials decides how long to wait, and closes. `ca` holds the trusted authorities in PEM format. */
+  readonly dial: (endpoint: string, listener: SocketListener, ca?: string) => Socket;
   /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */
   readonly awaitsDns: (endpoint: string) => boolean;
   /** Runs `turn` once what can run now has run: where calls of one turn are gathered. */
@@ -48,9 +48,9 @@ export function describeError(error: unknown): string {
  * tell of one: browsers throw then. It is an endpoint like any other that cannot be reached.
  */
 export function safely(dial: Platform['dial'], defer: Platform['defer']): Platform['dial'] {
-  return (endpoint, listener) => {
+  return (endpoint, listener, ca) => {
     try {
-      return dial(endpoint, listener);
+      return dial(endpoint, listener, ca);
     } catch (error) {
       defer(() => listener.onClose(describeError(error)));
       return { send: () => undefined, unsentBytes: () => 0, close: () => Promise.resolve() };

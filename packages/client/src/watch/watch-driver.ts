@@ -1,10 +1,10 @@
 import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
 import { createClientCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
+import type { Access } from '../access/access.ts';
 import { randomClientId } from '../random-client-id.ts';
 import type { CallFailure } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { type WatchId, type WatchInput, type WatchOutput, WatchSession } from '../session/watch-session.ts';
-import type { Platform } from '../transport/socket.ts';
 import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
 
@@ -17,7 +17,7 @@ export interface WatchListener {
 }
 
 export interface WatchDriverOptions {
-  readonly platform: Platform;
+  readonly access: Access;
   readonly endpoints: readonly string[];
   /** The endpoint that the client's calls use. */
   readonly reached: string | null;
@@ -37,8 +37,9 @@ export class WatchDriver {
   private readonly ticker: Ticker;
   private isClosed = false;
 
-  constructor({ platform, endpoints, reached, cluster, members, timing }: WatchDriverOptions) {
+  constructor({ access, endpoints, reached, cluster, members, timing }: WatchDriverOptions) {
     this.members = members;
+    const { platform, tokens, requiresTls } = access;
     const { crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'getRandomValues returns a seed');
@@ -53,7 +54,10 @@ export class WatchDriver {
       timing,
       reached,
       forwarding: true,
+      credentials: tokens,
+      requiresTls,
     });
+    tokens.subscribe(() => this.input({ type: 'tick' }));
     this.sockets = new Sockets(platform, (input) => this.input(input));
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
   }

@@ -1,0 +1,25 @@
+import type { Call } from './call-queue.ts';
+import { type CallFailure, failure } from './failure.ts';
+import type { PendingCalls } from './pending-calls.ts';
+import type { Refusal } from './refusals.ts';
+import { certainlyNotAdmitted, type Request } from './request.ts';
+
+export const permissionDenied = (message = 'the token does not allow this call'): CallFailure =>
+  failure('PermissionDenied', 'not-applied', message);
+
+/** Fails the denied calls of a request, and returns them. */
+export function failDenied(calls: PendingCalls, request: Request, refusal: Refusal): readonly Call[] {
+  const named = refusal.denied?.flatMap((index) => request.calls[index] ?? []) ?? [];
+  const denied = named.length > 0 ? named : request.calls;
+  const certain = permissionDenied(refusal.message);
+  // An earlier transmission may have had another token, or reached a node that checks none.
+  const problem = certainlyNotAdmitted(request)
+    ? certain
+    : failure(
+        'PermissionDenied',
+        'unknown',
+        `${certain.message}. The command was sent before and may still take effect.`,
+      );
+  for (const call of denied) calls.fail(call, problem);
+  return denied;
+}
