@@ -66,11 +66,11 @@ test('a state that was fetched before there is a primary is not said to be unrea
   const teller = new ProgressLog({ journal, network: {} as never }, () => {});
   const { replica } = forgetful();
   const ref = { header: { op: toOp(7) }, contentBytes: 9 };
-  replica.loading = { ref, next: 0 } as never;
+  replica.stateSync.loading = { ref, next: 0 } as never;
   teller.look(replica);
-  if (replica.syncing === null) throw new Error('it looks for a state');
-  replica.loading = null;
-  replica.syncing = { ...replica.syncing, phase: 'ready' };
+  if (replica.stateSync.syncing === null) throw new Error('it looks for a state');
+  replica.stateSync.loading = null;
+  replica.stateSync.syncing = { ...replica.stateSync.syncing, phase: 'ready' };
   teller.look(replica);
   expect(lines).toContain('info state loaded');
   expect(lines.filter((line) => line.startsWith('warn'))).toEqual([]);

@@ -113,11 +113,12 @@ export class HeapMeter<State> {
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {
-    const warnings = this.isFull && replica.serving ? [{ code: 'heap-full', message: this.describeShortage() }] : [];
+    const warnings =
+      this.isFull && replica.intake.serving ? [{ code: 'heap-full', message: this.describeShortage() }] : [];
     const { limitBytes } = this.options.heap;
     const { budgetBytes } = this.options.model.budget(replica.state);
     // A replica that is replaying its log may not have reached the current budget.
-    const isReplaying = !replica.stateLoaded || replica.applied < replica.replayUntil;
+    const isReplaying = !replica.execution.stateLoaded || replica.applied < replica.execution.replayUntil;
     if (isReplaying || budgetBytes * heapPerBudgetByte <= limitBytes) return warnings;
     const message =
       `a heap of ${mebibytes(limitBytes)} MiB may not hold the budget of ${mebibytes(budgetBytes)} MiB; ` +

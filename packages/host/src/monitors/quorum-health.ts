@@ -47,7 +47,7 @@ export class QuorumHealth<State> {
     if (message.type === 'heartbeat-ok' && message.view === r.view) this.answers.set(message.from, message);
     if (message.type !== 'heartbeat') return;
     this.announcedCommit = Math.max(this.announcedCommit, message.commit);
-    if (message.view !== r.view || !r.stateLoaded) return;
+    if (message.view !== r.view || !r.execution.stateLoaded) return;
     const latest = { commit: message.commit, atUs: r.now };
     const reached = [latest, this.target].find((each) => each !== undefined && r.applied >= each.commit);
     if (reached !== undefined) this.currentAsOfUs = reached.atUs;
@@ -70,7 +70,7 @@ export class QuorumHealth<State> {
     const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) };
     const voters = contacts.filter((peer) => r.group.voters.includes(peer));
     if (!isPrimary(r)) {
-      const hearsPrimary = r.status === 'normal' && isRecent(r.primaryHeardUs ?? undefined, nowUs);
+      const hearsPrimary = r.status === 'normal' && isRecent(r.detector.primaryHeardUs ?? undefined, nowUs);
       const reached = voters.length + (r.group.voters.includes(r.self) ? 1 : 0);
       const hasQuorum = hearsPrimary && voters.includes(primaryIn(r.group, r.view)) && reached >= r.quorums.replication;
       return { ...own, hasQuorum, writes: null };
@@ -98,18 +98,21 @@ export class QuorumHealth<State> {
         return false;
       }
       if (isConnected && !this.connectedUs.has(peer)) this.connectedUs.set(peer, nowUs);
-      return isRecent(r.answered.sentUs[peer] || undefined, nowUs) || isRecent(this.connectedUs.get(peer), nowUs);
+      return (
+        isRecent(r.retransmission.answered.sentUs[peer] || undefined, nowUs) ||
+        isRecent(this.connectedUs.get(peer), nowUs)
+      );
     });
   }
 
   private lag(r: Replica<State>): number {
-    return Math.max(this.announcedCommit, r.commit) - (r.stateLoaded ? r.applied : 0);
+    return Math.max(this.announcedCommit, r.commit) - (r.execution.stateLoaded ? r.applied : 0);
   }
 
   private isCaughtUp(r: Replica<State>, nowUs: number): boolean {
     // A new primary commits the ops it inherited, which clients may have seen acknowledged.
-    if (isPrimary(r)) return r.serving && r.applied >= r.inherited;
-    return r.stateLoaded && isRecent(this.currentAsOfUs, nowUs) && this.lag(r) <= lagOpsMax;
+    if (isPrimary(r)) return r.intake.serving && r.applied >= r.replication.inherited;
+    return r.execution.stateLoaded && isRecent(this.currentAsOfUs, nowUs) && this.lag(r) <= lagOpsMax;
   }
 }
 
@@ -126,7 +129,7 @@ function writeProblem<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], 
   if (able < needed) {
     return `${share(able)} can store writes and ${needed} must; look for full disks and recovering replicas`;
   }
-  const sinceUs = r.head > r.commit ? r.sent.get(r.commit + 1)?.firstUs || r.waitingSinceUs : null;
+  const sinceUs = r.head > r.commit ? r.replication.sent.get(r.commit + 1)?.firstUs || r.detector.waitingSinceUs : null;
   if (sinceUs === null || nowUs - sinceUs < stalledUs) return null;
   return `op ${r.commit + 1} has waited ${Math.floor((nowUs - sinceUs) / 1_000_000)} s for a quorum to store it`;
 }

@@ -1,0 +1,124 @@
+import { assert, type CheckpointRef, op as toOp } from '@kimberlite/base';
+import { isDurableAt } from '../log/entries.ts';
+import { checkpointsKept } from '../protocol/durable-codec.ts';
+import type { Replica } from '../replica.ts';
+import { flush } from '../superblock/flush.ts';
+import { lowestKept, markOfRef, setStable } from './state.ts';
+
+// Decides which checkpoints are kept and how far the log is trimmed.
+
+/** A peer that requests no part for this long has finished or abandoned its fetch. */
+const servedUs = 10_000_000;
+const servedMax = 2;
+
+export const isRecentlyServed =
+  <S>(r: Replica<S>) =>
+  ({ atUs }: { readonly atUs: number }): boolean =>
+    r.now - atUs < servedUs;
+
+/** Finds and pins a checkpoint for a peer. The superblock must name it, or have named it when the fetch began. */
+export function serveRef<S>(r: Replica<S>, checksum: string): CheckpointRef | null {
+  const c = r.checkpointing;
+  const named = r.durable.checkpoints.find((ref) => ref.checksum === checksum);
+  const ref = named ?? c.served.find((known) => known.ref.checksum === checksum)?.ref ?? null;
+  if (ref === null) return null;
+  c.served = [{ ref, atUs: r.now }, ...c.served.filter((known) => known.ref.checksum !== checksum)].slice(0, servedMax);
+  return ref;
+}
+
+/**
+ * Deletes a checkpoint that waits for its op on a full disk. The op may never become durable, and the file occupies the
+ * space needed to fetch a newer checkpoint.
+ */
+export function giveUpWritten<S>(r: Replica<S>): void {
+  if (!r.wal.diskFull || r.checkpointing.written === null) return;
+  r.checkpointing.written = null;
+  trimLog(r, true);
+}
+
+/**
+ * Keeps the written checkpoint once its op is durable in the local log, which a commit alone does not imply. The stable
+ * checkpoint stays until a newer one is stable, because replicas return to it if their states diverge.
+ */
+export function keepWritten<S>(r: Replica<S>): void {
+  const c = r.checkpointing;
+  const ref = c.written;
+  if (ref === null || !isDurableAt(r, ref.header.op)) return;
+  c.written = null;
+  const whole = c.refs.filter(({ checksum }) => !c.damaged.has(checksum));
+  const older = whole.find(({ checksum }) => checksum === c.stable?.checksum) ?? whole[0];
+  setRefs(r, older === undefined || older.header.op < c.rotten ? [ref] : [ref, older]);
+}
+
+/** Sets the kept checkpoints. The superblock names them before anything that they replace is deleted. */
+export function setRefs<S>(r: Replica<S>, refs: readonly CheckpointRef[]): void {
+  const c = r.checkpointing;
+  const [newest] = refs;
+  assert(newest !== undefined && refs.length <= checkpointsKept, 'a replica with checkpoints keeps one or two');
+  assert(newest.header.op <= r.commit, 'a checkpoint covers only committed ops');
+  c.refs = refs;
+  forgetDamaged(r);
+  r.checkpoint = newest.header.op;
+  flush(r);
+}
+
+/**
+ * Replaces all local checkpoints with a fetched one. The same write records that it is stable, because the log now
+ * starts there and must not appear longer after a restart.
+ */
+export function setFetched<S>(r: Replica<S>, ref: CheckpointRef, isVouched: boolean): void {
+  const c = r.checkpointing;
+  const mark = markOfRef(ref);
+  if (isVouched && mark.op > (c.stable?.op ?? 0)) setStable(c, mark);
+  setRefs(r, [ref]);
+}
+
+/** Checkpoints that the superblock names, or will name after the write in flight. */
+const namedBySuperblock = <S>(r: Replica<S>): readonly CheckpointRef[] => [
+  ...r.durable.checkpoints,
+  ...(r.superblock.flushing?.state.checkpoints ?? []),
+];
+
+/**
+ * Clears the damage marks of deleted checkpoints. A replaced checkpoint keeps its mark while the superblock names it,
+ * or it would be reported and offered again.
+ */
+export function forgetDamaged<S>(r: Replica<S>): void {
+  const c = r.checkpointing;
+  const named = [...c.refs, ...namedBySuperblock(r)];
+  const damaged = [...c.damaged].filter((checksum) => named.some((ref) => ref.checksum === checksum));
+  if (damaged.length < c.damaged.size) c.damaged = new Set(damaged);
+}
+
+/** Deletes checkpoints that the superblock no longer names, and the log below those it does. */
+export function trimLog<S>(r: Replica<S>, files: boolean): void {
+  const c = r.checkpointing;
+  // Trim only with two checkpoints. With one, recovering from damage to it would need a peer.
+  const kept = r.durable.checkpoints.length < checkpointsKept ? 0 : lowestKept(r.durable.checkpoints, r.durable.stable);
+  // Stop at the last regular checkpoint, so that extra ones do not remove ops that slightly lagging peers need.
+  const low = Math.min(kept, c.schedule.op);
+  if (low <= c.trimmed && !files) return;
+  trimTo(r, Math.max(low, c.trimmed));
+}
+
+export function trimTo<S>(r: Replica<S>, op: number): void {
+  r.checkpointing.trimmed = op;
+  for (const ops of [r.repair.damaged, r.repair.fetches])
+    for (const wanted of ops.keys()) if (wanted <= op) ops.delete(wanted);
+  r.mark('log-trimmed');
+  r.out.push({ type: 'trim-log', op: toOp(op + 1), keep: wantedRefs(r) });
+}
+
+/** Checkpoints that the superblock names or is about to name, and those in transfer. The log retains them by op. */
+function wantedRefs<S>(r: Replica<S>): readonly CheckpointRef[] {
+  const { refs, written, writing, served } = r.checkpointing;
+  const target = r.stateSync.syncing?.target ?? null;
+  const wanted = new Map<string, CheckpointRef>();
+  const recent = served.filter(isRecentlyServed(r)).map(({ ref }) => ref);
+  for (const ref of [...namedBySuperblock(r), ...refs, ...recent, written, target]) {
+    if (ref !== null) wanted.set(ref.checksum, ref);
+  }
+  // The file may already have its final name although the completion event has not arrived.
+  if (writing !== null) wanted.set('', { header: writing.header, contentBytes: 0, checksum: writing.header.id });
+  return [...wanted.values()];
+}

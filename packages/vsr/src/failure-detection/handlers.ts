@@ -1,0 +1,159 @@
+import { op as toOp, view as toView } from '@kimberlite/base';
+import { noteStable, recordCheckpoint } from '../checkpoint/stability.ts';
+import { reportedMark } from '../checkpoint/state.ts';
+import { isNormalBackup, isNormalPrimary, isSoleVoter, isVoter, primaryOf } from '../core/role.ts';
+import { send } from '../core/send.ts';
+import { disarm, jittered, setTimer } from '../core/timers.ts';
+import { noteReports } from '../divergence/reports.ts';
+import { mayHaveDiverged } from '../divergence/state.ts';
+import type { HeartbeatMessage, HeartbeatOkMessage } from '../protocol/message.ts';
+import { countRoundEcho, startRound } from '../reads/confirmation.ts';
+import { startRepair } from '../repair/fetch.ts';
+import type { Replica } from '../replica.ts';
+import { commitByBackup, commitByMessage } from '../replication/commit.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+import { noteHeartbeatAnswered } from '../retransmission/policy.ts';
+import { watchForTrimmedLog } from '../state-sync/fetch.ts';
+import { considerUpgrade, notePeerVersion } from '../upgrade/version-in-force.ts';
+import { askAllMembers, askForStartView } from '../view-change/request-start-view.ts';
+import { voteToLeave } from '../view-change/votes.ts';
+import { noteBackupContact, watchWaiting } from './abdication.ts';
+import { heartbeatTimeoutMs, noteHeartbeatGap, setHeartbeatTimeout } from './heartbeat-timeout.ts';
+import { sendHeartbeat } from './heartbeat.ts';
+import { heardSince, hearsOthers } from './reachability.ts';
+import { handOverIfDiskLags, probeIfDiskFull } from './slow-disk.ts';
+
+// Failure detection. A backup votes for a view change when heartbeats stop. A primary gives up its view when it loses
+// its quorum or cannot make progress.
+
+export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
+  if (m.view < r.view || m.from !== primaryOf(r, m.view)) return;
+  if (m.view > r.view || r.status !== 'normal') return askForStartView(r, m.view);
+  if (!isNormalBackup(r)) return;
+  r.reading.roundSeen = Math.max(r.reading.roundSeen, m.round);
+  // Only a new heartbeat resets the timeout and cancels the vote. A duplicate does not prove that the primary is alive.
+  if (m.number > r.detector.heartbeatSeen) {
+    r.detector.heartbeatSeen = m.number;
+    r.viewChange.voted = false;
+    noteHeartbeatGap(r);
+    setHeartbeatTimeout(r, heartbeatTimeoutMs(r));
+  }
+  send(r, m.from, {
+    type: 'heartbeat-ok',
+    from: r.self,
+    view: toView(r.view),
+    number: m.number,
+    // A replica that may have diverged must not confirm reads.
+    round: mayHaveDiverged(r) ? 0 : r.reading.roundSeen,
+    commit: toOp(r.commit),
+    applied: toOp(canAcknowledge(r) ? r.applied : 0),
+    checkpoint: reportedMark(r),
+    report: r.audit.report,
+    newest: r.versions.range.newest,
+  });
+  noteReports(r, m.from, m.report === null ? [] : [m.report], []);
+  noteStable(r, m.stable);
+  r.checkpointing.primaryTrimmed = m.trimmed;
+  commitByMessage(r, m.commit);
+  if (r.applied >= m.commit) r.detector.caughtUpUs = r.now;
+  watchForTrimmedLog(r);
+  if (m.commit > r.head) askForStartView(r, m.view);
+  else startRepair(r);
+}
+
+/** Whether this replica can send acks. The primary refuses a membership change that would depend on one that cannot. */
+const canAcknowledge = <S>(r: Replica<S>): boolean =>
+  r.stateSync.syncing === null && r.execution.stateLoaded && !mayHaveDiverged(r) && !r.wal.diskFull;
+
+export function onHeartbeatOk<S>(r: Replica<S>, m: HeartbeatOkMessage): void {
+  noteReports(r, m.from, m.report === null ? [] : [m.report], m.checkpoint === null ? [] : [m.checkpoint]);
+  if (isNormalPrimary(r) && m.view === r.view) {
+    r.members.heard.set(m.from, { atUs: r.now, applied: m.applied });
+    notePeerVersion(r, m.from, m.newest);
+    noteHeartbeatAnswered(r, m.from, m.number);
+  }
+  if (!noteBackupContact(r, m.from, m.view)) return;
+  commitByBackup(r, m.commit);
+  recordCheckpoint(r, m.from, m.checkpoint);
+  countRoundEcho(r, m.from, m.round);
+}
+
+export function onHeartbeatTimer<S>(r: Replica<S>): void {
+  if (!isNormalPrimary(r)) return;
+  setTimer(r, 'heartbeat', r.timing.heartbeatMs);
+  if (r.divergence.quarantine !== null) return voteToLeave(r);
+  forfeitIfStuck(r);
+  if (isNormalPrimary(r)) {
+    handOverIfDiskLags(r);
+    probeIfDiskFull(r);
+  }
+  if (!isNormalPrimary(r)) return;
+  sendHeartbeat(r);
+  considerUpgrade(r);
+  startRound(r);
+  startPrepares(r);
+}
+
+/**
+ * True if the primary reaches a replication quorum, so it never abdicates, but no majority answers it. Its clock
+ * samples will expire and it will refuse writes, while its heartbeats keep too many backups from voting. The window is
+ * half a sample's life, so that the hand-over can finish before writes stop.
+ */
+function isPartlyIsolated<S>(r: Replica<S>): boolean {
+  const sinceUs = Math.max(0, r.now - (r.timing.clockSampleLifeMs * 1000) / 2);
+  const answering = r.group.voters.filter(
+    (voter) => voter === r.self || (r.retransmission.answered.sentUs[voter] ?? 0) > sinceUs,
+  );
+  return answering.length < r.quorums.majority && hearsOthers(r);
+}
+
+/**
+ * Asks for a view change when another replica may serve and this primary cannot: it is partly isolated, or it lacks a
+ * committed op that no peer supplies. The latter is the forfeit rule of log selection (Table B.5), applied late. The
+ * replica stays primary until a quorum has voted.
+ */
+function forfeitIfStuck<S>(r: Replica<S>): void {
+  const isApplying = (r.applied === r.commit && r.execution.stateLoaded) || r.applied !== r.detector.progress.applied;
+  if (isApplying && !isPartlyIsolated(r)) {
+    r.detector.progress = { applied: r.applied, atUs: r.now };
+    if (!r.shutdown.stopping) r.viewChange.voted = false;
+    // A sole voter cannot hand over, but a standby may have a checkpoint after the missing op.
+  } else if (isSoleVoter(r)) watchForTrimmedLog(r);
+  else if (r.now - r.detector.progress.atUs >= r.timing.forfeitMs * 1000) {
+    r.mark('primary-stuck-forfeits');
+    voteToLeave(r);
+  }
+}
+
+/** Silences a primary that has waited `abdicateMs` without contact with a quorum, so that its backups vote. */
+export function onAbdicateTimer<S>(r: Replica<S>): void {
+  disarm(r, 'abdicate');
+  if (!isNormalPrimary(r)) return;
+  watchWaiting(r);
+  if (r.detector.waitingSinceUs === null) return;
+  const windowUs = r.timing.abdicateMs * 1000;
+  const waitedLong = r.now - r.detector.waitingSinceUs >= windowUs;
+  if (!waitedLong || heardSince(r, r.now - windowUs) >= r.quorums.replication) return;
+  // A silent primary also votes, which announces its view. Otherwise two silent primaries of different views would wait
+  // for each other forever.
+  if (r.detector.silent) {
+    r.mark('silent-primary-votes');
+    return voteToLeave(r);
+  }
+  r.mark('gave-up-silently');
+  r.detector.silent = true;
+}
+
+export function onHeartbeatTimeout<S>(r: Replica<S>): void {
+  if (!isNormalBackup(r)) return;
+  const { heartbeatMs, voteResendMs } = r.timing;
+  const slept = r.now - r.detector.heartbeatDueUs > heartbeatMs * 1000;
+  // Extend the timeout only once between heartbeats. Otherwise a backup whose timers always fire late would never vote.
+  r.detector.heartbeatDueUs = Number.MAX_SAFE_INTEGER;
+  if (slept) r.mark('slept-through-heartbeats');
+  // This process stalled. Heartbeats may be waiting unread, because timers run before I/O.
+  if (slept) return setTimer(r, 'heartbeat-timeout', jittered(r, 2 * heartbeatMs));
+  setTimer(r, 'heartbeat-timeout', jittered(r, voteResendMs));
+  if (isVoter(r)) voteToLeave(r);
+  else askAllMembers(r);
+}

@@ -1,0 +1,36 @@
+import { jittered, setTimer } from '../core/timers.ts';
+import type { Replica } from '../replica.ts';
+
+/**
+ * Raises the timeout to its ceiling after a prepare from an earlier view. That primary was alive, but a large prepare
+ * on a slow link delayed its heartbeats, and the client will send the same request to the next primary. The prepare has
+ * no other effect, because its sender may be unable to receive.
+ */
+export function extendHeartbeatTimeout<S>(r: Replica<S>): void {
+  const { heartbeatTimeoutCeilingMs, heartbeatGapFactor } = r.timing;
+  r.detector.heartbeatGapUs = Math.max(
+    r.detector.heartbeatGapUs,
+    Math.floor((heartbeatTimeoutCeilingMs * 1000) / heartbeatGapFactor),
+  );
+}
+
+export function noteHeartbeatGap<S>(r: Replica<S>): void {
+  if (r.detector.primaryHeardUs !== null) {
+    const gapUs = r.now - r.detector.primaryHeardUs;
+    r.detector.heartbeatGapUs = Math.max(gapUs, Math.floor(r.detector.heartbeatGapUs * 0.9 + gapUs * 0.1));
+  }
+  r.detector.primaryHeardUs = r.now;
+}
+
+/** The timeout adapts to recent heartbeat gaps, so that a primary that sometimes stalls is not declared dead. */
+export function heartbeatTimeoutMs<S>(r: Replica<S>): number {
+  const { heartbeatTimeoutFloorMs, heartbeatTimeoutCeilingMs, heartbeatGapFactor } = r.timing;
+  const wanted = (r.detector.heartbeatGapUs / 1000) * heartbeatGapFactor;
+  return jittered(r, Math.min(heartbeatTimeoutCeilingMs, Math.max(heartbeatTimeoutFloorMs, wanted)));
+}
+
+/** Gives the primary `delayMs` to send its next heartbeat. */
+export function setHeartbeatTimeout<S>(r: Replica<S>, delayMs: number): void {
+  r.detector.heartbeatDueUs = r.now + delayMs * 1000;
+  setTimer(r, 'heartbeat-timeout', delayMs);
+}

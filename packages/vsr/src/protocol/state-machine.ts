@@ -1,0 +1,147 @@
+import type { Checksum, ClientId, ClusterId, Op, Result, SessionNumber, Timestamp } from '@kimberlite/base';
+
+/** One request of a committed op, as the state machine sees it. */
+export interface AppliedRequest {
+  readonly op: Op;
+  readonly timestamp: Timestamp;
+  readonly client: ClientId;
+  readonly session: SessionNumber;
+  /** The checksum of `body`. */
+  readonly checksum: Checksum;
+  readonly body: Uint8Array;
+  /**
+   * The protocol version in force at this op.
+   * @default 1
+   */
+  readonly version?: number;
+}
+
+export interface Applied<State> {
+  readonly state: State;
+  /** What the primary sends to the client. */
+  readonly reply: Uint8Array;
+  /** What the session table keeps, identical on every replica. Defaults to `reply`. */
+  readonly storedReply?: Uint8Array;
+  /** Opaque effects, passed to the host in order. */
+  readonly effects: readonly unknown[];
+  /** Requests an extra checkpoint at this op. */
+  readonly checkpoint?: true;
+  /** Requests that every replica delete the data that the newest stable checkpoint makes redundant. */
+  readonly compact?: true;
+  /** The result of `due` may have changed. */
+  readonly dueChanged?: true;
+}
+
+/** A command that the state machine has scheduled. */
+export interface DueCommand {
+  /** The earliest timestamp of the op that carries it, in microseconds since 1970. */
+  readonly atUs: number;
+  readonly body: Uint8Array;
+}
+
+/** Decodes a state incrementally. Damaged input returns an error and never throws. */
+export interface StateDecoder<State> {
+  /**
+   * Decodes the next bytes. If `given` is true, the decoder owns them and the state may keep referring to them. After
+   * an error, every call returns that error.
+   */
+  readonly push: (bytes: Uint8Array, given?: boolean) => Result<void, string>;
+  /** The number of entries decoded so far, as a measure of work. Omit it if no piece takes long. */
+  readonly entries?: () => number;
+  /**
+   * After the last `push`, finishes up to `entriesMax` entries. Returns false if more remain. Omit it if there is no
+   * such work.
+   */
+  readonly settle?: (entriesMax: number) => boolean;
+  /** Ends the input, completes any remaining work and returns the state. The decoder cannot be reused. */
+  readonly finish: () => Result<State, string>;
+}
+
+/** Checks a state for memory corruption, one slice per call, in repeated passes. */
+export interface StateAuditor<State> {
+  /** Checks the next slice in about a millisecond at most. The state may have advanced since the previous call. */
+  readonly next: (state: State) => AuditStep;
+}
+
+/** A client session, as shown to operators. */
+export interface SessionInfo {
+  /** The op that registered it. */
+  readonly session: number;
+  /** A prefix of the client's id. */
+  readonly client: string;
+  /** The highest executed request number, or 0. */
+  readonly requestNumber: number;
+  readonly lastOp: number;
+  /** When that request was executed, in microseconds since 1970. Null if its outcome is no longer stored. */
+  readonly lastAt: number | null;
+  readonly outcomes: number;
+  readonly outcomeBytes: number;
+}
+
+/**
+ * The replica's current data. It has no history, so a query about it sees the present even if it reads a captured
+ * state.
+ */
+export interface Present<State> {
+  readonly state: State;
+  readonly sessions: () => Iterable<SessionInfo>;
+  /** An upper bound on the cluster's time, in microseconds since 1970. */
+  readonly latestUs: () => number;
+  /** Receives the number of entries that the query examined, as a measure of work. */
+  readonly examined: (entries: number) => void;
+}
+
+export type AuditStep =
+  | { readonly type: 'more' }
+  /** A full pass has finished without finding damage. */
+  | { readonly type: 'whole' }
+  /** Data changed after it was written. `where` describes the location for operators. */
+  | { readonly type: 'damaged'; readonly where: string };
+
+/**
+ * The replicated state machine. It must be deterministic and must not throw on any body. Earlier states stay valid and
+ * unchanged, which makes it cheap to clone a replica or query a captured state.
+ */
+export interface StateMachine<State> {
+  readonly initial: () => State;
+  readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
+  /**
+   * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
+   * @default the identity function
+   */
+  readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
+  /** Answers a query without changing the state. An invalid query yields an encoded error, not an exception. */
+  readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
+  /** Position of the last command applied. */
+  readonly position: (state: State) => number;
+  /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */
+  readonly stateHash: (state: State) => string;
+  /** Encodes the state lazily. Equal states produce equal bytes. */
+  readonly encode: (state: State) => Iterable<Uint8Array>;
+  /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */
+  readonly decoder: () => StateDecoder<State>;
+  /**
+   * The next scheduled command, or null. The primary proposes it as a sessionless request from `systemClient` and
+   * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed.
+   */
+  readonly due?: (state: State) => DueCommand | null;
+  /** A background command, or null. The primary proposes it like those of `due`, but only when idle. */
+  readonly unfinished?: (state: State) => Uint8Array | null;
+  /**
+   * Converts a restored state into the first state of `cluster`, which issues its own positions.
+   * @default the identity function
+   */
+  readonly refounded?: (state: State, cluster?: ClusterId) => State;
+  /**
+   * A command that must precede all others, as a function of the agreed wall clock in microseconds since 1970. The primary
+   * proposes it like those of `due`. Null: the state needs none.
+   */
+  readonly firstCommand?: (state: State) => ((clockUs: number) => Uint8Array) | null;
+  /**
+   * Returns an equal state to continue from while the given one is kept for reading.
+   * @default the identity function
+   */
+  readonly branch?: (state: State) => State;
+  /** Creates an auditor. Omit it if the state cannot be checked for corruption. */
+  readonly auditor?: () => StateAuditor<State>;
+}
