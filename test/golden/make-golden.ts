@@ -198,11 +198,13 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
     const db = await connect({ endpoints: cluster.endpoints });
     await db.createTenant({ tenantId: 1, name: 'one' });
     await db.tenant(1).createTable('t', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
+    await db.exec({ type: 'RevokeTokens', tokenId: 'lost', expiresAt: 2_000_000_000_000_000 });
     for (let id = 0; id < 20; id++)
       await db
         .tenant(1)
         .table('t')
         .insert({ id, text: `row ${id}` });
+    await db.exec({ type: 'RevokeTokens', subject: 'ada' });
     await db.close();
     await cluster.signal(0, 'SIGTERM');
     const data = join(temporary.path, 'node-0');

@@ -223,6 +223,20 @@ export interface SetRetention extends Idempotent {
   readonly retainSeconds: number | null;
 }
 
+/** Revokes tokens on every node and closes their connections. Specify exactly one of `tokenId` and `subject`. */
+export interface RevokeTokens extends Idempotent {
+  readonly type: 'RevokeTokens';
+  /** Revokes the token with this `jti` claim. At most 256 UTF-8 bytes. */
+  readonly tokenId?: string;
+  /** Revokes the tokens with this `sub` claim that were issued up to the op's timestamp. At most 256 UTF-8 bytes. */
+  readonly subject?: string;
+  /**
+   * When the last affected token expires, in microseconds since 1970. The entry may be pruned afterwards. Repeating a
+   * revocation never lowers it. @default never
+   */
+  readonly expiresAt?: number;
+}
+
 export type Command =
   | CreateTenant
   | DeleteTenant
@@ -243,7 +257,8 @@ export type Command =
   | Compact
   | SetBudget
   | SetQuota
-  | SetRetention;
+  | SetRetention
+  | RevokeTokens;
 
 export type CommandType = Command['type'];
 

@@ -13,6 +13,7 @@ export { showCell, showRow, toJson } from './values/cell.ts';
 export type * from './command.ts';
 export type * from './effect.ts';
 export type * from './error.ts';
+export { isRevoked } from './state/revocations.ts';
 export { nextExpiry } from './state/expiry.ts';
 export { pendingHeapBytes } from './memory/heap-estimate.ts';
 export { heapGrowthBytes, keepsSize } from './memory/heap-growth.ts';
@@ -46,6 +47,6 @@ export {
   withoutKey,
 } from './rejections/stored-rejection.ts';
 export { withVersion1Wording } from './rejections/version-1-wording.ts';
-export { commandTypes, validate } from './validation/validate.ts';
+export { commandTypes, validate, validateInVersion } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
 export type * from './values/value.ts';

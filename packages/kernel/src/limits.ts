@@ -61,6 +61,16 @@ export const idempotencyWindowMax = 16_384;
 export const idempotencyAgeMaxUs = 86_400_000_000;
 /** Maximum expired outcomes evicted per command. More than one, so that an old window shrinks. */
 export const idempotencyEvictionsPerCommand = 4;
+/** UTF-8 bytes of a revoked token id or subject. */
+export const revokedNameBytesMax = 256;
+/** Revoked token ids and subjects. Bounds their memory, which is outside the budget. */
+export const revocationsMax = 100_000;
+/** Up to this many revocations, none is pruned, however far log time is ahead of the wall clock. */
+export const revocationsKept = 10_000;
+/** Log time for which a revocation outlasts its expiry: a week. */
+export const revocationGraceUs = 604_800_000_000;
+/** Maximum revocations pruned by one RevokeTokens. More than one, so that the list shrinks. */
+export const revocationsPrunedPerCommand = 4;
 /** Free budget, in bytes, required to store an idempotent outcome. Exceeds the size of an outcome. */
 export const outcomeReserveBytes = 8_192;
 /** The state budget in bytes until SetBudget changes it. A node's heap must hold this plus working memory. */

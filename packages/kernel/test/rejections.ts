@@ -181,6 +181,7 @@ export const rejections: { readonly [Type in CommandType]: Provoked } = {
   Checkpoint: {},
   Compact: {},
   SetBudget: {},
+  RevokeTokens: {},
   SetQuota: { TenantNotFound: [{ type: 'SetQuota', tenantId: 9, quotaRows: 1 }] },
   SetRetention: { TenantNotFound: [{ type: 'SetRetention', tenantId: 9 }] },
 };

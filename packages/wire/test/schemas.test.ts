@@ -13,11 +13,11 @@ import { peerHelloSchema } from '../src/peer/peer-hello.ts';
 /** What each protocol version says. Once a release has gone out with one, a change is a new version with a new line here. */
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
-  2: 'c917fbb69225a24d050ec35608ed61e5',
+  2: '361c59397caf5eb9443d956a76fa0202',
 };
 
 /** Greetings are the same for all versions: a change may only add what may be missing. */
-const pinnedGreetings = 'd57e8c7648823d3bf9048cafa129b74c';
+const pinnedGreetings = '77d80933181d8290b6a9809b910ee088';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
   const said = schemas.map((schema) => z.toJSONSchema(schema, { unrepresentable: 'any', target: 'draft-2020-12' }));

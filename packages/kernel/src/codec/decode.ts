@@ -24,6 +24,7 @@ import { OrderedMap } from '../collections/ordered-map.ts';
 import type { Outcome } from '../outcome.ts';
 import { PackedReader, type Plain } from './packed.ts';
 import { readRestored } from '../restore/restore.ts';
+import { readRevocation } from '../state/revocations.ts';
 import { type IndexState, makeTenant, type Rate } from '../state/state.ts';
 import { checkPrimaryKey } from '../validation/validate-schema.ts';
 import { checkTitle, isName } from '../validation/validate-value.ts';
@@ -257,6 +258,8 @@ function readEntity(into: PartialState, which: number, key: string, value: Plain
       return readOutcome(into, key, value);
     case part.changes:
       return readChanges(into, key, value);
+    case part.revocation:
+      return readRevocation(into, key, value);
     default:
       return false;
   }

@@ -22,6 +22,7 @@ import { outcomesOf } from '../state/idempotency-window.ts';
 import { intKey, tenantKey } from '../values/key.ts';
 import { chunkBytes, recordBytesMax, tablesPerChunkMax } from '../limits.ts';
 import { PackedWriter, type Plain } from './packed.ts';
+import { revocationPlain } from '../state/revocations.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { writeStoredRow } from '../values/stored-row.ts';
 import type { StoredRow } from '../values/value.ts';
@@ -74,6 +75,9 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
     if (visitor.entity(part.changes, log.key, changeLogPlain(log.value))) yield;
     visitor.changeLog(log.value);
     for (const change of changesOf(log.value)) if (visitor.change(log.value, change)) yield;
+  }
+  for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
+    if (visitor.entity(part.revocation, at.key, revocationPlain(at.value))) yield;
   }
   return undefined;
 }

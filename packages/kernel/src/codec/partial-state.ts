@@ -37,6 +37,7 @@ export interface PartialState {
   indexes: OrderedMap<IndexState>;
   timers: OrderedMap<string>;
   idempotency: OrderedMap<IdempotencyWindow>;
+  revocations: KernelState['revocations'];
   changes: OrderedMap<ChangeLog>;
   changeBytes: number;
   projections: OrderedMap<ProjectionState>;
@@ -85,7 +86,7 @@ export function settle({ unsettled, edit }: PartialState, entriesMax: number): b
 export function builtState(built: PartialState): KernelState {
   assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a decoded state has a header and complete indexes');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
-  const { timers, changes, changeBytes, projections, work, digest, restored } = built;
+  const { timers, changes, changeBytes, projections, work, digest, restored, revocations } = built;
   const { metrics, spent, branch } = initialState();
   return {
     position,
@@ -99,6 +100,7 @@ export function builtState(built: PartialState): KernelState {
     indexes,
     timers,
     idempotency,
+    revocations,
     changes,
     changeBytes,
     projections,

@@ -25,6 +25,7 @@ import { duplicateIdempotencyId } from '../rejections/reject.ts';
 import type { KernelState } from '../state/state.ts';
 import { storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
 import { isInternal } from './internal-commands.ts';
+import { applyRevokeTokens } from './revoke-tokens.ts';
 import { fireTimers, tellTimer } from './timers.ts';
 import { applyTransaction } from './transaction.ts';
 import { withVersion1Wording } from '../rejections/version-1-wording.ts';
@@ -119,6 +120,8 @@ function execute(draft: Draft, command: LoggedCommand): KernelError | undefined 
       return applySetQuota(draft, command);
     case 'SetRetention':
       return applySetRetention(draft, command);
+    case 'RevokeTokens':
+      return applyRevokeTokens(draft, command);
     case 'TimerFired':
       return fireTimers(draft);
     case 'ContinueWork':

@@ -11,7 +11,7 @@ import { withGroupOfAll } from '../derived/projection.ts';
 import type { Query, SessionInfo, Where } from './query-types.ts';
 import * as reject from '../rejections/reject.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
-import { sessionsTable, systemTable } from './system-tables.ts';
+import { revocationsTable, sessionsTable, systemTable } from './system-tables.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 
 // A query brought together with its table: names become places, and a way to the rows is chosen.
@@ -20,7 +20,7 @@ import { isSystemTable } from '../validation/validate-query.ts';
 export interface QueryState
   extends Pick<
     KernelState,
-    'position' | 'timestamp' | 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'restored'
+    'position' | 'timestamp' | 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'restored' | 'revocations'
   > {
   /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
   readonly version?: number;
@@ -51,6 +51,7 @@ export function findTable(state: QueryState, query: Query): Result<TableState, K
   if (system === '$sessions') {
     return state.sessions === undefined ? err(reject.sessionsElsewhere()) : ok(sessionsTable(state.sessions));
   }
+  if (system === '$revocations') return ok(revocationsTable(state.revocations));
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(reject.tenantNotFound(tenantId));
   if (system !== null) return ok(systemTable(state, system, tenantId));

@@ -39,9 +39,9 @@ export type OrderBy = string | { readonly column: string; readonly direction?: '
 /** A point in history: after a position, or after the last op at or before a time in microseconds since 1970. */
 export type Moment = { readonly position: number } | { readonly timestamp: number };
 
-/** A read of one table, or of `$tenants`, `$tables`, `$indexes`, `$projections`, `$sessions`. */
+/** A read of one table, or of `$tenants`, `$tables`, `$indexes`, `$projections`, `$sessions`, `$revocations`. */
 export interface Query {
-  /** The tenant to read. Use 0 for `$sessions`, or for all tenants in `$tenants`. */
+  /** The tenant to read. Use 0 for `$sessions` and `$revocations`, or for all tenants in `$tenants`. */
   readonly tenantId: number;
   readonly table: string;
   readonly where?: Where;

@@ -136,10 +136,10 @@ function pastState(state: QueryState, asked: Query, at: Moment): Result<PastStat
   const past = historicalTable(state, table.value, at, created);
   if (!past.ok) return past;
   const { position, timestamp, examined } = past.value;
-  const { tenants, indexes, projections, changes, restored, compared } = state;
+  const { tenants, indexes, projections, changes, restored, revocations, compared } = state;
   const edit = newEdit();
   const tables = state.tables.apart(edit).set(table.value.key, past.value.table, edit);
-  const seen = { position, timestamp, tenants, tables, indexes, projections, changes, restored };
+  const seen = { position, timestamp, tenants, tables, indexes, projections, changes, restored, revocations };
   return ok({ past: compared === undefined ? seen : { ...seen, compared }, examined });
 }
 

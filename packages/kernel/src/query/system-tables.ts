@@ -19,7 +19,7 @@ import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value
 // queried like any other. Their sizes are bounded (tenantsMax, tablesPerTenantMax, indexesPerTableMax, base's sessionsMax).
 
 /** What the kernel's own state says. */
-type Catalogued = Exclude<SystemTable, '$sessions'>;
+type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations'>;
 export type Catalogue = Pick<KernelState, 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes'>;
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
@@ -70,6 +70,12 @@ const schemas: Readonly<Record<SystemTable, readonly Column[]>> = {
     column('groups', 'int'),
     column('groupBytes', 'int'),
     column('created', 'int'),
+  ],
+  $revocations: [
+    column('kind', 'text'),
+    column('value', 'text'),
+    column('revokedAt', 'timestamp'),
+    column('expiresAt', 'timestamp', true),
   ],
   $sessions: [
     column('session', 'int'),
@@ -245,6 +251,14 @@ export function sessionsTable(sessions: Iterable<SessionInfo>): TableState {
   const columns = schemas.$sessions;
   const table = makeTable({ tenantId: 0, name: '$sessions', columns, keyPlaces: [0, 1], created: 0 });
   return fill(table, Array.from(sessions, sessionRow));
+}
+
+/** `$revocations`, which belongs to no tenant. */
+export function revocationsTable({ entries }: KernelState['revocations']): TableState {
+  const columns = schemas.$revocations;
+  const table = makeTable({ tenantId: 0, name: '$revocations', columns, keyPlaces: [0, 1], created: 0 });
+  table.rows = entries;
+  return table;
 }
 
 function fill(table: TableState, rows: Iterable<RowToBe>): TableState {

@@ -403,6 +403,12 @@ export const tooManyTenants = defineRejection('tooManyTenants', (max: number) =>
   stateTransitionFailed(`the cluster has reached the limit of ${max} tenants; delete one first`),
 );
 
+export const tooManyRevocations = defineRejection('tooManyRevocations', (max: number) =>
+  stateTransitionFailed(
+    `the cluster has reached the limit of ${max} revocations, and none can be pruned yet; rotate the signing key to invalidate the token`,
+  ),
+);
+
 export const tooManyTables = defineRejection('tooManyTables', (tenantId: number, max: number) =>
   stateTransitionFailed(`tenant ${tenantId} has reached the limit of ${max} tables; drop one first`),
 );

@@ -49,7 +49,7 @@ export const problemTexts = {
     timeProblem(value) ??
     `must be a position, a time such as "2026-01-31T12:00Z", { position } or { timestamp } in microseconds; got ${describe(value)}`,
   query: (value: unknown): string => `a query must be an object with tenantId and table; got ${describe(value)}`,
-  sessionsTenant: (): string => '$sessions does not belong to a tenant; omit tenantId or use 0',
+  clusterTableTenant: (table: string): string => `${table} does not belong to a tenant; omit tenantId or use 0`,
   cursor: (): string => 'must be the cursor from an earlier page of the same query',
   flag: (value: unknown): string => `must be true or false; got ${describe(value)}`,
   systemHistory: (): string => 'system tables have no history; omit at',

@@ -37,6 +37,7 @@ export class Draft {
   timerMoved: boolean;
   projections: OrderedMap<ProjectionState>;
   idempotency: OrderedMap<IdempotencyWindow>;
+  revocations: KernelState['revocations'];
   changes: OrderedMap<ChangeLog>;
   changeBytes: number;
   work: OrderedMap<Unfinished>;
@@ -74,6 +75,7 @@ export class Draft {
     this.timerMoved = false;
     this.projections = state.projections;
     this.idempotency = state.idempotency;
+    this.revocations = state.revocations;
     this.changes = state.changes;
     this.changeBytes = state.changeBytes;
     this.work = state.work;
@@ -135,6 +137,7 @@ export class Draft {
       timers: this.timers,
       projections: this.projections,
       idempotency: this.idempotency,
+      revocations: this.revocations,
       changes: this.changes,
       changeBytes: this.changeBytes,
       work: this.work,

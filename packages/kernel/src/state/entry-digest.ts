@@ -23,6 +23,7 @@ export const part = {
   row: 5,
   outcome: 6,
   changes: 7,
+  revocation: 8,
 } as const;
 export type Part = (typeof part)[keyof typeof part];
 

@@ -30,6 +30,7 @@ export function windowTenant(command: Command): number {
     case 'Compact':
     case 'SetBudget':
     case 'SetQuota':
+    case 'RevokeTokens':
       return 0;
     case 'Query':
       return command.query.tenantId;
@@ -63,6 +64,7 @@ export function needsRoomForOutcome(command: Command): boolean {
     case 'SetBudget':
     case 'SetQuota':
     case 'SetRetention':
+    case 'RevokeTokens':
     case 'Checkpoint':
     case 'Compact':
     case 'Query':

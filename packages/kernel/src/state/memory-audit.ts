@@ -21,6 +21,7 @@ import { type IdempotencyWindow, outcomesOf } from './idempotency-window.ts';
 import { indexEntryKey } from '../derived/index-entry.ts';
 import { auditSliceBytes, auditSliceEntries, changeOverheadBytes, entityOverheadBytes } from '../limits.ts';
 import type { Plain } from '../codec/packed.ts';
+import { revocationPlain } from './revocations.ts';
 import type { IndexState, KernelState, TableState } from './state.ts';
 import type { Lanes, StoredRow } from '../values/value.ts';
 
@@ -123,6 +124,12 @@ function* auditEntities(state: KernelState, slice: Slice): Audit {
     sum.add(at.value.digest);
     usedBytes += at.value.usedBytes;
     if (slice.count(entityOverheadBytes)) yield;
+  }
+  for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
+    const bytes = digestEntity(one, part.revocation, at.key, revocationPlain(at.value));
+    if (!isEqual(one, at.value)) return 'a token revocation';
+    sum.add(one);
+    if (slice.count(bytes)) yield;
   }
   let changeBytes = 0;
   for (const at = state.changes.ascend(); at.key !== undefined; at.next()) {

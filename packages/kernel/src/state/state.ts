@@ -8,6 +8,7 @@ import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import type { Restored } from '../restore/restore.ts';
+import { noRevocations, type Revocations } from './revocations.ts';
 import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
 
 // State is a record of persistent maps. A value handed out is never changed again. Records with an `edit`
@@ -141,6 +142,7 @@ export interface KernelState {
   readonly timers: OrderedMap<string>;
   readonly projections: OrderedMap<ProjectionState>;
   readonly idempotency: OrderedMap<IdempotencyWindow>;
+  readonly revocations: Revocations;
   /** The change logs by tenant. Each is created by the tenant's first change. */
   readonly changes: OrderedMap<ChangeLog>;
   /** Derived: bytes of retained changes. They have their own limit, separate from the budget. */
@@ -183,6 +185,7 @@ export function initialState(): KernelState {
     timers: OrderedMap.empty(),
     projections: OrderedMap.empty(),
     idempotency: OrderedMap.empty(),
+    revocations: noRevocations(),
     changes: OrderedMap.empty(),
     changeBytes: 0,
     work: OrderedMap.empty(),

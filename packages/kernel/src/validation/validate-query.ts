@@ -1,4 +1,4 @@
-import { isNatural, nestingMax, ok, type Result } from '@kimberlite/base';
+import { isNatural, nestingMax, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax, conditionsMax, keyColumnsMax, queryLimitMax } from '../limits.ts';
@@ -6,9 +6,10 @@ import type { Moment, OrderBy, Query, Where } from '../query/query-types.ts';
 import { invalidField } from '../rejections/reject.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
+import { revocationProtocolVersion } from './validate-revocation.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid, isName, valueProblem } from './validate-value.ts';
 
-export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', '$sessions'] as const;
+export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', '$sessions', '$revocations'] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
 
@@ -160,16 +161,18 @@ export const queryMembers: readonly string[] = [
   'at',
 ];
 
-function checkQuery(value: unknown): Result<Query, KernelError> {
+export function checkQuery(value: unknown, version: number): Result<Query, KernelError> {
   if (!isRecord(value)) return invalid('', ['query', value]);
   const members = checkMembers(value, '', queryMembers);
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
-  const anyTenant = (table === '$tenants' || table === '$sessions') && (givenTenant === 0 || givenTenant === undefined);
-  if (table === '$sessions' && !anyTenant) return invalid('tenantId', ['sessionsTenant']);
+  const isSystem = isSystemTable(table) && (table !== '$revocations' || version >= revocationProtocolVersion);
+  const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations');
+  const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
+  if (hasNoTenant && !anyTenant) return invalid('tenantId', ['clusterTableTenant', table]);
   const tenantId = anyTenant ? ok(0) : checkTenantId(givenTenant);
   if (!tenantId.ok) return tenantId;
-  const name = isSystemTable(table) ? ok(table) : checkName(table, 'table');
+  const name = isSystem ? ok(table) : checkName(table, 'table');
   if (!name.ok) return name;
   const conditions = where === undefined ? ok(undefined) : checkWhere(where);
   if (!conditions.ok) return conditions;
@@ -190,7 +193,7 @@ function checkQuery(value: unknown): Result<Query, KernelError> {
   if (explain !== undefined && typeof explain !== 'boolean') return invalid('explain', ['flag', explain]);
   const at = value['at'] === undefined ? ok(undefined) : checkMoment(value['at']);
   if (!at.ok) return at;
-  if (at.value !== undefined && isSystemTable(table)) return invalid('at', ['systemHistory']);
+  if (at.value !== undefined && isSystem) return invalid('at', ['systemHistory']);
   const query: { -readonly [K in keyof Query]: Query[K] } = { tenantId: tenantId.value, table: name.value };
   if (conditions.value !== undefined) query.where = conditions.value;
   if (groupBy.value.length > 0) query.groupBy = groupBy.value;
@@ -207,7 +210,7 @@ function checkQuery(value: unknown): Result<Query, KernelError> {
 /** Validates and normalises a query. Never throws. */
 export function validateQuery(value: unknown): Result<Query, KernelError> {
   try {
-    return checkQuery(value);
+    return checkQuery(value, protocolVersion);
   } catch {
     // Only a getter or a proxy throws here, and neither is data.
     return invalid('', ['unreadable']);

@@ -1,4 +1,4 @@
-import { ok, type Result } from '@kimberlite/base';
+import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Command, CommandType } from '../command.ts';
 import type { KernelError } from '../error.ts';
@@ -6,7 +6,8 @@ import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
-import { queryMembers, validateQuery } from './validate-query.ts';
+import { checkQuery, queryMembers } from './validate-query.ts';
+import { checkRevokeTokens, revocationProtocolVersion } from './validate-revocation.ts';
 import { checkRowCommand, checkTable, rowCommandMembers } from './validate-row-command.ts';
 import { checkTransaction } from './validate-transaction.ts';
 import {
@@ -45,12 +46,15 @@ const members: Readonly<Record<CommandType, readonly string[]>> = {
   SetBudget: ['type', 'idempotencyId', 'budgetBytes'],
   SetQuota: ['type', 'idempotencyId', 'tenantId', ...quotaNames],
   SetRetention: ['type', 'idempotencyId', 'tenantId', 'retainBytes', 'retainSeconds'],
+  RevokeTokens: ['type', 'idempotencyId', 'tokenId', 'subject', 'expiresAt'],
 };
 
 export const commandTypes = Object.keys(members) as readonly CommandType[];
 
-const isCommandType = (value: unknown): value is CommandType =>
-  typeof value === 'string' && Object.hasOwn(members, value);
+const isCommandType = (value: unknown, version: number): value is CommandType =>
+  typeof value === 'string' &&
+  Object.hasOwn(members, value) &&
+  (value !== 'RevokeTokens' || version >= revocationProtocolVersion);
 
 function checkCreateTenant(value: Unknowns, base: Base): Checked {
   const tenantId = checkTenantId(value['tenantId']);
@@ -135,16 +139,16 @@ function checkSetRetention(value: Unknowns, base: Base): Checked {
 }
 
 /** `{ type: "Query", query: {…} }`, or the query's members beside the type. */
-function checkQueryCommand(value: Unknowns): Checked {
+function checkQueryCommand(value: Unknowns, version: number): Checked {
   const { type: _type, query: nested, ...flat } = value;
   if (nested !== undefined && Object.keys(flat).length > 0) {
     return invalid('query', ['twoQueries']);
   }
-  const query = validateQuery(nested ?? flat);
+  const query = checkQuery(nested ?? flat, version);
   return query.ok ? ok({ type: 'Query', query: query.value }) : query;
 }
 
-function checkTyped(type: CommandType, value: Unknowns, base: Base): Checked {
+function checkTyped(type: CommandType, value: Unknowns, base: Base, version: number): Checked {
   switch (type) {
     case 'CreateTenant':
       return checkCreateTenant(value, base);
@@ -188,7 +192,7 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base): Checked {
     case 'Transaction':
       return checkTransaction(value, base);
     case 'Query':
-      return checkQueryCommand(value);
+      return checkQueryCommand(value, version);
     case 'Checkpoint':
     case 'Compact':
       return ok({ type, ...base });
@@ -200,21 +204,26 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base): Checked {
       return checkSetQuota(value, base);
     case 'SetRetention':
       return checkSetRetention(value, base);
+    case 'RevokeTokens':
+      return checkRevokeTokens(value, base);
   }
 }
 
-function check(value: unknown): Checked {
+function check(value: unknown, version: number): Checked {
   if (!isRecord(value)) return invalid('', ['command', value]);
   const type = value['type'];
-  if (!isCommandType(type)) return invalid('type', ['commandType', commandTypes.join(', '), type]);
+  if (!isCommandType(type, version)) {
+    const types = commandTypes.filter((each) => isCommandType(each, version));
+    return invalid('type', ['commandType', types.join(', '), type]);
+  }
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['queryIdempotencyId']);
   }
   const known = checkMembers(value, '', members[type]);
   if (!known.ok) return known;
-  if (value['idempotencyId'] === undefined) return checkTyped(type, value, {});
+  if (value['idempotencyId'] === undefined) return checkTyped(type, value, {}, version);
   const idempotencyId = checkIdempotencyId(value['idempotencyId']);
-  return idempotencyId.ok ? checkTyped(type, value, { idempotencyId: idempotencyId.value }) : idempotencyId;
+  return idempotencyId.ok ? checkTyped(type, value, { idempotencyId: idempotencyId.value }, version) : idempotencyId;
 }
 
 /**
@@ -222,8 +231,13 @@ function check(value: unknown): Checked {
  * types, existence, uniqueness) run when the command is applied, after consensus.
  */
 export function validate(value: unknown): Result<Command, KernelError> {
+  return validateInVersion(value, protocolVersion);
+}
+
+/** Like `validate`, but rejects what came after protocol `version`, exactly as a release of that version does. */
+export function validateInVersion(value: unknown, version: number): Result<Command, KernelError> {
   try {
-    return check(value);
+    return check(value, version);
   } catch {
     // Only a getter or a proxy throws here, and neither is data.
     return invalid('', ['unreadable']);

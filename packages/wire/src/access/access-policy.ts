@@ -1,5 +1,5 @@
 import { type Caller, type Grant, unreachable } from '@kimberlite/base';
-import type { Command, KernelState } from '@kimberlite/kernel';
+import { type Command, isRevoked, type KernelState } from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
 import { decodeQuery, readCommands } from '../client/commands.ts';
 import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
@@ -74,5 +74,5 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
         return unreachable(message);
     }
   };
-  return { authorize, isRevoked: () => false, revocationsVersion: () => 0 };
+  return { authorize, isRevoked, revocationsVersion: (state) => state.revocations.position };
 }

@@ -69,6 +69,7 @@ const commandRules: { readonly [Type in CommandType]: Rule<Extract<Command, { re
   SetBudget: clusterAdmin,
   Checkpoint: clusterAdmin,
   Compact: clusterAdmin,
+  RevokeTokens: clusterAdmin,
 };
 
 function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null): string | null {

@@ -38,7 +38,7 @@ import {
   rowsExaminedMax,
   spentIn,
   stateHash,
-  validate,
+  validateInVersion,
   validateQuery,
 } from '@kimberlite/kernel';
 import {
@@ -61,6 +61,7 @@ import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeVersion1Outcomes } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
+import { explainedReply, needsVersion2 } from './premature-commands.ts';
 import { encodeReply, restoreReply } from './stored-reply.ts';
 
 // The kernel as the replica sees it: bytes in, bytes out. Everything here runs on every replica for every
@@ -185,11 +186,13 @@ function apply(
     compact: false,
     dueChanged: false,
   };
-  if (admitted !== undefined) applyAll(run, admitted.map(ok), request);
+  // Admission validates by the newest version, which may not be in force yet.
+  const isPremature = admitted !== undefined && run.version === firstVersion && admitted.some(needsVersion2);
+  if (admitted !== undefined && !isPremature) applyAll(run, admitted.map(ok), request);
   else {
     const commands = decodeCommands(request.body);
     const read: (value: unknown) => Result<LoggedCommand, KernelError> =
-      request.client === systemClient ? readInternal : validate;
+      request.client === systemClient ? readInternal : (value) => validateInVersion(value, run.version);
     if (commands.ok) applyAll(run, commands.value.map(read), request);
     else rejectInvalid(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
   }
@@ -200,6 +203,7 @@ function apply(
     state: run.state,
     reply,
     ...(stable && stable.storedReply !== reply && { storedReply: stable.storedReply }),
+    ...(isPremature && { storedReply: reply, reply: explainedReply(admitted, run.outcomes, isTooMuch(run)) }),
     effects: run.effects,
     ...(checkpoint && { checkpoint }),
     ...(compact && { compact }),

@@ -1,0 +1,110 @@
+import { type Caller, isNatural } from '@kimberlite/base';
+import type { Plain } from '../codec/packed.ts';
+import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import { revocationGraceUs } from '../limits.ts';
+import { isRevocable } from '../validation/validate-revocation.ts';
+import { intKey, keyPart } from '../values/key.ts';
+import type { StoredRow } from '../values/value.ts';
+import { Digest } from './digest.ts';
+import { digestEntity, part } from './entry-digest.ts';
+
+type Kind = 'tokenId' | 'subject';
+
+/** Has the form of a row, so that `$revocations` reads the map without copying it. */
+export interface Revocation extends StoredRow {
+  readonly cells: readonly [kind: Kind, value: string, revokedAt: number, expiresAt: number | null];
+}
+
+/** Revoked tokens and subjects. They have their own limit and do not count against the budget. */
+export interface Revocations {
+  /** By `revocationKey`. */
+  readonly entries: OrderedMap<Revocation>;
+  /** Derived: keys of the entries that expire, in the order in which they may be pruned. */
+  readonly expiring: OrderedMap<string>;
+  /** Derived: position of the latest revocation, or 0. */
+  readonly position: number;
+}
+
+/** A draft, or a state that is being decoded. */
+interface Holder {
+  readonly edit: Edit;
+  readonly digest: Digest;
+  revocations: Revocations;
+}
+
+export const noRevocations = (): Revocations => ({
+  entries: OrderedMap.empty(),
+  expiring: OrderedMap.empty(),
+  position: 0,
+});
+
+export const revocationKey = (kind: Kind, value: string): string =>
+  keyPart('text', false, kind) + keyPart('text', false, value);
+
+export const revocationPlain = ({ version, cells }: Pick<Revocation, 'version' | 'cells'>): Plain => [
+  version,
+  ...cells,
+];
+
+/** Null if the entry never expires. An entry that has expired on arrival still gets the full grace period. */
+const graceStart = ({ cells: [, , revokedAt, expiresAt] }: Revocation): number | null =>
+  expiresAt === null ? null : Math.max(revokedAt, expiresAt);
+
+const hash = new Digest();
+
+/** Adds an entry, or replaces the one for the same token or subject. */
+export function putRevocation(into: Holder, version: number, cells: Revocation['cells']): void {
+  const key = revocationKey(cells[0], cells[1]);
+  removeRevocation(into, key);
+  const bytes = digestEntity(hash, part.revocation, key, revocationPlain({ version, cells }));
+  const entry = { version, cells, bytes, a: hash.a, b: hash.b, c: hash.c, d: hash.d };
+  const { entries, expiring, position } = into.revocations;
+  const start = graceStart(entry);
+  into.digest.add(entry);
+  into.revocations = {
+    entries: entries.set(key, entry, into.edit),
+    expiring: start === null ? expiring : expiring.set(intKey(start) + key, key, into.edit),
+    position: Math.max(position, version),
+  };
+}
+
+export function removeRevocation(from: Holder, key: string): void {
+  const { entries, expiring, position } = from.revocations;
+  const entry = entries.get(key);
+  if (entry === undefined) return;
+  const start = graceStart(entry);
+  from.digest.subtract(entry);
+  from.revocations = {
+    entries: entries.delete(key, from.edit),
+    expiring: start === null ? expiring : expiring.delete(intKey(start) + key, from.edit),
+    position,
+  };
+}
+
+/** The key of the entry whose grace period ended first, if any has ended. */
+export function firstPrunable({ expiring }: Revocations, timestamp: number): string | undefined {
+  const first = expiring.ascend();
+  return first.key !== undefined && first.key < intKey(timestamp - revocationGraceUs) ? first.value : undefined;
+}
+
+/** Adds a record of an encoded state. Returns false if it is malformed. */
+export function readRevocation(into: Holder & { readonly position: number }, key: string, plain: Plain): boolean {
+  if (!Array.isArray(plain) || plain.length !== 5) return false;
+  const [version, kind, value, revokedAt, expiresAt] = plain as readonly Plain[];
+  if ((kind !== 'tokenId' && kind !== 'subject') || !isRevocable(value)) return false;
+  if (key !== revocationKey(kind, value) || !isNatural(version) || version > into.position) return false;
+  if (!isNatural(revokedAt) || !(expiresAt === null || isNatural(expiresAt))) return false;
+  putRevocation(into, version, [kind, value, revokedAt, expiresAt]);
+  return true;
+}
+
+/** Whether a RevokeTokens command covers this token. An entry applies until it is pruned, even after its `expiresAt`. */
+export function isRevoked(
+  { revocations: { entries } }: { readonly revocations: Revocations },
+  { tokenId, subject, issuedAtMs }: Pick<Caller, 'tokenId' | 'subject' | 'issuedAtMs'>,
+): boolean {
+  if (entries.size === 0) return false;
+  if (tokenId !== null && entries.has(revocationKey('tokenId', tokenId))) return true;
+  const revokedAt = subject === null ? undefined : entries.get(revocationKey('subject', subject))?.cells[2];
+  return revokedAt !== undefined && issuedAtMs * 1000 <= revokedAt;
+}

@@ -1,0 +1,33 @@
+import { err, isNatural, isWellFormed, ok, type Result, utf8Length } from '@kimberlite/base';
+import type { RevokeTokens } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { revokedNameBytesMax } from '../limits.ts';
+import { invalidCommand } from '../rejections/reject.ts';
+import { parseIsoTimestamp } from '../values/text-forms.ts';
+import { invalid, type Unknowns } from './validate-value.ts';
+
+/** The first protocol version with RevokeTokens and `$revocations`. */
+export const revocationProtocolVersion = 2;
+
+export const isRevocable = (value: unknown): value is string =>
+  typeof value === 'string' && value !== '' && isWellFormed(value) && utf8Length(value) <= revokedNameBytesMax;
+
+export function checkRevokeTokens(
+  value: Unknowns,
+  base: { readonly idempotencyId?: string },
+): Result<RevokeTokens, KernelError> {
+  const { tokenId, subject, expiresAt = null } = value;
+  if ((tokenId === undefined) === (subject === undefined)) {
+    return err(invalidCommand('', 'RevokeTokens needs either tokenId or subject; specify exactly one'));
+  }
+  const [kind, claim] = tokenId === undefined ? (['subject', 'sub'] as const) : (['tokenId', 'jti'] as const);
+  // The message omits the value, which may be a whole token passed by mistake.
+  if (!isRevocable(value[kind])) {
+    const rule = `must be well-formed text of 1 to ${revokedNameBytesMax} UTF-8 bytes`;
+    return err(invalidCommand(kind, `${rule}; use the token's ${claim} claim`));
+  }
+  const command: RevokeTokens = { type: 'RevokeTokens', [kind]: value[kind], ...base };
+  if (expiresAt === null) return ok(command);
+  const time = typeof expiresAt === 'string' ? parseIsoTimestamp(expiresAt) : expiresAt;
+  return isNatural(time) ? ok({ ...command, expiresAt: time + 0 }) : invalid('expiresAt', ['expiresAt', expiresAt]);
+}
