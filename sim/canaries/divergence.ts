@@ -1,4 +1,4 @@
-import { type Canary, faults, plain, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, vsr } from './canary.ts';
 import { slowDiskOf } from './scenarios-storage.ts';
 
 // Divergence (pitfall 65): who is wrong, and what that one may not do. Memory changes at one replica at a time.
@@ -10,31 +10,29 @@ export const divergence: readonly Canary[] = [
   {
     ...plain,
     id: '65.1',
-    name: 'whoever differs from the primary has diverged, and the primary never has',
+    name: 'state hashes are compared with the primary instead of a majority',
     patches: [
-      vsr(
-        'const verdict = verdictOn(said, text(own), r.quorums.majority);',
-        `const leader = said[r.group.voters.indexOf(primaryOf(r, r.view))] ?? null;
+      importing(
+        ['primaryOf'],
+        vsr(
+          'const verdict = verdictOn(said, text(own), r.quorums.majority);',
+          `const leader = said[r.group.voters.indexOf(primaryOf(r, r.view))] ?? null;
             const verdict = leader === null ? { type: 'open' }
                 : leader === text(own) ? { type: 'agreed' } : { type: 'against', majority: leader };`,
-      ),
-      vsr(
-        'import { isNormalPrimary, isSoleVoter }',
-        'import { isNormalPrimary, isSoleVoter, primaryOf }',
-        'function reportState(',
+        ),
       ),
       // What the primary would find out by itself.
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
     ],
     // Witness: a replica of which nothing was changed says that it has diverged.
-    caughtBy: { kind: 'divergence', message: 'and it has not' },
+    caughtBy: { kind: 'divergence', message: 'but its state is correct' },
     world: flips,
   },
   {
     ...plain,
     id: '65.2',
-    name: 'a replica that has diverged acknowledges',
-    patches: [vsr('if (isSuspect(r))', 'if (false)', 'function acknowledge(')],
+    name: 'a diverged replica sends acks',
+    patches: [vsr('if (mayHaveDiverged(r))', 'if (false)', 'function acknowledge(')],
     caughtBy: { kind: 'divergence', message: 'sends prepare-ok' },
     // On a fast disk its state is made anew before the next prepare comes.
     world: { ...faults('flip-state'), plan: { weak: [0], broken: [] }, ploy: slowDiskOf(0) },
@@ -42,12 +40,12 @@ export const divergence: readonly Canary[] = [
   {
     ...plain,
     id: '65.3',
-    name: 'nobody looks through the memory, and reports are not compared',
+    name: 'the memory audit and the comparison of state hashes are disabled',
     patches: [
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
-      vsr('!r.divergence.isFresh || !r.stateLoaded', 'true || !r.stateLoaded'),
+      vsr('!r.divergence.isFresh || !r.execution.stateLoaded', 'true || !r.execution.stateLoaded'),
     ],
-    caughtBy: { kind: 'divergence', message: 'it should know by now' },
+    caughtBy: { kind: 'divergence', message: 'should have detected' },
     world: flips,
   },
 ];

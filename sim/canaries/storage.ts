@@ -1,4 +1,4 @@
-import { type Canary, faults, host, log, lostForGood, plain, ploy, vsr } from './canary.ts';
+import { type Canary, faults, host, importing, log, lostForGood, plain, ploy, vsr } from './canary.ts';
 import { lastCopy, misplaced, rots, wiped } from './scenarios.ts';
 import {
   killedInFlush,
@@ -19,12 +19,15 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '20a',
-    name: 'prepare_ok leaves when the write is handed over, not when it is synced',
+    name: 'prepare_ok is sent when the write starts instead of when it is synced',
     patches: [
-      vsr(
-        "r.out.push({ type: 'write-to-log', prepare });",
-        "r.out.push({ type: 'write-to-log', prepare });\n    onLogWritten(r, op, prepare.header.id);",
-        'function writeBody(',
+      importing(
+        ['onLogWritten'],
+        vsr(
+          "r.out.push({ type: 'write-to-log', prepare });",
+          "r.out.push({ type: 'write-to-log', prepare });\n    onLogWritten(r, op, prepare.header.id);",
+          'function writeBody(',
+        ),
       ),
     ],
     // Witness: an ack is out and its prepare is not synced: that is the bug in its own words. Only a crash makes it a
@@ -64,12 +67,15 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '21.1',
-    name: 'do_view_change leaves before the view is in the superblock',
+    name: 'do_view_change is sent before the view is durable',
     patches: [
-      vsr("r.phase !== 'collecting' || r.durable.view !== r.view)", "r.phase !== 'collecting')"),
-      vsr(
-        '    flush(r);\n    armViewChangeTimer(r);\n    r.viewChangeAttempts++;',
-        '    flush(r);\n    armViewChangeTimer(r);\n    sendDoViewChange(r);\n    r.viewChangeAttempts++;',
+      vsr("r.viewChange.phase !== 'collecting' || r.durable.view !== r.view)", "r.viewChange.phase !== 'collecting')"),
+      importing(
+        ['sendDoViewChange'],
+        vsr(
+          '    flush(r);\n    armViewChangeTimer(r);\n    r.viewChange.attempts++;',
+          '    flush(r);\n    armViewChangeTimer(r);\n    sendDoViewChange(r);\n    r.viewChange.attempts++;',
+        ),
       ),
     ],
     caughtBy: { kind: 'persistence' },
@@ -79,11 +85,11 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '21.2',
-    name: 'start_view leaves before the log view is in the superblock',
+    name: 'start_view is sent before the log view is durable',
     patches: [
       vsr(
-        '    r.timestamp = Math.max(r.timestamp, selection.timestamp);',
-        '    r.timestamp = Math.max(r.timestamp, selection.timestamp);\n    beginFetching(r);',
+        '    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);',
+        '    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);\n    beginFetching(r);',
       ),
     ],
     caughtBy: { kind: 'persistence' },
@@ -92,7 +98,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '22',
-    name: 'what does not match its checksum is taken for a torn tail, and the log ends before it',
+    name: 'recovery treats any checksum mismatch as a torn tail and truncates the log',
     patches: [
       log(
         "if (verdict === 'durable' || verdict === 'faulty')",
@@ -106,7 +112,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '23',
-    name: 'a slot that holds a prepare of that op counts as holding this one',
+    name: 'a write is skipped if its slot holds any prepare of the same op',
     patches: [log('index.holds(op, id) ? index.place(op) : null', 'index.place(op)', 'class GroupCommit ')],
     // Witness: the ack is for a prepare that is not on the disk, since another one lies in that slot.
     caughtBy: { kind: 'persistence' },
@@ -115,7 +121,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '24',
-    name: 'the log is trimmed to the own newest checkpoint, whoever else has it',
+    name: 'the log is trimmed to the newest local checkpoint without a quorum',
     patches: [vsr('lowestKept(r.durable.checkpoints, r.durable.stable);', 'r.durable.checkpoints[0].header.op;')],
     caughtBy: { kind: 'log-trim' },
     world: { ...faults('slow-disk', 'crash', 'isolate'), plan: { checkpointInterval: 16 } },
@@ -141,7 +147,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '26',
-    name: 'a header record in the slot of another op counts as none',
+    name: 'a misdirected header record counts as absent',
     patches: [
       log(
         'if (reader.u64() !== op || reader.failed)\n        return bad;',
@@ -156,7 +162,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '27a',
-    name: 'after a sync that failed there is another one, which is believed',
+    name: 'a failed sync is retried and the retry is trusted',
     patches: [
       log(
         '        this.options = options;',
@@ -170,7 +176,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '27b',
-    name: 'a file gets its name without the directory being synced',
+    name: 'a file is renamed without syncing its directory',
     patches: [log('        (next) => disk.syncDirectory(next),\n', '', 'function createNumberedFile(')],
     caughtBy: { kind: 'fatal', message: 'is missing' },
     assertions: 'on',
@@ -193,7 +199,7 @@ export const storage: readonly Canary[] = [
     ...plain,
     id: '50a',
     name: 'the superblock has the new log view before it has its suffix',
-    patches: [vsr('suffix: r.suffix,', 'suffix: r.durable.suffix,')],
+    patches: [vsr('suffix: r.viewChange.suffix,', 'suffix: r.durable.suffix,')],
     // Witness: the superblock of the new log view has not the suffix that its owner tells of in that log view.
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash', 'crash-all'),
@@ -201,11 +207,11 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '50b',
-    name: 'slots change before the superblock has the log view that wants it',
+    name: 'slots change before the new log view is durable',
     patches: [
       vsr('r.durable.logView === r.logView', 'true'),
-      vsr("(r.status === 'view-change' && r.phase === 'fetching')", "r.status === 'view-change'"),
-      vsr("    r.phase = 'installing';", "    r.phase = 'installing';\n    startRepair(r);"),
+      vsr("(r.status === 'view-change' && r.viewChange.phase === 'fetching')", "r.status === 'view-change'"),
+      vsr("    r.viewChange.phase = 'installing';", "    r.viewChange.phase = 'installing';\n    startRepair(r);"),
     ],
     caughtBy: { kind: 'nacks' },
     world: ploy(toldOfNewLog),
@@ -213,7 +219,7 @@ export const storage: readonly Canary[] = [
   {
     ...plain,
     id: '62',
-    name: 'the newest copy of the superblock is believed at once, and not written again',
+    name: 'the newest superblock copy is trusted at boot without being synced or rewritten',
     patches: [
       log(
         'withDisk((next) => disk.sync(superblockFile, next))((synced) => {',

@@ -62,7 +62,7 @@ export class Convergence {
   advance(states: number): void {
     for (let i = 0; i < states && !this.isDone && !this.isFull; i++) {
       const state = this.states[this.expanded];
-      assert(state !== undefined, 'a state that is met is kept');
+      assert(state !== undefined, 'every visited state is stored');
       this.space.successors(state, this.visit);
       this.expanded += 1;
     }
@@ -147,7 +147,7 @@ export class Convergence {
     const path: PathStep[] = last === null ? [] : [last];
     for (let at = number; this.parents.get(at) !== noParent; at = this.parents.get(at)) {
       const state = this.states[at];
-      assert(state !== undefined && state.length === stateWords, 'a state that is met is kept');
+      assert(state !== undefined && state.length === stateWords, 'every visited state is stored');
       path.push(this.space.pathStep(this.parentReplicas.get(at), this.parentEvents.get(at), state));
     }
     return { violation, schedule: spellOut(this.options, path.reverse()) };
@@ -159,9 +159,9 @@ function agree(replicas: readonly Subject[]): boolean {
   const [first] = replicas;
   if (first === undefined) return false;
   const { view, head } = first;
-  const id = first.log.get(head)?.id;
+  const id = first.wal.entries.get(head)?.id;
   const alike = replicas.every((r) => r.status === 'normal' && r.view === view && r.head === head);
-  if (!alike || !replicas.every((r) => r.log.get(head)?.id === id)) return false;
+  if (!alike || !replicas.every((r) => r.wal.entries.get(head)?.id === id)) return false;
   const primary = replicas[view % replicaCount];
   return primary?.commit === head && primary.applied === head;
 }

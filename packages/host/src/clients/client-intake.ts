@@ -104,7 +104,7 @@ export class ClientIntake<State> {
     this.effects = {
       messages: host.stateMachine.messages,
       clients: () => this.connections.clients(),
-      sessionOf: (client) => replica()?.sessions.get(client)?.session,
+      sessionOf: (client) => replica()?.clientTable.sessions.get(client)?.session,
       mayReceive: (connection, tenantId) => this.access.mayReceiveNotice(connection, tenantId),
       tell: (connection, message) => this.tell(connection, message),
       news: (topics) => this.watches.news(topics),

@@ -39,7 +39,7 @@ export class ClockMonitor {
     this.reportProblem(clockProblem(replica));
   }
 
-  private reportStep<State>({ realtime, now, timestamp }: Replica<State>): void {
+  private reportStep<State>({ now, clock: { realtime, timestamp } }: Replica<State>): void {
     const { journal } = this.ports;
     const beforeUs = this.offsetUs;
     this.offsetUs = realtime - now;

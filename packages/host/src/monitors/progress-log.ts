@@ -11,7 +11,7 @@ export interface Loading {
 
 /** Null: none is. */
 export function loadingOf<State>(replica: Replica<State> | undefined): Loading | null {
-  const loading = replica?.loading ?? null;
+  const loading = replica?.stateSync.loading ?? null;
   if (loading === null) return null;
   const { header, contentBytes } = loading.ref;
   return { op: header.op, done: loading.next, parts: checkpointParts(contentBytes) };
@@ -23,7 +23,9 @@ const roundsInVain = 100;
 /** The only voter has nobody to leave its view to: for so long it has applied nothing of what there is. */
 const stuckUs = 15_000_000;
 
-function isStuck<State>({ group, self, status, loading, syncing, now, progress }: Replica<State>): boolean {
+function isStuck<State>({ group, self, status, stateSync, now, detector }: Replica<State>): boolean {
+  const { loading, syncing } = stateSync;
+  const { progress } = detector;
   const isOnlyVoter = group.voters.length === 1 && group.voters[0] === self;
   return isOnlyVoter && status === 'normal' && loading === null && syncing === null && now - progress.atUs > stuckUs;
 }
@@ -33,7 +35,7 @@ export function waitsForPeople<State>(replica: Replica<State> | undefined): stri
   if (replica !== undefined && isStuck(replica)) {
     return `op ${replica.applied + 1} of its log is damaged, and no standby has supplied a copy; start the standbys; if that does not help, restore the newest backup`;
   }
-  const syncing = replica?.syncing ?? null;
+  const syncing = replica?.stateSync.syncing ?? null;
   if (syncing === null || syncing.rounds < roundsInVain) return null;
   if (syncing.phase !== 'asking' && !syncing.isOwn) return null;
   return 'it has no usable checkpoint, and no peer offers one that a majority agrees on; start the nodes that are down, and restart quarantined nodes one at a time; if that does not help, restore the newest backup';
@@ -85,7 +87,7 @@ export class ProgressLog {
     if (waits !== null) this.ports.journal.write('error', `this replica cannot continue: ${waits}`, {});
   }
 
-  private announceSync<State>({ syncing, applied, stateLoaded }: Replica<State>): void {
+  private announceSync<State>({ stateSync: { syncing }, applied, execution: { stateLoaded } }: Replica<State>): void {
     const now = syncing === null ? null : syncing.phase;
     if (now === this.syncing) return;
     const began = this.syncing === null;
@@ -116,7 +118,10 @@ export class ProgressLog {
   }
 
   /** Or not: then it is made of the log, or state sync begins and says so. */
-  private announceLoaded<State>({ stateLoaded, applied, syncing }: Replica<State>, checkpoint: number): void {
+  private announceLoaded<State>(
+    { execution: { stateLoaded }, applied, stateSync: { syncing } }: Replica<State>,
+    checkpoint: number,
+  ): void {
     const { journal } = this.ports;
     // It came from peers, and is taken over as soon as a primary has told of the log above it.
     if (syncing?.phase === 'ready') return journal.write('info', 'state loaded', {});

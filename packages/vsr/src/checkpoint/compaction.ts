@@ -1,0 +1,46 @@
+import { isSoleVoter } from '../core/role.ts';
+import { checkpointsKept } from '../protocol/durable-codec.ts';
+import type { Replica } from '../replica.ts';
+import { setRefs, trimTo } from './retention.ts';
+
+// Once a quorum has a checkpoint, the previous checkpoint and the log up to the new one are redundant. Compaction
+// deletes them when the state machine asks, without waiting for the next checkpoint. Replaying the request after a boot
+// does nothing, or finishes the interrupted work.
+
+/**
+ * Starts a requested compaction if possible. It waits for a checkpoint that is already captured, because an operator
+ * who requests both means that checkpoint.
+ */
+export function considerCompaction<S>(r: Replica<S>): void {
+  const c = r.checkpointing;
+  if (c.compaction !== 'wanted') return;
+  const [newest] = c.refs;
+  const isComing = c.waiting !== null || c.writing !== null || c.written !== null;
+  if (isComing || r.stateSync.syncing !== null || !r.execution.stateLoaded || r.divergence.quarantine !== null) return;
+  if (newest === undefined) {
+    c.compaction = 'none';
+    return;
+  }
+  // Keep the redundant copy unless a peer could replace the newest checkpoint.
+  if (isSoleVoter(r) || c.damaged.size > 0 || r.durable.stable?.checksum !== newest.checksum) return;
+  c.compaction = 'naming';
+  if (c.refs.length > 1) setRefs(r, [newest]);
+  else finishCompaction(r);
+}
+
+/** Trims the log once the superblock no longer names the older checkpoint. */
+export function finishCompaction<S>(r: Replica<S>): void {
+  const c = r.checkpointing;
+  if (c.compaction !== 'naming') return;
+  const [newest] = c.refs;
+  // A newer checkpoint already exists and trims the log just as far.
+  if (newest === undefined || c.refs.length === checkpointsKept) {
+    c.compaction = 'none';
+    return;
+  }
+  const [durable, older] = r.durable.checkpoints;
+  if (older !== undefined || durable?.checksum !== newest.checksum) return;
+  c.compaction = 'none';
+  r.mark('log-compacted');
+  trimTo(r, Math.max(c.trimmed, newest.header.op));
+}

@@ -1,0 +1,134 @@
+import { type CheckpointRef, type PrepareHeader, type RecoveredLog, replicasMax } from '@kimberlite/base';
+import type { CheckpointMark } from '../protocol/durable-state.ts';
+import type { Replica } from '../replica.ts';
+import type { CheckpointContent, CheckpointSchedule } from './content.ts';
+
+/** A checkpoint waiting to be written: the immutable state and a copy of the sessions. */
+export interface Capture<S> extends CheckpointContent<S> {
+  readonly header: PrepareHeader;
+}
+
+export interface Checkpointing<S> {
+  /** Ops between two regular checkpoints. Never changes. */
+  readonly interval: number;
+  schedule: CheckpointSchedule;
+  /** Ops of applied regular checkpoints that are not known to be stable, ascending. At most `dueMax`. */
+  due: readonly number[];
+  /** The next capture to write. A newer capture replaces it. */
+  waiting: Capture<S> | null;
+  writing: Capture<S> | null;
+  /** The write in flight comes from a diverged state, so its result will be deleted. */
+  isDiscarded: boolean;
+  /**
+   * A written checkpoint whose op is not yet durable locally. It waits, because the log must never end below a
+   * checkpoint that the superblock names.
+   */
+  written: CheckpointRef | null;
+  /** Durable checkpoints that the superblock names or is about to name, newest first. At most `checkpointsKept`. */
+  refs: readonly CheckpointRef[];
+  /** Checksums of kept checkpoints that are unreadable or may come from a diverged state. */
+  damaged: ReadonlySet<string>;
+  /** The newest checkpoint recorded as shared by a replication quorum. */
+  stable: CheckpointMark | null;
+  /** The highest checkpoint op that a quorum is known to have. It can be ahead of `stable`. */
+  coveredTo: number;
+  /** Regular checkpoints passed since `stable` last changed. */
+  passedSinceStable: number;
+  /** `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that checkpoint. */
+  compaction: 'none' | 'wanted' | 'naming';
+  /** Each replica's latest checkpoint reports, newest first. */
+  reported: readonly (readonly CheckpointMark[])[];
+  /** Checkpoints that peers are fetching. They are kept until the peers finish or move to a newer one. */
+  served: readonly { readonly ref: CheckpointRef; readonly atUs: number }[];
+  /** The local log starts after this op. Earlier ops may be deleted. */
+  trimmed: number;
+  /** The primary's `trimmed`, from its last heartbeat. */
+  primaryTrimmed: number;
+  /** The highest corrupt op of a replica without peers, or 0. Checkpoints below it cannot be used for recovery. */
+  rotten: number;
+}
+
+/** The primary stops preparing when this many regular checkpoints lack a quorum. This bounds every log. */
+export const dueMax = 2;
+
+export function createCheckpointing<S>(options: {
+  readonly interval: number;
+  readonly refs: readonly CheckpointRef[];
+  readonly stable: CheckpointMark | null;
+  readonly recovered: Pick<RecoveredLog, 'isWhole' | 'missingTo'>;
+}): Checkpointing<S> {
+  const { interval, refs, stable, recovered } = options;
+  const { isWhole = false, missingTo = 0 } = recovered;
+  return {
+    interval,
+    schedule: { op: 0, bytes: 0 },
+    due: [],
+    waiting: null,
+    writing: null,
+    isDiscarded: false,
+    written: null,
+    refs,
+    damaged: new Set(),
+    stable,
+    coveredTo: stable?.op ?? 0,
+    passedSinceStable: 0,
+    compaction: 'none',
+    served: [],
+    reported: Array.from({ length: replicasMax }, () => []),
+    // A checkpoint fetched without a known quorum does not show where the log starts, so also use `missingTo`.
+    trimmed: isWhole ? 0 : Math.max(lowestKept(refs, stable), missingTo),
+    primaryTrimmed: 0,
+    rotten: 0,
+  };
+}
+
+export const cloneCheckpointing = <S>(checkpointing: Checkpointing<S>): Checkpointing<S> => ({ ...checkpointing });
+
+export const markOfRef = (ref: CheckpointRef): CheckpointMark => ({ op: ref.header.op, checksum: ref.checksum });
+
+/** The checkpoint to report to the primary. Null if it is damaged, or during state sync or quarantine. */
+export const reportedMark = <S>(r: Replica<S>): CheckpointMark | null => {
+  const mark = ownMark(r);
+  const counts = mark !== null && r.stateSync.syncing === null && !r.checkpointing.damaged.has(mark.checksum);
+  return counts && r.divergence.quarantine === null ? mark : null;
+};
+
+/** The newest checkpoint that is durable and named in the superblock. */
+export const ownMark = <S>(r: Replica<S>): CheckpointMark | null => {
+  const [newest] = r.durable.checkpoints;
+  return newest === undefined ? null : markOfRef(newest);
+};
+
+/** Removes a replica from checkpoint quorums, because its copies no longer count. */
+export function forgetReported<S>(r: Replica<S>, replica: number): void {
+  const c = r.checkpointing;
+  c.reported = c.reported.map((marks, i) => (i === replica ? [] : marks));
+}
+
+export function setStable<S>(c: Checkpointing<S>, mark: CheckpointMark): void {
+  c.stable = mark;
+  c.passedSinceStable = 0;
+  forgetDue(c, mark);
+}
+
+/** Records that a quorum has this checkpoint, so earlier ones no longer block prepares. */
+export function forgetDue<S>(c: Checkpointing<S>, { op }: CheckpointMark): void {
+  c.coveredTo = Math.max(c.coveredTo, op);
+  c.due = c.due.filter((due) => due > op);
+}
+
+/** The log must reach back to both the oldest kept checkpoint and the stable one. */
+export function lowestKept(refs: readonly CheckpointRef[], stable: CheckpointMark | null): number {
+  const oldest = refs.at(-1)?.header.op ?? 0;
+  return Math.min(oldest, stable?.op ?? 0);
+}
+
+/** Whether prepares must wait for a checkpoint quorum to keep the logs within their bound. */
+export const checkpointsLag = <S>(r: Replica<S>): boolean => r.checkpointing.due.length >= dueMax;
+
+export function noteCheckpointDamage<S>(r: Replica<S>, { checksum }: CheckpointRef): void {
+  const c = r.checkpointing;
+  if (!c.refs.some((ref) => ref.checksum === checksum)) return;
+  r.mark('checkpoint-damaged');
+  c.damaged = new Set([...c.damaged, checksum]);
+}

@@ -1,0 +1,110 @@
+import { timestamp } from '@kimberlite/base';
+import { type Group, quorumsOfGroup } from '../protocol/group.ts';
+import type { Replica } from '../replica.ts';
+import { extrapolatedUs } from './log-time.ts';
+
+// Clock agreement. Pings sample each peer's offset, and Marzullo's algorithm finds the interval that most clocks share.
+
+export interface Interval {
+  readonly lowUs: number;
+  readonly highUs: number;
+}
+
+/** Returns the interval shared by the most sources, and their count. The lowest interval wins a tie. */
+export function marzullo(
+  intervals: readonly Interval[],
+): { readonly shared: Interval; readonly sources: number } | null {
+  const edges = intervals.flatMap(({ lowUs, highUs }) => [
+    { at: lowUs, opens: 1 },
+    { at: highUs, opens: -1 },
+  ]);
+  // Sort starts before ends, so that touching intervals overlap.
+  edges.sort((a, b) => a.at - b.at || b.opens - a.opens);
+  let open = 0;
+  let sources = 0;
+  let shared: Interval | null = null;
+  for (const [i, edge] of edges.entries()) {
+    open += edge.opens;
+    const next = edges[i + 1];
+    if (open > sources && next !== undefined) {
+      sources = open;
+      shared = { lowUs: edge.at, highUs: next.at };
+    }
+  }
+  return shared === null ? null : { shared, sources };
+}
+
+/**
+ * `agreed`: a majority including this replica shares the interval. `outvoted`: a majority agrees without this replica.
+ * `unknown`: no majority agrees yet.
+ */
+export type ClockVerdict =
+  | { readonly type: 'agreed'; readonly interval: Interval }
+  | { readonly type: 'outvoted' | 'unknown' };
+
+const around = (offsetUs: number, errorUs: number): Interval => ({
+  lowUs: offsetUs - errorUs,
+  highUs: offsetUs + errorUs,
+});
+
+export const toleranceUs = <S>(r: Replica<S>): number => (r.timing.clockToleranceMs * 1000) / 2;
+
+/** The clocks of the other voters that answered recently. */
+function peerIntervals<S>(r: Replica<S>, group: Group): Interval[] {
+  const peers: Interval[] = [];
+  for (const [replica, sample] of r.clock.samples) {
+    // Standbys do not count towards clock agreement.
+    if (!group.voters.includes(replica)) continue;
+    if (r.now - sample.takenUs > r.timing.clockSampleLifeMs * 1000) continue;
+    peers.push(around(sample.offsetUs, sample.errorUs + toleranceUs(r)));
+  }
+  return peers;
+}
+
+/** Compares the local clock with those of the voters in `group`. */
+export function clockVerdict<S>(r: Replica<S>, group: Group = r.group): ClockVerdict {
+  const own = around(r.clock.realtime - r.now, toleranceUs(r));
+  const peers = peerIntervals(r, group);
+  const { majority } = quorumsOfGroup(group);
+  // A majority that includes this replica must overlap the local interval.
+  const overlapping = peers
+    .filter((p) => p.lowUs <= own.highUs && p.highUs >= own.lowUs)
+    .map((p) => ({ lowUs: Math.max(p.lowUs, own.lowUs), highUs: Math.min(p.highUs, own.highUs) }));
+  const withSelf = marzullo([own, ...overlapping]);
+  if (withSelf !== null && withSelf.sources >= majority) return { type: 'agreed', interval: withSelf.shared };
+  const without = marzullo(peers);
+  if (without !== null && without.sources >= majority) r.mark('clock-outvoted');
+  return { type: without !== null && without.sources >= majority ? 'outvoted' : 'unknown' };
+}
+
+/** Enough voters answered to form a majority, but no majority agrees with this replica's clock. */
+export const clocksDisagree = <S>(r: Replica<S>): boolean =>
+  peerIntervals(r, r.group).length + 1 >= r.quorums.majority && clockVerdict(r).type !== 'agreed';
+
+/** The wall clock, within the bounds that a majority agrees on; null without agreement. */
+export function agreedClockUs<S>(r: Replica<S>): number | null {
+  const verdict = clockVerdict(r);
+  if (verdict.type !== 'agreed') return null;
+  const { lowUs, highUs } = verdict.interval;
+  return Math.floor(Math.min(Math.max(r.clock.realtime, Math.ceil(r.now + lowUs)), r.now + highUs));
+}
+
+/** The next prepare's timestamp, above all known ones so that time never goes back. Null without clock agreement. */
+export function nextTimestamp<S>(r: Replica<S>): number | null {
+  const clockUs = agreedClockUs(r);
+  return clockUs === null ? null : timestamp(Math.max(clockUs, extrapolatedUs(r), r.clock.timestamp + 1));
+}
+
+/** An upper bound on log time, in microseconds since 1970. It uses the local clock if there is no agreement. */
+export function latestUs<S>(r: Replica<S>): number {
+  const verdict = clockVerdict(r);
+  const clockUs = verdict.type === 'agreed' ? Math.floor(r.now + verdict.interval.highUs) : r.clock.realtime;
+  return Math.max(clockUs, extrapolatedUs(r));
+}
+
+/** The local wall clock minus the middle of the agreed interval. Null without agreement. */
+export function clockOffsetUs<S>(r: Replica<S>): number | null {
+  const verdict = clockVerdict(r);
+  if (verdict.type !== 'agreed') return null;
+  return Math.round(r.clock.realtime - r.now - (verdict.interval.lowUs + verdict.interval.highUs) / 2);
+}

@@ -1,0 +1,42 @@
+import type { Replica } from '../replica.ts';
+import { isDurableAt, slotAt } from './entries.ts';
+
+/** Applied prepares kept in memory for retransmission. */
+const bodiesKept = 64;
+/** Committed prepares above the applied op that stay in memory. */
+const bodiesAhead = 256;
+/** Headers below the applied op that stay in memory for peers that ask. */
+export const headersKept = 8192;
+
+/** Whether an old op can be evicted. One that is still damaged is left for the next boot, to keep memory bounded. */
+function mayForget<S>(r: Replica<S>, op: number): boolean {
+  if (op === 0 || isDurableAt(r, op)) return true;
+  const { faulty, writing } = slotAt(r, op);
+  return faulty && writing === null && !r.wal.unwritten.has(op);
+}
+
+/** Evicts old bodies and headers from memory. Only a peer that lags far behind needs them, and they remain on disk. */
+export function forgetApplied<S>(r: Replica<S>, op: number): void {
+  if (op <= r.applied - bodiesKept && isDurableAt(r, op)) r.wal.bodies.delete(op);
+  // This op was read back to rebuild the state.
+  if (op < r.wal.low && isDurableAt(r, op)) {
+    r.wal.entries.delete(op);
+    r.wal.slots.delete(op);
+  }
+  while (r.wal.low < r.applied - headersKept && mayForget(r, r.wal.low)) {
+    r.repair.damaged.delete(r.wal.low);
+    r.repair.fetches.delete(r.wal.low);
+    r.wal.bodies.delete(r.wal.low);
+    r.wal.entries.delete(r.wal.low);
+    r.wal.slots.delete(r.wal.low);
+    r.wal.low++;
+  }
+}
+
+/** Evicts a committed, durable body far above the applied op. Many can arrive during state sync. */
+export function forgetAhead<S>(r: Replica<S>, op: number): void {
+  if (op <= r.commit && op > r.applied + bodiesAhead && isDurableAt(r, op)) r.wal.bodies.delete(op);
+}
+
+/** Evicts the body that left the retention window when `op` was applied. */
+export const forgetBehind = <S>(r: Replica<S>, op: number): void => forgetApplied(r, op - bodiesKept);

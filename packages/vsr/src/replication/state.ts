@@ -1,0 +1,28 @@
+import type { PrepareMessage } from '../protocol/message.ts';
+import type { ReplicaSet } from '../protocol/replica-set.ts';
+import type { Sent } from '../retransmission/policy.ts';
+
+export interface ReplicationState {
+  /** Primary: the voters that acknowledged each op in this view. The primary counts only after its own write. */
+  acks: Map<number, ReplicaSet>;
+  /** Primary: the transmission history of each uncommitted op. */
+  sent: Map<number, Sent>;
+  /** Primary: the head when its view started. */
+  inherited: number;
+  /** Prepares of the current view that arrived before their predecessors. At most 2P. */
+  stash: Map<number, PrepareMessage>;
+}
+
+export const createReplicationState = (): ReplicationState => ({
+  acks: new Map(),
+  sent: new Map(),
+  inherited: 0,
+  stash: new Map(),
+});
+
+export const cloneReplicationState = (replication: ReplicationState): ReplicationState => ({
+  ...replication,
+  acks: new Map(replication.acks),
+  sent: new Map(replication.sent),
+  stash: new Map(replication.stash),
+});

@@ -1,0 +1,67 @@
+import type { ClientRequest } from '../protocol/client-messages.ts';
+
+export interface Due {
+  /** The result of `StateMachine.due` may have changed since the last call. */
+  changed: boolean;
+  /**
+   * A scheduled command is proposed but not applied. Only one is allowed at a time, which leaves the other ops to
+   * clients.
+   */
+  proposed: boolean;
+}
+
+/** The number and size of requests that wait to be prepared. */
+export interface Queued {
+  queuedCount: number;
+  queuedBytes: number;
+}
+
+/** The requests of one session that the primary has taken but not applied. */
+export interface Admission extends Queued {
+  /** The next number to be prepared; later ones wait for it. */
+  next: number;
+  /** Request numbers that are queued or in the log above the applied op. */
+  readonly inFlight: Set<number>;
+  /** Requests that arrived before their predecessors. */
+  readonly waiting: Map<number, ClientRequest>;
+}
+
+/** Requests that the primary has admitted but not applied. Cleared when it leaves its view. */
+export interface IntakeState {
+  /** The in-flight index is built, so requests may be admitted. */
+  serving: boolean;
+  queue: ClientRequest[];
+  /** Requests in the queue and waiting for predecessors, and their bytes. */
+  queuedCount: number;
+  queuedBytes: number;
+  /** By `client/session`; session 0 for a registration. */
+  admissions: Map<string, Admission>;
+  due: Due;
+}
+
+/** The state when a primary starts serving, and after each scheduled command. */
+export const createDue = (): Due => ({ changed: true, proposed: false });
+
+export const createIntakeState = (): IntakeState => ({
+  serving: false,
+  queue: [],
+  queuedCount: 0,
+  queuedBytes: 0,
+  admissions: new Map(),
+  due: createDue(),
+});
+
+export const cloneIntakeState = (intake: IntakeState): IntakeState => ({
+  ...intake,
+  queue: [...intake.queue],
+  admissions: new Map(
+    [...intake.admissions].map(([key, a]) => [
+      key,
+      { ...a, inFlight: new Set(a.inFlight), waiting: new Map(a.waiting) },
+    ]),
+  ),
+  due: { ...intake.due },
+});
+
+export const admissionKey = (request: Pick<ClientRequest, 'client' | 'session'>): string =>
+  `${request.client}/${request.session}`;
