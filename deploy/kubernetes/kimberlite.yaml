@@ -61,10 +61,16 @@ spec:
             - { name: FORMAT, value: "once" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             # Needs Kubernetes 1.28 or later.
-            - { name: KIMBERLITE_REPLICA, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
+            - {
+                name: KIMBERLITE_REPLICA,
+                valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } },
+              }
             - { name: KIMBERLITE_CLUSTER_ID, valueFrom: { secretKeyRef: { name: kimberlite, key: clusterId } } }
             - { name: KIMBERLITE_PEER_SECRET, valueFrom: { secretKeyRef: { name: kimberlite, key: peerSecret } } }
-            - { name: KIMBERLITE_REPLICAS, value: "kimberlite-0.kimberlite:7011,kimberlite-1.kimberlite:7011,kimberlite-2.kimberlite:7011" }
+            - {
+                name: KIMBERLITE_REPLICAS,
+                value: "kimberlite-0.kimberlite:7011,kimberlite-1.kimberlite:7011,kimberlite-2.kimberlite:7011",
+              }
             # Use a subdirectory, because the mount point contains lost+found.
             - { name: KIMBERLITE_DATA_DIR, value: /var/lib/kimberlite/node }
             - { name: KIMBERLITE_CLIENT, value: "0.0.0.0:7001" }

@@ -91,7 +91,7 @@ const inProcessOnly: readonly (readonly [string, unknown, string, RegExp])[] = [
   ['NaN', insert({ id: 2, name: 'x', score: Number.NaN }), 'TypeMismatch|InvalidCommand', /score/],
   ['Infinity as an int', insert({ id: Number.POSITIVE_INFINITY, name: 'x' }), 'TypeMismatch|InvalidCommand', /id/],
   ['an unsafe int as number', insert({ id: 2 ** 53, name: 'x' }), 'TypeMismatch', /id/],
-  ['a bigint beyond 64 bits', insert({ id: 2n ** 63n, name: 'x' }), 'TypeMismatch|InvalidCommand', /id.*64 bits/],
+  ['a bigint beyond 64 bits', insert({ id: 2n ** 63n, name: 'x' }), 'TypeMismatch|InvalidCommand', /id.*64-bit/],
   ['a function', insert({ id: 2, name: () => 'x' }), 'TypeMismatch|InvalidCommand', /name/],
   ['an object with a prototype of its own', insert(new Map([['id', 1]])), 'InvalidCommand', /row/],
   [

@@ -117,7 +117,9 @@ let cluster;
 const tokens = {};
 
 beforeAll(async () => {
-  cluster = await SecureCluster.start(1);
+  // Thousands of TLS handshakes would take most of the time.
+  cluster = await SecureCluster.start(1, { tlsMode: 'allow' });
+  cluster.scheme = 'ws';
   for (const [scope, limits] of Object.entries(scopes)) {
     for (const role of read)
       tokens[`${scope} ${role}`] = await cluster.token({ role, subject: `${scope} ${role}`, ...limits });

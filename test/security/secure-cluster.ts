@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { request as httpsRequest } from 'node:https';
+import http from 'node:http';
+import https from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { createToken, generateSigningKey } from '@kimberlite/auth';
@@ -18,6 +19,8 @@ export class SecureCluster {
   id = randomId();
   directory = temporaryDirectory();
   signingKey = generateSigningKey();
+  /** Of raw connections and admin requests. */
+  scheme = 'wss';
   nodes = [];
   clients = [];
   /** Every node's log lines. */
@@ -47,7 +50,7 @@ export class SecureCluster {
 
   path = (name) => join(this.directory.path, name);
   write = (name, content) => writeFileSync(this.path(name), content);
-  endpoint = (replica = 0, scheme = 'wss') => `${scheme}://127.0.0.1:${this.basePort + replica}`;
+  endpoint = (replica = 0, scheme = this.scheme) => `${scheme}://127.0.0.1:${this.basePort + replica}`;
   endpoints = (scheme = 'wss') => this.replicas.map((replica) => this.endpoint(replica, scheme));
   token = (options = {}) =>
     createToken({ key: this.signingKey.privateKey, role: 'admin', tenantId: 'all', ...options });
@@ -127,7 +130,8 @@ export class SecureCluster {
     const target = { host: '127.0.0.1', port: this.basePort + 20 + replica, ca: this.ca, agent: false };
     return new Promise((resolve, reject) => {
       const answered = async (response) => resolve({ status: response.statusCode, body: await text(response) });
-      httpsRequest({ ...target, method, path, headers }, answered)
+      (this.scheme === 'wss' ? https : http)
+        .request({ ...target, method, path, headers }, answered)
         .on('error', reject)
         .end();
     });

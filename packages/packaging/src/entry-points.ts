@@ -19,6 +19,7 @@ export function writeEntryPoints(directory: string, names: readonly string[]): v
   // Without a manifest here, an import would resolve to the enclosing package of the same name.
   writeFileSync(join(directory, 'package.json'), '{ "type": "module" }\n');
   for (const name of names) {
-    for (const [extension, text] of Object.entries(filesOf(name))) writeFileSync(join(directory, `${name}.${extension}`), text);
+    for (const [extension, text] of Object.entries(filesOf(name)))
+      writeFileSync(join(directory, `${name}.${extension}`), text);
   }
 }
