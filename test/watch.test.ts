@@ -138,7 +138,7 @@ test('what cannot be watched without a gap is told as Resync, what does not exis
   expect(await shown).toMatchObject({ value: { after: { id: 30 } } });
   const unfit = expect(some.next()).rejects.toMatchObject({
     code: 'Resync',
-    message: expect.stringContaining('no column "text"; it has id, body'),
+    message: expect.stringContaining('unknown column "text" for table "t"; available columns: id, body'),
   });
   await clinic.alterTable('t', { rename: { text: 'body' } });
   await unfit;

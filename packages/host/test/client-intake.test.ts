@@ -1,6 +1,7 @@
 import { clientId, op, protocolVersion, requestNumber, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
 import { type Codec, createCodec, createKernelStateMachine, type ServerMessage } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
+import { AccessGuard } from '../src/clients/access-guard.ts';
 import { ClientIntake } from '../src/clients/client-intake.ts';
 import type { HostOptions } from '../src/index.ts';
 
@@ -33,7 +34,9 @@ function intakeWithThree(own: Partial<Codec> = {}) {
     cluster: 'c'.repeat(32),
     replica: 0,
   } as unknown as HostOptions<ReturnType<ReturnType<typeof createKernelStateMachine>['initial']>>;
-  const intake = new ClientIntake({ host, replica: () => undefined, statusRow: () => ({}) as never, post: () => {} });
+  const replica = () => undefined;
+  const access = new AccessGuard(host, replica);
+  const intake = new ClientIntake({ host, access, replica, statusRow: () => ({}) as never, post: () => {} });
   const tell = (connection: number, message: unknown): void =>
     intake.receive(connection, codec.encodeClientFrame([message as never]));
   for (const connection of [1, 2, 3]) {
