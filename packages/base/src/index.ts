@@ -16,3 +16,5 @@ export * from './utf8.ts';
 export { type Quorums, quorumsOf } from './quorums.ts';
 export { type BackoffLimits, backoffMs } from './backoff.ts';
 export * from './caller.ts';
+export { withTls } from './tls-url.ts';
+export { parseToken, redactTokens } from './token-text.ts';

@@ -1,5 +1,5 @@
+import { redactTokens } from '@kimberlite/base';
 import { type AccessOptions, openAccess } from './access/access.ts';
-import { redactTokens } from './access/token-text.ts';
 import { Database } from './api/database.ts';
 import { Driver, durationRule, isDuration, isSignal, signalRule } from './transport/driver.ts';
 import { failure, KimberliteError } from './session/failure.ts';

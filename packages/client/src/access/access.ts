@@ -1,6 +1,6 @@
+import { redactTokens } from '@kimberlite/base';
 import { type Platform, platform, safely } from '../transport/socket.ts';
 import { type Token, TokenSource } from './token-source.ts';
-import { redactTokens } from './token-text.ts';
 
 /** TLS settings for `wss://` endpoints. */
 export interface TlsOptions {

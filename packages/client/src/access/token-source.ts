@@ -1,8 +1,8 @@
-import { backoffMs, err, ok, type Result } from '@kimberlite/base';
+import { backoffMs, err, ok, parseToken, redactTokens, type Result } from '@kimberlite/base';
 import type { Credential, Credentials } from '../session/credentials.ts';
 import { describeError } from '../transport/socket.ts';
 import { inBackground, type Timer, timerMsMax } from '../transport/timers.ts';
-import { parseToken, readHints, redactTokens, type TokenHints } from './token-text.ts';
+import { readHints, type TokenHints } from './token-hints.ts';
 
 /** A signed JWT, or a function that returns a current one. */
 export type Token = string | (() => string | Promise<string>);

@@ -1,7 +1,6 @@
-import { backoffMs, assert, epochOf, randomFloat, type RandomState, type ReplicaId } from '@kimberlite/base';
+import { backoffMs, assert, epochOf, randomFloat, type RandomState, type ReplicaId, withTls } from '@kimberlite/base';
 import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire/client';
 import { type ClientTiming, endpointsMax } from './limits.ts';
-import { withTls } from './tls-url.ts';
 
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 

@@ -1,8 +1,7 @@
-import { replicasMax } from '@kimberlite/base';
+import { replicasMax, withTls } from '@kimberlite/base';
 import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import type { Credential } from '../session/credentials.ts';
-import { withTls } from '../session/tls-url.ts';
 import { requestStatus, type StatusAnswer, unauthenticatedPrefix } from './status-request.ts';
 
 /** A replica's own row, and the endpoint through which it came. */
