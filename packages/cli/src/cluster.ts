@@ -1,7 +1,8 @@
-import { connect, type Database, KimberliteError } from '@kimberlite/client';
+import { clusterStatus, connect, type Database, KimberliteError } from '@kimberlite/client';
 import type { CommandInput, Query } from '@kimberlite/kernel';
 import { parseJson } from '@kimberlite/wire';
 import type { Context } from './context.ts';
+import { type StatusDocument, statusDocument } from './status-document.ts';
 import type { Endpoints } from './endpoints.ts';
 import { fail, UsageFailure } from './failure.ts';
 import { notText, readWhole, textOf } from './import-export/text.ts';
@@ -9,14 +10,28 @@ import { notText, readWhole, textOf } from './import-export/text.ts';
 /** How long the CLI waits for the first answer of a cluster. */
 export const connectTimeoutMs = 10_000;
 
-export async function connectTo(endpoints: Endpoints): Promise<Database> {
+const statusTimeoutMs = 2000;
+
+const connectFix =
+  'Start a local cluster with `kimberlite dev` (`npm start` in a checkout), or select another with --endpoints or KIMBERLITE_ENDPOINTS.';
+
+/** Rejects if no node gives its status. */
+export async function statusOf({ urls, token, tls }: Endpoints): Promise<StatusDocument> {
+  const status = await clusterStatus(urls, { token, tls, timeoutMs: statusTimeoutMs });
+  const document = statusDocument(status);
+  if (document !== null) return document;
+  const refusal = status.unanswered.find(({ code }) => code === 'Unauthenticated');
+  if (refusal !== undefined) throw fail('Unauthenticated', `${refusal.trouble}.`);
+  const tried = status.unanswered.map(({ endpoint, trouble }) => `  ${endpoint}: ${trouble}`);
+  throw fail('ConnectFailed', `No node answered.\n${tried.join('\n')}`, connectFix);
+}
+
+export async function connectTo({ urls, token, tls }: Endpoints): Promise<Database> {
   try {
-    return await connect({ endpoints: [...endpoints], connectTimeoutMs });
+    return await connect({ endpoints: urls, token, tls, connectTimeoutMs });
   } catch (error) {
     if (error instanceof KimberliteError && error.code === 'ConnectFailed') {
-      const fix =
-        'Start a local cluster with `kimberlite dev` (`npm start` in a checkout), or select another with --endpoints or KIMBERLITE_ENDPOINTS.';
-      throw fail('ConnectFailed', error.message, fix);
+      throw fail('ConnectFailed', error.message, connectFix);
     }
     throw error;
   }

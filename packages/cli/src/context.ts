@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { chooseEndpoints, type Endpoints, endpointsHelp } from './endpoints.ts';
+import { type EndpointFlags, type Endpoints, endpointsHelp, resolveEndpoints } from './endpoints.ts';
 import { UsageFailure } from './failure.ts';
 import { line, type Terminal } from './terminal.ts';
 
@@ -16,19 +16,26 @@ export interface Context {
 /** What every action resolves to: the exit code. */
 export type ExitCode = 0 | 1;
 
-export interface ClusterOptions {
-  readonly endpoints?: string;
+export interface ClusterOptions extends EndpointFlags {
   readonly json?: boolean;
 }
 
 export const withJson = (command: Command, prints = 'one JSON document'): Command =>
   command.option('--json', `print only ${prints} on stdout`);
 
+export const withCredentials = (command: Command): Command =>
+  command
+    .option(
+      '--token-file <file>',
+      'read the access token from this file (default: KIMBERLITE_TOKEN, else KIMBERLITE_TOKEN_FILE)',
+    )
+    .option('--ca <file>', 'trust this certificate authority for wss:// endpoints (default: KIMBERLITE_CA)');
+
 export const withCluster = (command: Command, prints?: string): Command =>
-  withJson(command.option('--endpoints <list>', endpointsHelp), prints);
+  withJson(withCredentials(command.option('--endpoints <list>', endpointsHelp)), prints);
 
 export const endpointsOf = (context: Context, options: ClusterOptions): Endpoints =>
-  chooseEndpoints(options.endpoints, context.env, context.directory);
+  resolveEndpoints(options, context.env, context.directory);
 
 export const printJson = (context: Context, value: unknown): void => line(context.terminal.out, JSON.stringify(value));
 

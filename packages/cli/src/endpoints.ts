@@ -1,21 +1,39 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { redactTokens } from '@kimberlite/base';
+import { checkToken, type NamedFile, readAuthorities, tokenReader } from './client-credentials.ts';
 import { UsageFailure } from './failure.ts';
 
-/** Where clients find a cluster: `ws://host:port` each. */
-export type Endpoints = readonly string[];
+/** `ws://host:port` or `wss://host:port` each. */
+type Urls = readonly string[];
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** Where a cluster is, and how to log in to it. */
+export interface Endpoints {
+  readonly urls: Urls;
+  /** Returns the current token. */
+  readonly token: (() => string) | undefined;
+  /** If set, no connection may use plain text, whatever a node advertises. */
+  readonly tls: { readonly ca?: string } | undefined;
+}
+
+export interface EndpointFlags {
+  readonly endpoints?: string;
+  readonly tokenFile?: string;
+  readonly ca?: string;
+}
 
 export const endpointsHelp =
-  'connect to these comma-separated ws://host:port endpoints (default: KIMBERLITE_ENDPOINTS, else the local dev cluster)';
+  'connect to these comma-separated ws:// or wss:// endpoints (default: KIMBERLITE_ENDPOINTS, else the local dev cluster)';
 const devDirectory = '.kimberlite';
 const devBasePort = 7001;
 const devNodes = 3;
 
 /** Client endpoints of a dev cluster: node i listens at base port + i. */
-export const devEndpoints = (basePort: number, nodes: number): Endpoints =>
-  Array.from({ length: nodes }, (_, i) => `ws://127.0.0.1:${basePort + i}`);
+export const devEndpoints = (basePort: number, nodes: number, scheme = 'ws'): Urls =>
+  Array.from({ length: nodes }, (_, i) => `${scheme}://127.0.0.1:${basePort + i}`);
 
-export function parseEndpoints(text: string, where: string): Endpoints {
+export function parseEndpoints(text: string, where: string): Urls {
   const parts = text
     .split(',')
     .map((part) => part.trim())
@@ -26,30 +44,32 @@ export function parseEndpoints(text: string, where: string): Endpoints {
 
 function checkEndpoint(text: string, where: string): string {
   const wanted = 'Example: ws://127.0.0.1:7001';
+  const shown = redactTokens(text);
   if (!/^wss?:\/\//i.test(text)) {
-    throw new UsageFailure(`${where}: "${text}" is not a ws:// or wss:// URL. ${wanted}`);
+    throw new UsageFailure(`${where}: "${shown}" is not a ws:// or wss:// URL. ${wanted}`);
   }
   let url: URL;
   try {
     url = new URL(text);
   } catch {
-    throw new UsageFailure(`${where}: "${text}" is not a valid URL. ${wanted}`);
+    throw new UsageFailure(`${where}: "${shown}" is not a valid URL. ${wanted}`);
   }
   if (url.username !== '' || url.password !== '' || url.pathname !== '/' || url.search !== '' || url.hash !== '') {
     throw new UsageFailure(
-      `${where}: "${text}" must not contain credentials, a path, a query or a fragment. ${wanted}`,
+      `${where}: "${shown}" must not contain credentials, a path, a query or a fragment. ${wanted}`,
     );
   }
   return url.href.replace(/\/$/, '');
 }
 
 /** The dev cluster below `directory` may have been started with a port of its own: it says so there. */
-function localDevCluster(directory: string): Endpoints {
+function localDevCluster(directory: string): Urls {
   const file = join(directory, devDirectory, 'cluster.json');
   if (existsSync(file)) {
     try {
-      const { basePort, nodes } = JSON.parse(readFileSync(file, 'utf8')) as { basePort?: unknown; nodes?: unknown };
-      if (Number.isInteger(basePort) && Number.isInteger(nodes)) return devEndpoints(Number(basePort), Number(nodes));
+      const { basePort, nodes, secure } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
+      if (Number.isInteger(basePort) && Number.isInteger(nodes))
+        return devEndpoints(Number(basePort), Number(nodes), secure === true ? 'wss' : 'ws');
     } catch {
       // Unreadable: the default ports are the better guess.
     }
@@ -57,14 +77,41 @@ function localDevCluster(directory: string): Endpoints {
   return devEndpoints(devBasePort, devNodes);
 }
 
-/** The flag, else the variable, else the local dev cluster. */
-export function chooseEndpoints(
-  flag: string | undefined,
-  env: Readonly<Record<string, string | undefined>>,
-  directory: string,
-): Endpoints {
+const variable = (env: Environment, name: string): string | undefined => env[name]?.trim() || undefined;
+
+function givenUrls(flag: string | undefined, env: Environment): Urls | null {
   if (flag !== undefined) return parseEndpoints(flag, '--endpoints');
-  const variable = env['KIMBERLITE_ENDPOINTS'];
-  if (variable !== undefined && variable.trim() !== '') return parseEndpoints(variable, 'KIMBERLITE_ENDPOINTS');
-  return localDevCluster(directory);
+  const text = variable(env, 'KIMBERLITE_ENDPOINTS');
+  return text === undefined ? null : parseEndpoints(text, 'KIMBERLITE_ENDPOINTS');
+}
+
+/** The flag, else the variable, else the local dev cluster. */
+export const chooseEndpoints = (flag: string | undefined, env: Environment, directory: string): Urls =>
+  givenUrls(flag, env) ?? localDevCluster(directory);
+
+const hasTls = (url: string): boolean => url.startsWith('wss:');
+
+/** Chooses the token and CA in the same order. The dev cluster's files are never used for endpoints that a user gave. */
+export function resolveEndpoints(flags: EndpointFlags, env: Environment, directory: string): Endpoints {
+  const urls = chooseEndpoints(flags.endpoints, env, directory);
+  const isSecureDev = givenUrls(flags.endpoints, env) === null && urls.some(hasTls);
+  const file = (source: string, path: string | undefined): NamedFile | undefined =>
+    path === undefined ? undefined : { source, path: resolve(directory, path) };
+  const fallback = (name: string, devFile: string): NamedFile | undefined =>
+    file(name, variable(env, name)) ?? file("the dev cluster's", isSecureDev ? join(devDirectory, devFile) : undefined);
+
+  const text = flags.tokenFile === undefined ? variable(env, 'KIMBERLITE_TOKEN') : undefined;
+  const fixed = text === undefined ? undefined : checkToken(text, 'KIMBERLITE_TOKEN');
+  const tokenFile = file('--token-file', flags.tokenFile) ?? fallback('KIMBERLITE_TOKEN_FILE', 'admin.token');
+  const token = fixed === undefined ? tokenFile && tokenReader(tokenFile) : () => fixed;
+
+  const caFile = file('--ca', flags.ca) ?? fallback('KIMBERLITE_CA', 'ca.pem');
+  if (caFile === undefined && (token === undefined || !urls.some(hasTls))) return { urls, token, tls: undefined };
+  const plain = urls.find((url) => !hasTls(url));
+  if (plain === undefined) return { urls, token, tls: caFile === undefined ? {} : { ca: readAuthorities(caFile) } };
+  throw new UsageFailure(
+    caFile === undefined
+      ? `${plain} would receive the token in plain text, unlike the other endpoints. Use wss:// for all of them.`
+      : `${plain} is a plain-text endpoint, but ${caFile.source} is set. Pass wss:// URLs to --endpoints, or remove ${caFile.source}.`,
+  );
 }

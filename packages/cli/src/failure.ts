@@ -51,8 +51,17 @@ export function reportOf(error: unknown): ErrorReport {
   return { code: 'Unexpected', message: error.message, at: error.stack };
 }
 
-/** The message of an error, escaped for a terminal. */
+/** Whether the token was refused. Retrying with the same one is pointless. */
+export const isAccessCode = (code: unknown): code is 'Unauthenticated' | 'PermissionDenied' =>
+  code === 'Unauthenticated' || code === 'PermissionDenied';
+
+/** The message of an error, escaped for a terminal. A refused token is reported with its code. */
 export function printableMessage(error: unknown): string {
+  const { code } = reportOf(error);
+  return isAccessCode(code) ? `${code}: ${escapedMessage(error)}` : escapedMessage(error);
+}
+
+export function escapedMessage(error: unknown): string {
   if (error instanceof CliFailure) return error.printable;
   if (error instanceof UsageFailure) return printableLines(error.message);
   return escapeControls(reportOf(error).message);

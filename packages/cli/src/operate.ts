@@ -1,26 +1,19 @@
-import { clusterStatus } from '@kimberlite/client';
+import { type IncomingMessage, request as httpRequest } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { text as readText } from 'node:stream/consumers';
+import { withTls } from '@kimberlite/base';
 import { actionTimeoutMs, requestAction } from '@kimberlite/node';
 import { forwardingVersion } from '@kimberlite/wire';
+import { statusOf } from './cluster.ts';
 import type { Endpoints } from './endpoints.ts';
-import { fail } from './failure.ts';
-import { type AnsweredRow, type ReplicaRow, type StatusDocument, statusDocument } from './status-document.ts';
+import { fail, isAccessCode } from './failure.ts';
+import type { AnsweredRow, ReplicaRow } from './status-document.ts';
 
 // What operators ask of the primary, over the endpoint that reached it or else over its admin port.
 
-const answerTimeoutMs = 2000;
 const actionHeader = 'x-kimberlite-action';
 
 type Answer = Readonly<Record<string, unknown>>;
-
-export async function statusOf(endpoints: Endpoints): Promise<StatusDocument> {
-  const document = statusDocument(await clusterStatus(endpoints, { timeoutMs: answerTimeoutMs }));
-  if (document !== null) return document;
-  throw fail(
-    'ConnectFailed',
-    `No node answered at ${endpoints.join(', ')}.`,
-    'Pass the client endpoints of running nodes to --endpoints.',
-  );
-}
 
 /** Of those that answered, the row of one that knows of the last change of the members. */
 export function newestOf(rows: readonly ReplicaRow[]): AnsweredRow {
@@ -28,11 +21,23 @@ export function newestOf(rows: readonly ReplicaRow[]): AnsweredRow {
   return answering.reduce((best, row) => (row.epoch > best.epoch ? row : best));
 }
 
-/** The primary's answer; a refusal too where there is no primary, or it cannot be reached. */
+/** The primary's answer; a refusal too where there is no primary, or it cannot be reached. Rejects if the token is refused. */
 export async function askPrimary(endpoints: Endpoints, path: string): Promise<Answer> {
+  const answer = await sendAction(endpoints, path);
+  const { code, reason } = answer;
+  if (isAccessCode(code)) throw fail(code, `${String(reason)}.`);
+  return answer;
+}
+
+async function sendAction(endpoints: Endpoints, path: string): Promise<Answer> {
   const { cluster, primary, replicas } = await statusOf(endpoints);
   const row = replicas.find(({ replica }) => replica === primary);
-  if (row?.reachable !== true) return { ok: false, reason: 'there is currently no primary', again: true };
+  if (row?.reachable !== true) {
+    const refused = replicas.filter((other) => !other.reachable).find(({ code }) => code !== undefined);
+    if (refused !== undefined) return { ok: false, code: refused.code, reason: refused.trouble };
+    return { ok: false, reason: 'there is currently no primary', again: true };
+  }
+  const request = { cluster, route: path, token: endpoints.token?.(), ca: endpoints.tls?.ca };
   const { via, replica, adminUrl, versionNewest } = row;
   const problems = new Set<string>();
   // A balancer may pick a node that is down, so allow one attempt per member.
@@ -41,31 +46,38 @@ export async function askPrimary(endpoints: Endpoints, path: string): Promise<An
     via !== undefined && versionNewest >= forwardingVersion && attempt < replicas.length;
     attempt++
   ) {
-    const result = await requestAction({ endpoint: via, cluster, replica, route: path });
+    const result = await requestAction({ ...request, endpoint: via, replica });
     if (result.type === 'answered') return JSON.parse(result.json) as Answer;
     if (result.type === 'unknown')
       return { ok: false, reason: `the primary did not answer at ${via}: ${result.reason}` };
     problems.add(`${via} did not accept the request: ${result.reason}`);
   }
   if (adminUrl === null) return { ok: false, reason: 'the primary advertises no admin port', again: true };
-  return askAdminPort(adminUrl, cluster, path, [...problems]);
+  return askAdminPort(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, [...problems]);
 }
 
-async function askAdminPort(
-  adminUrl: string,
-  cluster: string,
-  path: string,
-  earlier: readonly string[],
-): Promise<Answer> {
+interface AdminRequest {
+  readonly cluster: string;
+  readonly route: string;
+  readonly token: string | undefined;
+  readonly ca: string | undefined;
+}
+
+/** Unlike `fetch`, it can trust a private CA, and it follows no redirect. */
+function post(adminUrl: string, { cluster, route, token, ca }: AdminRequest): Promise<IncomingMessage> {
+  const headers = { [actionHeader]: cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
+  const options = { method: 'POST', headers, ca, agent: false, signal: AbortSignal.timeout(actionTimeoutMs) };
+  const send = /^https:/i.test(adminUrl) ? httpsRequest : httpRequest;
+  return new Promise((resolve, reject) => send(`${adminUrl}${route}`, options, resolve).on('error', reject).end());
+}
+
+async function askAdminPort(adminUrl: string, request: AdminRequest, earlier: readonly string[]): Promise<Answer> {
   try {
-    const response = await fetch(`${adminUrl}${path}`, {
-      method: 'POST',
-      headers: { [actionHeader]: cluster },
-      signal: AbortSignal.timeout(actionTimeoutMs),
-    });
-    const text = await response.text();
-    if (response.status !== 200 && response.status !== 409) return { ok: false, reason: text.trim() };
-    return JSON.parse(text) as Record<string, unknown>;
+    const response = await post(adminUrl, request);
+    const text = (await readText(response)).trim();
+    return text.startsWith('{')
+      ? (JSON.parse(text) as Answer)
+      : { ok: false, reason: text || `HTTP ${response.statusCode}` };
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     return {

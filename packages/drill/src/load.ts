@@ -1,4 +1,5 @@
 import { connect, type Database, KimberliteError, type Tenant } from '@kimberlite/client';
+import type { ClusterAccess } from './cluster-access.ts';
 
 /** One call as a client saw it. Times are milliseconds of this process's monotonic clock. */
 export interface Recorded {
@@ -24,6 +25,7 @@ const errorOf = (error: unknown): { code?: string; error: string } =>
 
 export interface LoadOptions {
   readonly endpoints: readonly string[];
+  readonly access?: ClusterAccess;
   /** Number of SDK clients, each with its own session. */
   readonly clients: number;
   /** Calls each client keeps in flight. */
@@ -69,7 +71,13 @@ export class Load {
   async prepare(): Promise<void> {
     const { endpoints, clients, signal } = this.options;
     for (let i = 0; i < clients; i++) {
-      this.clients.push(await connect({ endpoints: [...endpoints], ...(signal === undefined ? {} : { signal }) }));
+      this.clients.push(
+        await connect({
+          ...this.options.access,
+          endpoints: [...endpoints],
+          ...(signal === undefined ? {} : { signal }),
+        }),
+      );
     }
     const db = this.first();
     const { tenantId } = this.options;

@@ -1,13 +1,23 @@
+import { get as httpGet, type IncomingMessage } from 'node:http';
+import { get as httpsGet } from 'node:https';
+import { json } from 'node:stream/consumers';
 import type { StatusRow } from '@kimberlite/wire';
+import type { ClusterAccess } from './cluster-access.ts';
 
 /** A node's status, as served by its admin port. */
 export type NodeStatus = StatusRow & { readonly adminUrl: string };
 
 /** Undefined while the node does not answer. */
-export async function askStatus(adminUrl: string): Promise<NodeStatus | undefined> {
+export async function askStatus(adminUrl: string, { token, tls }: ClusterAccess = {}): Promise<NodeStatus | undefined> {
   try {
-    const response = await fetch(`${adminUrl}/status`, { signal: AbortSignal.timeout(1000) });
-    return (await response.json()) as NodeStatus;
+    const headers = token === undefined ? {} : { authorization: `Bearer ${token()}` };
+    const options = { ...tls, headers, signal: AbortSignal.timeout(1000) };
+    const get = /^https:/i.test(adminUrl) ? httpsGet : httpGet;
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get(`${adminUrl}/status`, options, resolve).on('error', reject);
+    });
+    const body = await json(response);
+    return response.statusCode === 200 ? (body as NodeStatus) : undefined;
   } catch {
     return undefined;
   }

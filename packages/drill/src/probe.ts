@@ -11,6 +11,7 @@ import {
   type StatusRow,
 } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
+import type { ClusterAccess } from './cluster-access.ts';
 import { type LoadOptions, type Recorded, registerName } from './load.ts';
 
 /** Pause between two queries of a probe. */
@@ -40,6 +41,7 @@ export class Probe {
   /** Protocol violations by the node. */
   readonly problems: string[] = [];
   private readonly endpoint: string;
+  private readonly access: ClusterAccess;
   private readonly registers: number;
   private readonly tenantId: number;
   private readonly codec: Codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
@@ -53,8 +55,12 @@ export class Probe {
   private asked = 0;
   private closed = false;
 
-  constructor(endpoint: string, { registers, tenantId }: Pick<LoadOptions, 'registers' | 'tenantId'>) {
+  constructor(
+    endpoint: string,
+    { access = {}, registers, tenantId }: Pick<LoadOptions, 'access' | 'registers' | 'tenantId'>,
+  ) {
     this.endpoint = endpoint;
+    this.access = access;
     this.registers = registers;
     this.tenantId = tenantId;
   }
@@ -108,7 +114,7 @@ export class Probe {
 
   private dial(): void {
     if (this.closed) return;
-    const socket = new WebSocket(this.endpoint, { perMessageDeflate: false });
+    const socket = new WebSocket(this.endpoint, { ...this.access.tls, perMessageDeflate: false });
     this.socket = socket;
     socket.binaryType = 'nodebuffer';
     socket.on('open', () => {
@@ -118,6 +124,7 @@ export class Probe {
         protocolVersionOldest,
         client: clientId(randomBytes(16).toString('hex')),
         cluster: null,
+        ...this.login(),
       });
     });
     socket.on('message', (frame: Buffer) => this.onFrame(frame));
@@ -126,6 +133,15 @@ export class Probe {
       this.forget();
       if (!this.closed) setTimeout(() => this.dial(), redialMs);
     });
+  }
+
+  private login(): { readonly token?: string } {
+    try {
+      return this.access.token === undefined ? {} : { token: this.access.token() };
+    } catch {
+      // The token file may be in the middle of an update. The node closes the connection, and the next dial reads it again.
+      return {};
+    }
   }
 
   /** What was asked on a connection that is gone is never answered. */

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, KimberliteError } from '@kimberlite/client';
+import type { ClusterAccess } from './cluster-access.ts';
 import { RunningCluster } from './running-cluster.ts';
 import {
   drillCluster,
@@ -79,6 +80,8 @@ export async function runDrill(
 export interface RunningDrillOptions extends Omit<RoundsOptions, 'rounds' | 'acknowledgedMin'> {
   /** Client endpoints of one or more nodes of the cluster. */
   readonly endpoints: readonly string[];
+  /** The token and TLS settings of a secure cluster. */
+  readonly access?: ClusterAccess;
   /**
    * Number of faults to inject.
    * @default 3
@@ -103,34 +106,33 @@ export async function runDrillOnRunning(
   name: ScenarioName,
   options: RunningDrillOptions,
 ): Promise<{ readonly report: DrillReport; readonly keptTenant: number | null }> {
-  const { endpoints, signal, onProgress } = options;
+  const { endpoints, access = {}, signal } = options;
   const { nodesMin } = scenarios[name];
   const tenantId = tenantIdMin + randomInt(tenantIdMin);
   let isFailure = false;
   let hasBegun = false;
   try {
-    const cluster = await RunningCluster.find({ endpoints, nodesMin, ...(signal && { signal }) });
+    const cluster = await RunningCluster.find({ endpoints, access, nodesMin, ...(signal && { signal }) });
     hasBegun = true;
     const { rounds = roundsDefault, acknowledgedMin = acknowledgedMinDefault } = options;
     const report = await drillCluster(name, cluster, { ...options, rounds, acknowledgedMin, tenantId });
     isFailure = report.verdict === 'fail';
     return { report, keptTenant: isFailure ? tenantId : null };
   } catch (error) {
-    if (signal?.aborted === true) throw error;
+    const code = error instanceof KimberliteError ? error.code : null;
+    // The first write creates the tenant, so a denied drill leaves none.
+    if (code === 'PermissionDenied') hasBegun = false;
+    if (signal?.aborted === true || code === 'Unauthenticated' || code === 'PermissionDenied') throw error;
     throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}`);
   } finally {
-    if (hasBegun && !isFailure) await deleteTenant(endpoints, tenantId, onProgress);
+    if (hasBegun && !isFailure) await deleteTenant(options, tenantId);
   }
 }
 
-async function deleteTenant(
-  endpoints: readonly string[],
-  tenantId: number,
-  onProgress: ((line: string) => void) | undefined,
-): Promise<void> {
+async function deleteTenant({ endpoints, access, onProgress }: RunningDrillOptions, tenantId: number): Promise<void> {
   const signal = AbortSignal.timeout(cleanUpMsMax);
   try {
-    await using db = await connect({ endpoints: [...endpoints], signal });
+    await using db = await connect({ ...access, endpoints: [...endpoints], signal });
     await db.deleteTenant(tenantId, { signal });
   } catch (error) {
     // The drill may have ended before there was one.

@@ -1,5 +1,6 @@
 import { readdirSync, readlinkSync, realpathSync } from 'node:fs';
-import { clusterStatus, type ReplicaStatus } from '@kimberlite/client';
+import { clusterStatus, type ErrorCode, KimberliteError, type ReplicaStatus } from '@kimberlite/client';
+import { type ClusterAccess, dialledUrl } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp } from './hashes.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
@@ -9,6 +10,7 @@ import { Waker } from './waker.ts';
 export interface RunningClusterOptions {
   /** Of one or more of its nodes. */
   readonly endpoints: readonly string[];
+  readonly access?: ClusterAccess;
   readonly nodesMin: number;
   /** Ends every wait. */
   readonly signal?: AbortSignal;
@@ -34,25 +36,39 @@ const othersWriteMs = 5_000;
  */
 export class RunningCluster implements StruckCluster {
   readonly members: readonly RunningNode[];
+  readonly access: ClusterAccess;
   private readonly abort: AbortSignal | undefined;
   private readonly waker = new Waker();
   private readonly stopped = new Set<RunningNode>();
   private closed = false;
 
-  private constructor(members: readonly RunningNode[], abort: AbortSignal | undefined) {
+  private constructor(members: readonly RunningNode[], access: ClusterAccess, abort: AbortSignal | undefined) {
     this.members = members;
+    this.access = access;
     this.abort = abort;
   }
 
   /** Rejects with a reason for a person when a drill there would be no drill, or not possible. */
-  static async find({ endpoints, nodesMin, signal }: RunningClusterOptions): Promise<RunningCluster> {
-    const { cluster, replicas } = await clusterStatus(endpoints);
-    if (cluster === null) throw new Error(`no node answers at ${endpoints.join(', ')}`);
+  static async find({
+    endpoints,
+    access: given = {},
+    nodesMin,
+    signal,
+  }: RunningClusterOptions): Promise<RunningCluster> {
+    const isTokenOverTls = given.token !== undefined && endpoints.some((endpoint) => /^wss:/i.test(endpoint));
+    const access = isTokenOverTls ? { ...given, tls: given.tls ?? {} } : given;
+    const { cluster, replicas, unanswered } = await clusterStatus(endpoints, access);
+    for (const { code, trouble } of unanswered) if (code !== undefined) throw refused(code, trouble);
+    if (cluster === null) {
+      throw new Error(
+        `no node answers at ${unanswered.map(({ endpoint, trouble }) => `${endpoint} (${trouble})`).join(', ')}`,
+      );
+    }
     // A standby takes part in nothing that a drill could strike.
     const members = replicas
       .filter(({ role }) => role !== 'standby')
       .map(well)
-      .map(strikable);
+      .map((row) => strikable(row, access));
     if (members.length < nodesMin) {
       throw new Error(
         `the cluster has ${members.length} voting nodes, but this scenario needs at least ${nodesMin} to keep a quorum`,
@@ -64,7 +80,7 @@ export class RunningCluster implements StruckCluster {
     if (new Set(members.map(({ dataDir }) => dataDir)).size < members.length) {
       throw new Error(notHere('they share a data directory'));
     }
-    return new RunningCluster(members, signal);
+    return new RunningCluster(members, access, signal);
   }
 
   get endpoints(): readonly string[] {
@@ -74,7 +90,7 @@ export class RunningCluster implements StruckCluster {
   async signal(replica: number, signal: FaultSignal): Promise<void> {
     const node = this.node(replica);
     // Somebody else may have ended it, and it runs again since.
-    if (!isNode(node)) node.pid = (await askStatus(node.adminUrl))?.pid ?? node.pid;
+    if (!isNode(node)) node.pid = (await askStatus(node.adminUrl, this.access))?.pid ?? node.pid;
     const { pid } = node;
     if (!isNode(node)) throw new Error(`node ${replica} is no longer running as process ${pid}`);
     if (this.closed) throw new Error('the drill is over');
@@ -94,7 +110,7 @@ export class RunningCluster implements StruckCluster {
   }
 
   async statuses(): Promise<(NodeStatus | undefined)[]> {
-    return Promise.all(this.members.map(({ adminUrl }) => askStatus(adminUrl)));
+    return Promise.all(this.members.map(({ adminUrl }) => askStatus(adminUrl, this.access)));
   }
 
   async primary(timeoutMs = 30_000): Promise<number> {
@@ -129,7 +145,7 @@ export class RunningCluster implements StruckCluster {
 
   private async restarted(node: RunningNode): Promise<void> {
     const again = async (): Promise<number | undefined> => {
-      const row = await askStatus(node.adminUrl);
+      const row = await askStatus(node.adminUrl, this.access);
       return row === undefined || row.pid === node.pid ? undefined : row.pid;
     };
     const what = `node ${node.replica} to be restarted by its supervisor or by you`;
@@ -147,6 +163,9 @@ export class RunningCluster implements StruckCluster {
   }
 }
 
+const refused = (code: ErrorCode, message: string): KimberliteError =>
+  new KimberliteError({ code, message, outcome: 'not-applied', retryable: false });
+
 const notHere = (why: string): string =>
   `cannot send signals to all nodes (${why}); run the drill on the Linux machine that hosts them all, outside containers, as the nodes' user`;
 
@@ -161,11 +180,19 @@ function well(row: ReplicaStatus): Reachable {
   throw new Error(`node ${replica} is in status ${row.status}; wait until all nodes are normal`);
 }
 
-function strikable({ replica, endpoint, adminUrl, dataDir, pid }: Reachable): RunningNode {
+function strikable({ replica, endpoint, adminUrl, dataDir, pid }: Reachable, access: ClusterAccess): RunningNode {
+  // A node hides its process id from a limited token.
+  if (pid === 0) throw refused('PermissionDenied', 'a drill needs an admin token for all tenants');
   if (endpoint === null || adminUrl === null) {
     throw new Error(`node ${replica} must advertise both a client and an admin port`);
   }
-  const node = { replica, endpoint, adminUrl, dataDir, pid };
+  const node = {
+    replica,
+    endpoint: dialledUrl(endpoint, access),
+    adminUrl: dialledUrl(adminUrl, access),
+    dataDir,
+    pid,
+  };
   if (isNode(node)) return node;
   throw new Error(notHere(`process ${pid} has no open file in ${dataDir}`));
 }

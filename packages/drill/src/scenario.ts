@@ -134,11 +134,11 @@ export async function drillCluster(
 ): Promise<DrillReport> {
   const { signal, tenantId } = options;
   const aborted = signal === undefined ? {} : { signal };
-  const { endpoints } = cluster;
+  const { endpoints, access = {} } = cluster;
   const { clients = 4, concurrency = 8, pauseMs } = options;
-  const load = new Load({ endpoints, tenantId, clients, concurrency, registers, ...aborted });
-  const probes = endpoints.map((endpoint) => new Probe(endpoint, { registers, tenantId }));
-  const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, tenantId, ...aborted }) : null;
+  const load = new Load({ endpoints, access, tenantId, clients, concurrency, registers, ...aborted });
+  const probes = endpoints.map((endpoint) => new Probe(endpoint, { access, registers, tenantId }));
+  const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, access, tenantId, ...aborted }) : null;
   const pause = pauseMs === undefined ? {} : { pauseMs };
   const stage: Stage = { cluster, load, mixed, probes, registers, ...aborted, ...pause };
   try {

@@ -1,3 +1,4 @@
+import type { ClusterAccess } from './cluster-access.ts';
 import type { HashesAtOp } from './hashes.ts';
 import type { NodeStatus } from './node-status.ts';
 
@@ -8,6 +9,7 @@ export interface StruckCluster {
   /** The voters; `endpoints` and `statuses()` are in the same order. */
   readonly members: readonly { readonly replica: number }[];
   readonly endpoints: readonly string[];
+  readonly access?: ClusterAccess;
   /** After SIGKILL it resolves when the process is gone. */
   signal(replica: number, signal: FaultSignal): Promise<void>;
   /** Nodes that were killed run again, by whoever has that task. */

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import type { Table } from '@kimberlite/client';
 import { type Database, connectTo } from '../cluster.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { reportOf } from '../failure.ts';
+import { isAccessCode, reportOf } from '../failure.ts';
 import { graceAfter } from '../interrupt.ts';
 import { type BenchDocument, type BenchMode, Measure } from './measure.ts';
 
@@ -45,11 +45,17 @@ export async function runBench(options: BenchOptions): Promise<BenchDocument> {
     const [first] = clients;
     if (first === undefined) throw new Error('a benchmark needs at least one connection');
     const tenantId = tenantIdMin + randomInt(1_000_000_000);
+    let isDenied = false;
     try {
-      await first.createTenant({ tenantId, name: `bench ${tenantId}` }, { signal: patience });
+      await first
+        .createTenant({ tenantId, name: `bench ${tenantId}` }, { signal: patience })
+        .catch((error: unknown) => {
+          isDenied = reportOf(error).code === 'PermissionDenied';
+          throw error;
+        });
       return await loadTenant(options, clients, { tenantId, patience });
     } finally {
-      await deleteTenant(first, tenantId, options.onTrouble);
+      if (!isDenied) await deleteTenant(first, tenantId, options.onTrouble);
     }
   } finally {
     await Promise.all(clients.map((client) => client.close()));
@@ -149,7 +155,9 @@ async function runLane({ table, lane, mode, measureAt, running, signal, valueAt 
       else await table.upsert({ id, value: valueAt(turn + lane) }, { signal });
       measure.acknowledged(kind, sinceMs);
     } catch (error) {
-      measure.failed(reportOf(error).code);
+      const { code } = reportOf(error);
+      measure.failed(code);
+      if (isAccessCode(code)) return;
       await pause(pauseAfterErrorMs);
     }
   }

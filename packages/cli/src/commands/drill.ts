@@ -18,20 +18,28 @@ import {
   workloads,
 } from '@kimberlite/drill';
 import { type Command, Option } from 'commander';
-import { type Context, type ExitCode, examples, printJson, wholeNumber, withJson } from '../context.ts';
+import {
+  type Context,
+  endpointsOf,
+  type ExitCode,
+  examples,
+  printJson,
+  wholeNumber,
+  withCredentials,
+  withJson,
+} from '../context.ts';
 import { nodeCount } from '../dev/node-count.ts';
 import { onSignals } from '../dev/stop-signals.ts';
-import { type Endpoints, parseEndpoints } from '../endpoints.ts';
+import type { EndpointFlags, Endpoints } from '../endpoints.ts';
 import { fail, UsageFailure } from '../failure.ts';
 import { line } from '../terminal.ts';
 
-interface Flags {
+interface Flags extends EndpointFlags {
   readonly nodes?: 3 | 5;
   readonly rounds: number;
   readonly acknowledged: number;
   readonly workload: WorkloadName;
   readonly out?: string;
-  readonly endpoints?: string;
   readonly all?: boolean;
   readonly json?: boolean;
 }
@@ -43,7 +51,7 @@ const names = Object.keys(scenarios).filter(isScenario);
 const scenarioList = names.map((name) => `  ${name.padEnd(15)}${scenarios[name].about}`).join('\n');
 
 export function addDrill(program: Command, context: Context): void {
-  const command = withJson(program.command('drill'))
+  const command = withCredentials(withJson(program.command('drill')))
     .summary('test failover under load')
     .description(
       'Start a cluster on free ports, apply load and inject faults. The drill checks that no acknowledged write is lost\n' +
@@ -82,7 +90,13 @@ export function addDrill(program: Command, context: Context): void {
   ]);
 }
 
-function chosen(scenario: string | undefined, { all, nodes, out, endpoints }: Flags): readonly ScenarioName[] {
+function chosen(
+  scenario: string | undefined,
+  { all, nodes, out, endpoints, tokenFile, ca }: Flags,
+): readonly ScenarioName[] {
+  if (endpoints === undefined && (tokenFile !== undefined || ca !== undefined)) {
+    throw new UsageFailure('--token-file and --ca apply only to a running cluster. Select it with --endpoints.');
+  }
   if (endpoints !== undefined && (nodes !== undefined || out !== undefined)) {
     throw new UsageFailure('--nodes and --out apply only to a new cluster. Omit them when using --endpoints.');
   }
@@ -131,11 +145,12 @@ async function act(context: Context, chosenNames: readonly ScenarioName[], flags
 }
 
 async function drillOne(
-  { terminal }: Context,
+  context: Context,
   name: ScenarioName,
   flags: Flags,
   { out, signal }: { readonly out: string | undefined; readonly signal: AbortSignal },
 ): Promise<DrillReport> {
+  const { terminal } = context;
   const rounds = {
     rounds: flags.rounds,
     acknowledgedMin: flags.acknowledged,
@@ -146,7 +161,7 @@ async function drillOne(
   const { report, kept } =
     flags.endpoints === undefined
       ? await onItsOwn(name, flags.nodes, { ...rounds, ...(out === undefined ? {} : { out }) })
-      : await onRunning(name, parseEndpoints(flags.endpoints, '--endpoints'), rounds);
+      : await onRunning(name, endpointsOf(context, flags), rounds);
   const { green, red } = terminal.colors;
   if (flags.json !== true) line(terminal.out, (report.verdict === 'pass' ? green : red)(describeReport(report)));
   if (kept !== null) line(terminal.err, kept);
@@ -168,10 +183,10 @@ async function onItsOwn(name: ScenarioName, nodes = 3, options: Omit<DrillOption
 
 async function onRunning(
   name: ScenarioName,
-  endpoints: Endpoints,
+  { urls, ...access }: Endpoints,
   options: Omit<RunningDrillOptions, 'endpoints'>,
 ): Promise<Held> {
-  const { report, keptTenant } = await runDrillOnRunning(name, { ...options, endpoints });
+  const { report, keptTenant } = await runDrillOnRunning(name, { ...options, endpoints: urls, access });
   return { report, kept: keptTenant === null ? null : `the drill's data is kept in tenant ${keptTenant}` };
 }
 

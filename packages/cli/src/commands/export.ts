@@ -18,6 +18,7 @@ import { readProgress, removeProgress, writeProgress } from '../import-export/pr
 import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
 import { type ExportedTable, readSchema } from '../import-export/schema-commands.ts';
 import { drained, line } from '../terminal.ts';
+import { grantOf, scopedReader } from '../token-scope.ts';
 import { ask, type Reader } from './query.ts';
 
 interface Flags extends ClusterOptions {
@@ -73,10 +74,18 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   const letGo = onInterrupt(() => abort.abort());
   const progressLine = createProgressLine(context.terminal);
   try {
-    const done = await withClient(endpointsOf(context, flags), async (client) => {
+    const endpoints = endpointsOf(context, flags);
+    const grant = grantOf(endpoints);
+    if (grant !== null && grant.tenantId !== 'all') {
+      line(
+        context.terminal.err,
+        `The token limits the export to ${grant.tables === null ? '' : 'some tables of '}tenant ${grant.tenantId}.`,
+      );
+    }
+    const done = await withClient(endpoints, async (client) => {
       const reader: Reader = { query: (query, options) => client.query(query, { ...options, signal: patience }) };
       const wanted = { tenantId: flags.tenant, tables };
-      const from = sink.progress ?? (await untilInterrupted(begin(reader, wanted, sink), 0));
+      const from = sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), wanted, sink), 0));
       return exportRows(reader, from, { sink, progressLine, signal: abort.signal });
     });
     progressLine.end();

@@ -6,7 +6,7 @@ import { parseJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { type Database, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
-import { CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
+import { CliFailure, fail, isAccessCode, reportOf, UsageFailure } from '../failure.ts';
 import { graceAfter, onInterrupt } from '../interrupt.ts';
 import { definitionConflict } from '../import-export/definition-conflict.ts';
 import { progressFileOf, readProgress, removeProgress, writeProgress } from '../import-export/progress-file.ts';
@@ -185,6 +185,20 @@ async function define(client: Database, command: unknown, options: { readonly si
   }
 }
 
+/** A tenant's token may not create its tenant, but may import into it if it exists. */
+async function createTenant(
+  client: Database,
+  command: unknown,
+  options: { readonly signal: AbortSignal },
+): Promise<ExecRow> {
+  const row = await executeOne(client, command, options);
+  if (row.ok || row.error.code !== 'PermissionDenied') return row;
+  return client.query({ tenantId: Number(tenantOf(command, ['CreateTenant'])), table: '$tenants' }, options).then(
+    () => ({ ok: false, error: { ...row.error, code: 'TenantAlreadyExists' } }),
+    () => row,
+  );
+}
+
 /** The tenant that a command is about, if it is one of these. */
 function tenantOf(command: unknown, types: readonly string[]): unknown {
   if (typeof command !== 'object' || command === null || !('type' in command && 'tenantId' in command))
@@ -251,9 +265,10 @@ class Import {
     const command = nothing === sentBefore ? undefined : item.command;
     const isLeftOut = command === undefined || (await this.isOfTenantThere(command));
     const isDefinition = tenantOf(command, definitions) !== undefined;
-    const send = isDefinition ? define : executeOne;
+    const makes = tenantOf(command, ['CreateTenant']);
+    const send = makes !== undefined ? createTenant : isDefinition ? define : executeOne;
     const row = isLeftOut ? Promise.resolve(nothing) : send(client, command, options);
-    this.waiting.push({ item, row, makes: tenantOf(command, ['CreateTenant']) });
+    this.waiting.push({ item, row, makes });
     // Rows must not reach a table before it is known to be the right one.
     await this.settle(isDefinition ? 0 : inFlightMax - 1);
   }
@@ -354,8 +369,11 @@ const sentBefore: ExecRow = { ...leftOut, isReplay: true };
 function rejected({ line: number, place }: Item, { error }: Extract<ExecRow, { ok: false }>, goOn: string): CliFailure {
   const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
   // A cluster without a majority, a full disk: there is nothing wrong with the line.
-  const first =
-    error.retryable === true || error.outcome === 'unknown' ? 'Once the cluster accepts writes,' : 'Correct it, and';
+  const first = isAccessCode(error.code)
+    ? 'With a token that allows it,'
+    : error.retryable === true || error.outcome === 'unknown'
+      ? 'Once the cluster accepts writes,'
+      : 'Correct it, and';
   const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
   const others = place === null ? '' : ' Other commands on this line may also have been applied.';
   return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${goOn}.`);

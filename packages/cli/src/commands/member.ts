@@ -1,6 +1,7 @@
 import { replicasMax } from '@kimberlite/base';
 import { formatAddress, formatJoining, type NodeConfig } from '@kimberlite/node';
 import type { Command } from 'commander';
+import { statusOf } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -13,7 +14,7 @@ import {
 import type { Endpoints } from '../endpoints.ts';
 import { fail, UsageFailure } from '../failure.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
-import { askPrimary, newestOf, pause, statusOf } from '../operate.ts';
+import { askPrimary, newestOf, pause } from '../operate.ts';
 import { table } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 import { makeEmpty } from './recover.ts';
@@ -83,7 +84,7 @@ async function list(context: Context, endpoints: Endpoints, json: boolean): Prom
     replica: row.replica,
     votes: voters.includes(row.replica),
     role: row.replica === primary ? 'primary' : voters.includes(row.replica) ? 'backup' : 'standby',
-    status: row.reachable ? row.status : 'unreachable',
+    status: row.reachable ? row.status : (row.code?.toLowerCase() ?? 'unreachable'),
     lag: row.lag,
     endpoint: row.endpoint,
   }));
@@ -109,7 +110,7 @@ function addAdd(member: Command, context: Context): void {
         'Then run `kimberlite start` to fetch the state, and `member promote` to make the node a voter.',
     )
     .action(async (flags: NodeFlags & ChangeOptions) => {
-      const { endpoints: _endpoints, dryRun, wait, ...keys } = flags;
+      const { endpoints: _endpoints, tokenFile: _tokenFile, ca: _ca, dryRun, wait, ...keys } = flags;
       const { config } = configFrom(context, keys);
       await add(context, config, endpointsOf(context, flags), flags);
     });
@@ -130,7 +131,7 @@ async function add(context: Context, config: NodeConfig, endpoints: Endpoints, o
   if (cluster !== clusterId) {
     throw fail(
       'WrongCluster',
-      `The nodes at ${endpoints.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
+      `The nodes at ${endpoints.urls.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
     );
   }
   const address = replicas[replica];

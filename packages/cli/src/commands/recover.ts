@@ -1,11 +1,12 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { createDirectory, formatReplacement, type NodeConfig } from '@kimberlite/node';
 import type { Command } from 'commander';
+import { statusOf } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
 import { fail, reportOf, UsageFailure } from '../failure.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
-import { askPrimary, newestOf, pause, statusOf } from '../operate.ts';
+import { askPrimary, newestOf, pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';
 
@@ -33,7 +34,7 @@ export function addRecover(program: Command, context: Context): void {
         'If the directory is only damaged, just start the node: it repairs the damage from its peers.',
     )
     .action(async (flags: Flags) => {
-      const { endpoints: _endpoints, oldMachineIsGone, ...keys } = flags;
+      const { endpoints: _endpoints, tokenFile: _tokenFile, ca: _ca, oldMachineIsGone, ...keys } = flags;
       const { config } = configFrom(context, keys);
       if (oldMachineIsGone !== true) throw new UsageFailure(vouch(config));
       await recover(context, config, endpointsOf(context, flags), flags.json === true);
@@ -89,12 +90,12 @@ async function recover(context: Context, config: NodeConfig, endpoints: Endpoint
   const { replica, replicas, dataDir, clusterId } = config;
   await makeEmpty(config);
   const { cluster, replicas: rows } = await statusOf(endpoints).catch((error: unknown) => {
-    throw replicas.length < 3 ? noMajority(replicas.length) : error;
+    throw replicas.length < 3 && reportOf(error).code === 'ConnectFailed' ? noMajority(replicas.length) : error;
   });
   if (cluster !== clusterId) {
     throw fail(
       'WrongCluster',
-      `The nodes at ${endpoints.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
+      `The nodes at ${endpoints.urls.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
     );
   }
   // The configuration of a node that joined early lists only those that were there then.
@@ -104,6 +105,13 @@ async function recover(context: Context, config: NodeConfig, endpoints: Endpoint
   if (running?.reachable === true) {
     const fix = 'To replace that machine, stop it permanently first. Otherwise check `replica`.';
     throw fail('NotLost', `Replica ${replica} is still running at ${running.endpoint}.`, fix);
+  }
+  if (running?.code !== undefined) {
+    throw fail(
+      running.code,
+      `Replica ${replica} may still be running: ${running.endpoint} refused the token (${running.trouble}).`,
+      'Stop that node first.',
+    );
   }
   const fenced = await fence(context, endpoints, replica);
   await formatReplacement(config, fenced);

@@ -1,13 +1,10 @@
-import { clusterStatus } from '@kimberlite/client';
 import { describeDivergence } from '@kimberlite/wire';
 import type { Command } from 'commander';
+import { statusOf } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
-import { fail } from '../failure.ts';
 import { table } from '../rows-table.ts';
-import { type ReplicaRow, type StatusDocument, statusDocument } from '../status-document.ts';
+import type { ReplicaRow, StatusDocument } from '../status-document.ts';
 import { line, type Terminal } from '../terminal.ts';
-
-const answerTimeoutMs = 2000;
 
 export function addStatus(program: Command, context: Context): void {
   const command = withCluster(program.command('status'))
@@ -15,15 +12,7 @@ export function addStatus(program: Command, context: Context): void {
     .description('Show the status of every node. This needs one reachable node, not a quorum.')
     .option('--check', 'exit with code 1 when writes cannot commit')
     .action(async (options: ClusterOptions & { readonly check?: boolean }) => {
-      const endpoints = endpointsOf(context, options);
-      const status = await clusterStatus(endpoints, { timeoutMs: answerTimeoutMs });
-      const document = statusDocument(status);
-      if (document === null) {
-        const tried = status.unanswered.map(({ endpoint, trouble }) => `  ${endpoint}: ${trouble}`);
-        const fix =
-          'Start a local cluster with `kimberlite dev` (`npm start` in a checkout), or select another with --endpoints or KIMBERLITE_ENDPOINTS.';
-        throw fail('ConnectFailed', `No node answered.\n${tried.join('\n')}`, fix);
-      }
+      const document = await statusOf(endpointsOf(context, options));
       if (options.json === true) printJson(context, document);
       else printStatus(context.terminal, document);
       if (options.check === true && !document.canCommit) process.exitCode = 1;
@@ -44,11 +33,14 @@ export function addStatus(program: Command, context: Context): void {
 
 type ReachableRow = Extract<ReplicaRow, { reachable: true }>;
 
+/** A node blanks part of its row for a token that is limited to a tenant or to some tables. */
+const isBlanked = (row: ReplicaRow): boolean => row.reachable && row.pid === 0;
+
 const megabytes = (bytes: number): string => `${(bytes / 1_048_576).toFixed(1)} MiB`;
 
 function diskShown({ colors }: Terminal, row: ReplicaRow & { reachable: true }): string {
   const { diskUsedBytes, diskRoom, damageFound, damageRepaired } = row;
-  const used = megabytes(diskUsedBytes);
+  const used = isBlanked(row) ? '–' : megabytes(diskUsedBytes);
   const open = damageFound - damageRepaired;
   if (open > 0) return colors.red(`${used}, ${open} damaged`);
   if (diskRoom === 'enough') return used;
@@ -92,7 +84,13 @@ function printBrokenLinks(terminal: Terminal, { replicas }: StatusDocument): voi
 function cells(terminal: Terminal, row: ReplicaRow): string[] {
   const { colors } = terminal;
   if (!row.reachable) {
-    return [String(row.replica), row.endpoint ?? '?', '–', colors.red('unreachable'), ...head.slice(4).map(() => '')];
+    return [
+      String(row.replica),
+      row.endpoint ?? '?',
+      '–',
+      colors.red(row.code ?? 'unreachable'),
+      ...head.slice(4).map(() => ''),
+    ];
   }
   return [
     String(row.replica),
@@ -106,7 +104,7 @@ function cells(terminal: Terminal, row: ReplicaRow): string[] {
     String(row.lag ?? ''),
     clockShown(row.clockOffsetUs),
     diskShown(terminal, row),
-    `${row.stateHash.slice(0, 8)}@${row.stateHashOp}`,
+    isBlanked(row) ? '–' : `${row.stateHash.slice(0, 8)}@${row.stateHashOp}`,
     versionShown(row),
   ];
 }
@@ -150,7 +148,9 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
     ),
   );
   for (const row of document.replicas) {
-    if (!row.reachable) line(terminal.out, colors.red(`Replica ${row.replica} does not answer: ${row.trouble}.`));
+    if (row.reachable) continue;
+    const problem = row.code === undefined ? 'does not answer' : 'refused the token';
+    line(terminal.out, colors.red(`Replica ${row.replica} ${problem}: ${row.trouble}.`));
   }
   for (const row of document.replicas) {
     if (!row.reachable || row.divergence === null) continue;
@@ -166,6 +166,8 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
       line(terminal.out, colors.yellow(`Warning from replica ${row.replica} (${code}): ${message}`));
     }
   }
+  if (document.replicas.some(isBlanked))
+    line(terminal.out, 'Disk use, state hashes and warnings need a token for all tenants.');
   printBrokenLinks(terminal, document);
   const pending = upgradeShown(document);
   if (pending !== null) line(terminal.out, colors.yellow(pending));

@@ -12,6 +12,7 @@ import {
 import { fail } from '../failure.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
+import { grantOf, scopedReader } from '../token-scope.ts';
 import { ask, printAnswer, type QueryDocument, type Reader } from './query.ts';
 
 interface Flags extends ClusterOptions {
@@ -27,7 +28,7 @@ export function addTables(program: Command, context: Context): void {
     .description('List the tables of one tenant or of all tenants.')
     .option('--tenant <n>', "list only this tenant's tables", tenantNumber)
     .action(async (flags: Flags) => {
-      const document = await withClient(endpointsOf(context, flags), (client) => listTables(client, flags.tenant));
+      const document = await withCatalogue(context, flags, (client) => listTables(client, flags.tenant));
       if (flags.json === true) return printJson(context, document);
       if (document.rows.length === 0)
         line(context.terminal.err, 'No tables yet. `kimberlite exec --help` shows how to create one.');
@@ -46,11 +47,16 @@ export function addDescribe(program: Command, context: Context): void {
     .argument('<table>', 'describe this table')
     .option('--tenant <n>', 'search only this tenant', tenantNumber)
     .action(async (table: string, flags: Flags) => {
-      const found = await withClient(endpointsOf(context, flags), (client) => describe(client, table, flags.tenant));
+      const found = await withCatalogue(context, flags, (client) => describe(client, table, flags.tenant));
       if (flags.json === true) printJson(context, found);
       else printDescription(context, found);
     });
   examples(command, [['describe a table of tenant 1', 'kimberlite describe patients --tenant 1']]);
+}
+
+function withCatalogue<T>(context: Context, flags: Flags, work: (client: Reader) => Promise<T>): Promise<T> {
+  const endpoints = endpointsOf(context, flags);
+  return withClient(endpoints, (client) => work(scopedReader(client, grantOf(endpoints))));
 }
 
 /** Every page of a query. */

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { statusOf } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -10,7 +11,7 @@ import {
 } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
 import { fail } from '../failure.ts';
-import { askPrimary, newestOf, pause, statusOf } from '../operate.ts';
+import { askPrimary, newestOf, pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 
 /** Times that somebody is asked to hand over, at most: the next in turn takes over each time. */

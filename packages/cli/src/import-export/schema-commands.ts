@@ -61,11 +61,14 @@ export async function readSchema(
   const derived = (await Promise.all(owners.map((owner) => readDerived(client, Number(owner))))).flat();
   const quotasOf = (tenant: Row): readonly Row[] => setting('SetQuota', tenant, quotas);
   return {
-    tenants: tenants.flatMap((tenant) => [
-      { type: 'CreateTenant', tenantId: tenant['tenantId'], name: tenant['name'] },
-      ...setting('SetRetention', tenant, retention),
-      ...(lastTables.has(tenant['tenantId']) ? [] : quotasOf(tenant)),
-    ]),
+    // A token for some tables sees only its tenant's id, which is not enough to create it.
+    tenants: tenants
+      .filter((tenant) => 'name' in tenant)
+      .flatMap((tenant) => [
+        { type: 'CreateTenant', tenantId: tenant['tenantId'], name: tenant['name'] },
+        ...setting('SetRetention', tenant, retention),
+        ...(lastTables.has(tenant['tenantId']) ? [] : quotasOf(tenant)),
+      ]),
     tables: found.map((row) => ({
       tenantId: Number(row['tenantId']),
       table: String(row['table']),

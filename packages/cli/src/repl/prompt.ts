@@ -1,16 +1,15 @@
 import { createInterface, type Interface } from 'node:readline';
-import { clusterStatus } from '@kimberlite/client';
 import { unreachable } from '@kimberlite/base';
-import { type Database, withClient } from '../cluster.ts';
+import { type Database, statusOf, withClient } from '../cluster.ts';
 import { commandsIn, type ExecRow, executeOne, printRow } from '../commands/exec.ts';
 import { ask, printAnswer, type QueryDocument, type Reader } from '../commands/query.ts';
 import { printStatus } from '../commands/status.ts';
 import { describe, listTables, listTenants, printDescription, shortTable } from '../commands/tables.ts';
 import { type Context, printJson } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { fail, printableMessage, reportOf, UsageFailure } from '../failure.ts';
+import { grantOf, scopedReader } from '../token-scope.ts';
+import { fail, escapedMessage, reportOf, UsageFailure } from '../failure.ts';
 import { notText, readLines, textOf } from '../import-export/text.ts';
-import { statusDocument } from '../status-document.ts';
 import { line } from '../terminal.ts';
 import { historyFile, historyLinesMax, readHistory, writeHistory } from './history.ts';
 import { helpText, parseStatement, type Statement, verbs } from './language.ts';
@@ -45,7 +44,7 @@ export async function runRepl(
     if (interactive)
       line(
         context.terminal.out,
-        `Connected to ${endpoints.join(', ')}. Type help for commands, or press Ctrl-D to exit.`,
+        `Connected to ${endpoints.urls.join(', ')}. Type help for commands, or press Ctrl-D to exit.`,
       );
     await (interactive ? converse(session) : runScript(session));
     return session.failed && !interactive ? 1 : 0;
@@ -118,7 +117,7 @@ function complain(session: Session, thrown: unknown): void {
   const { context, json } = session;
   if (json) return printJson(context, { ok: false, error });
   const { terminal } = context;
-  line(terminal.err, terminal.colors.red(`✗ ${error.code}: ${printableMessage(thrown)}`));
+  line(terminal.err, terminal.colors.red(`✗ ${error.code}: ${escapedMessage(thrown)}`));
 }
 
 async function execute(session: Session, commands: readonly unknown[], signal: AbortSignal): Promise<void> {
@@ -144,6 +143,7 @@ async function run(
     session.json ? printJson(context, shown) : print(shown);
   const showRows = (document: QueryDocument): void => show(document, (shown) => printAnswer(terminal, shown));
   const reader: Reader = { query: (query, options) => client.query(query, { ...options, signal }) };
+  const catalogue = (): Reader => scopedReader(reader, grantOf(session.endpoints));
   switch (statement.type) {
     case 'nothing':
       return;
@@ -160,19 +160,15 @@ async function run(
     case 'query':
       return showRows(await ask(reader, statement.query));
     case 'tenants':
-      return showRows(await listTenants(reader));
+      return showRows(await listTenants(catalogue()));
     case 'tables':
-      return show(await listTables(reader, session.tenantId ?? undefined), (shown) => printTables(session, shown));
+      return show(await listTables(catalogue(), session.tenantId ?? undefined), (shown) => printTables(session, shown));
     case 'describe':
-      return show(await describe(reader, statement.table, session.tenantId ?? undefined), (shown) =>
+      return show(await describe(catalogue(), statement.table, session.tenantId ?? undefined), (shown) =>
         printDescription(context, shown),
       );
-    case 'status': {
-      const document = statusDocument(await clusterStatus(session.endpoints));
-      return document === null
-        ? complain(session, fail('ConnectFailed', 'No node answered.'))
-        : show(document, (shown) => printStatus(terminal, shown));
-    }
+    case 'status':
+      return show(await statusOf(session.endpoints), (shown) => printStatus(terminal, shown));
     default:
       return unreachable(statement);
   }
@@ -188,11 +184,12 @@ function refresh(session: Session): void {
 
 async function readNames(session: Session): Promise<void> {
   try {
-    const tenants = await listTenants(session.client);
+    const catalogue = scopedReader(session.client, grantOf(session.endpoints));
+    const tenants = await listTenants(catalogue);
     session.tenants = tenants.rows.map((row) => String(row['tenantId']));
     if (session.tenantId === null) session.tables = [];
     else {
-      const { rows } = await listTables(session.client, session.tenantId);
+      const { rows } = await listTables(catalogue, session.tenantId);
       session.tables = rows.map((row) => String(row['table'] ?? row['name']));
     }
   } catch {

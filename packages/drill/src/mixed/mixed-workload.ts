@@ -1,4 +1,5 @@
 import { connect, type Database, type Tenant } from '@kimberlite/client';
+import type { ClusterAccess } from '../cluster-access.ts';
 import { readTable, type Recorded } from '../load.ts';
 import { waitFor } from '../wait.ts';
 import { rowName, type Versions } from './change-checker.ts';
@@ -31,6 +32,7 @@ interface Found {
 
 export interface MixedOptions {
   readonly endpoints: readonly string[];
+  readonly access?: ClusterAccess;
   readonly tenantId: number;
   /** Ends every wait. */
   readonly signal?: AbortSignal;
@@ -136,7 +138,7 @@ export class MixedWorkload {
 
   private async connect(): Promise<Database> {
     const { endpoints, signal } = this.options;
-    const client = await connect({ endpoints, connectTimeoutMs, ...(signal && { signal }) });
+    const client = await connect({ ...this.options.access, endpoints, connectTimeoutMs, ...(signal && { signal }) });
     this.clients.push(client);
     if (this.closed) await client.close();
     return client;

@@ -1,0 +1,55 @@
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import { parseToken, redactTokens } from '@kimberlite/base';
+import { UsageFailure } from './failure.ts';
+
+/** A file, and the flag or variable that named it. */
+export interface NamedFile {
+  readonly source: string;
+  readonly path: string;
+}
+
+/** The path is redacted, because a token is easily passed in its place. */
+const describe = ({ source, path }: NamedFile): string => `${source} ${redactTokens(path)}`;
+
+/** Accepts the UTF-16 that PowerShell's `>` writes. The contents are ASCII, so a zero byte shows the byte order. */
+function readText(file: NamedFile): string {
+  try {
+    const bytes = readFileSync(file.path);
+    const encoding = bytes[3] === 0 ? 'utf-16le' : bytes[2] === 0 ? 'utf-16be' : 'utf-8';
+    return new TextDecoder(encoding).decode(bytes);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new UsageFailure(`Cannot read ${describe(file)} (${code}). Give the path of a readable file.`);
+  }
+}
+
+export function checkToken(text: string, source: string): string {
+  const token = parseToken(text);
+  if (token.ok) return token.value;
+  throw new UsageFailure(`${source} is ${token.error}. It must hold only the output of \`kimberlite token create\`.`);
+}
+
+/** Checks the file now. The returned function reads it again, so that a long command picks up a renewed token. */
+export function tokenReader(file: NamedFile): () => string {
+  const read = (): string => checkToken(readText(file), describe(file));
+  const first = read();
+  // A pipe can be read only once.
+  return statSync(file.path).isFile() ? read : () => first;
+}
+
+/** Returns the file's certificates in PEM format. */
+export function readAuthorities(file: NamedFile): string {
+  const blocks = readText(file).split('-----BEGIN CERTIFICATE-----').slice(1);
+  const parse = (block: string): string =>
+    new X509Certificate(Buffer.from(block.split('-', 1).join(), 'base64')).toString();
+  const invalid = new UsageFailure(
+    `${describe(file)} is not a complete certificate in PEM format. Use the cluster's ca.pem.`,
+  );
+  if (blocks.length === 0) throw invalid;
+  try {
+    return blocks.map(parse).join('');
+  } catch {
+    throw invalid;
+  }
+}

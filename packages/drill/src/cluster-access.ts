@@ -1,0 +1,13 @@
+import { withTls } from '@kimberlite/base';
+
+/** How a drill reaches a secure cluster. */
+export interface ClusterAccess {
+  /** Returns a current admin token for all tenants. */
+  readonly token?: (() => string) | undefined;
+  /** If set, every connection uses TLS. `ca` holds the trusted authorities in PEM format. */
+  readonly tls?: { readonly ca?: string } | undefined;
+}
+
+/** The URL to dial for one that a node advertises. */
+export const dialledUrl = (advertised: string, { tls }: ClusterAccess): string =>
+  tls === undefined ? advertised : withTls(advertised);
