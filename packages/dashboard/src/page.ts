@@ -21,6 +21,13 @@ export const dashboardPage: string = `<!doctype html>
 <p id="summary" role="status" aria-live="polite">Loading status…</p>
 </header>
 <main>
+<form id="login" hidden>
+<label for="token">Access token</label>
+<input id="token" type="password" autocomplete="off" aria-describedby="token-help" required>
+<button>Sign in</button>
+<p id="token-help" class="quiet">Paste a token that can read all tenants, from <code>kimberlite token create</code>. It is kept until you close this tab.</p>
+</form>
+<div id="status">
 <ul id="warnings" aria-label="Warnings"></ul>
 <table class="cards">
 <caption>Replicas of cluster <code id="cluster">…</code></caption>
@@ -34,6 +41,8 @@ export const dashboardPage: string = `<!doctype html>
 <tbody id="replicas"></tbody>
 </table>
 <p id="seen" class="quiet"></p>
+<button id="sign-out" hidden>Sign out</button>
+</div>
 <noscript><p>This page needs JavaScript. Without it, see <a href="/status">/status</a>.</p></noscript>
 </main>
 <footer class="quiet">

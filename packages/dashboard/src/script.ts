@@ -1,3 +1,5 @@
+import { loginScript } from './login-script.ts';
+
 /**
  * What the page does, as the text that goes into it. Plain DOM calls; everything shown is set as text, never as markup,
  * so that nothing a node says can become a script.
@@ -7,12 +9,16 @@ export const script = `
 const periodMs = 1000, timeoutMs = 2000;
 const own = location.origin;
 const byId = (id) => document.getElementById(id);
+${loginScript}
+/** Why nodes refused the token in this round, by admin URL. */
+const refusals = new Map();
 
 async function ask(adminUrl) {
   try {
-    const response = await fetch(adminUrl + '/status', { signal: AbortSignal.timeout(timeoutMs), cache: 'no-store' });
-    if (!response.ok) return null;
-    return await response.json();
+    const response = await fetchStatus(adminUrl);
+    const body = await response.json();
+    if (response.status === 401 || response.status === 403) refusals.set(adminUrl, body.reason);
+    return response.ok ? body : null;
   } catch {
     return null;
   }
@@ -108,7 +114,7 @@ function draw(seats, head) {
     cell(line, 'Replica', replica + (address ? ' · ' + address : ''), '', 'th');
     if (!row) {
       cell(line, 'Role', '–');
-      cell(line, 'Status', member && member.adminUrl ? 'not reachable from this browser' : 'admin address unknown', 'bad');
+      cell(line, 'Status', refusals.has(member?.adminUrl) ? 'refused the token' : member && member.adminUrl ? 'not reachable from this browser' : 'admin address unknown', 'bad');
       for (const label of ['Reaches', 'View', 'Op', 'Commit', 'Behind', 'State hash', 'Clock', 'Disk', 'Version']) cell(line, label, '–');
     } else {
       cell(line, 'Role', row.role || '–', row.role === 'primary' ? condition(row)[0] : '');
@@ -135,7 +141,7 @@ const known = new Map();
 /** The page may well be that of the node that was just lost: the others still know how the cluster is. */
 async function askAnyone() {
   const mine = await ask(own);
-  if (mine !== null) return mine;
+  if (mine !== null || refusals.has(own)) return mine;
   const others = await Promise.all([...known.values()].map(({ adminUrl }) => adminUrl ? ask(adminUrl) : null));
   return others.find((row) => row && row.cluster === byId('cluster').textContent) || null;
 }
@@ -156,7 +162,8 @@ async function look() {
   if (mine === null) {
     tell('bad', 'No node answers this browser.');
     byId('seen').textContent = timeNow() + '.';
-    return draw(seats.map(({ replica, member }) => ({ replica, member, row: null })), 0);
+    seats = seats.map(({ replica, member }) => ({ replica, member, row: null }));
+    return draw(seats, 0);
   }
   if (byId('cluster').textContent !== mine.cluster) byId('cluster').textContent = mine.cluster;
   for (const member of mine.members) if (member.adminUrl || !known.has(member.replica)) known.set(member.replica, member);
@@ -173,7 +180,15 @@ async function look() {
 }
 
 async function loop() {
-  if (!document.hidden) await look();
+  if (!document.hidden) {
+    refusals.clear();
+    byId('sign-out').hidden = token === null;
+    byId('sign-out').onclick = signOut;
+    await look();
+    // One misconfigured node must not hide the others from a user who has a token.
+    const needsToken = refusals.size > 0 && (token === null || seats.every(({ row }) => row === null));
+    if (needsToken) return askForToken([...refusals.values()][0]).then(loop);
+  }
   setTimeout(loop, periodMs);
 }
 void loop();

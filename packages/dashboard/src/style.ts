@@ -22,6 +22,9 @@ footer { margin-top: 1rem; }
 a { color: inherit; }
 a:focus-visible { outline: 2px solid currentColor; outline-offset: 2px; }
 input { max-width: 100%; }
+#login label { display: block; font-weight: 600; }
+#token, #login button, #sign-out { font: inherit; padding: .3rem .7rem; margin-top: .25rem; }
+#token { width: 28rem; }
 #facts td { overflow-wrap: anywhere; }
 @media (max-width: 64rem) {
   .cards thead { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); }
