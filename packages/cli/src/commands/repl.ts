@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
 import { runRepl } from '../repl/prompt.ts';
+import { grantOf } from '../token-scope.ts';
 
 export function addRepl(program: Command, context: Context): void {
   const command = withCluster(program.command('repl'), 'one line of JSON per statement')
@@ -8,10 +9,16 @@ export function addRepl(program: Command, context: Context): void {
     .description(
       'Open a prompt with completion and history. It accepts JSON commands, JSON queries and short forms (type help).',
     )
-    .option('--tenant <n>', 'select this tenant, as `use` does', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
+    .option(
+      '--tenant <n>',
+      "select this tenant, as `use` does (default: the token's tenant)",
+      wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER),
+    )
     .action(async (options: ClusterOptions & { readonly tenant?: number }) => {
-      const { tenant: tenantId = null, json = false } = options;
-      process.exitCode = await runRepl(context, endpointsOf(context, options), { tenantId, json });
+      const endpoints = endpointsOf(context, options);
+      const own = grantOf(endpoints)?.tenantId;
+      const { tenant: tenantId = typeof own === 'number' ? own : null, json = false } = options;
+      process.exitCode = await runRepl(context, endpoints, { tenantId, json });
     });
   examples(command, [
     ['connect to the local dev cluster', 'kimberlite repl'],
