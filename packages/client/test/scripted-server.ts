@@ -20,7 +20,7 @@ import {
   type ServerMessage,
   type StatusRow,
 } from '@kimberlite/wire';
-import type { CallResult, ClientTiming, SessionInput } from '../src/index.ts';
+import type { CallResult, ClientTiming, SessionInput, SessionOptions } from '../src/index.ts';
 import { createClientSession } from '../src/index.ts';
 import type { Level } from '../src/session/session-types.ts';
 
@@ -99,11 +99,12 @@ export class Bench {
   constructor(
     timing: Partial<ClientTiming> = {},
     members: readonly (string | null)[] = ['ws://0', 'ws://1', 'ws://2'],
+    options: Partial<SessionOptions> = {},
   ) {
     this.members = members;
     const client = 'a'.repeat(32) as ClientId;
     const endpoints = members.filter((endpoint) => endpoint !== null);
-    this.session = createClientSession({ endpoints, client, codec, hasher, random: seedRandom(7), timing });
+    this.session = createClientSession({ endpoints, client, codec, hasher, random: seedRandom(7), timing, ...options });
   }
 
   input(input: SessionInput): void {
