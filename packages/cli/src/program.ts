@@ -22,6 +22,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         summary: 'run a local cluster in this terminal',
         load: async () => (await import('./commands/dev.ts')).addDev,
       },
+      {
+        name: 'init',
+        summary: 'create the configuration, certificates and keys of a secure cluster',
+        load: async () => (await import('./commands/init.ts')).addInit,
+      },
       { name: 'start', summary: 'run one node', load: async () => (await import('./commands/start.ts')).addStart },
       {
         name: 'format',
@@ -32,6 +37,16 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         name: 'config',
         summary: 'check a configuration file',
         load: async () => (await import('./commands/config.ts')).addConfig,
+      },
+      {
+        name: 'token',
+        summary: 'create and revoke access tokens',
+        load: async () => (await import('./commands/token.ts')).addToken,
+      },
+      {
+        name: 'cert',
+        summary: 'issue node certificates',
+        load: async () => (await import('./commands/cert.ts')).addCert,
       },
     ],
   },

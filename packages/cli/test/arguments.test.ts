@@ -3,6 +3,9 @@ import { run } from './harness.ts';
 
 const commands = [
   'dev',
+  'init',
+  'token',
+  'cert',
   'start',
   'format',
   'config',

@@ -1,4 +1,4 @@
-import { loadConfig, explainProblems } from '@kimberlite/node';
+import { checkSecurityFiles, loadConfig, explainProblems } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { line } from '../terminal.ts';
@@ -10,20 +10,24 @@ export function addConfig(program: Command, context: Context): void {
     .description('Check configuration files.');
   const check = withJson(config.command('check'))
     .summary('validate a configuration file')
-    .description('Validate a configuration file and show how to fix each problem.')
+    .description(
+      'Validate a configuration file, with the certificates and keys that it names, and show how to fix each problem.',
+    )
     .argument('<file>', 'check this YAML or JSON file')
     .action((file: string, options: { json?: boolean }) => {
       const loaded = loadConfig({ file });
-      const problems = loaded.ok ? loaded.value.warnings : loaded.error;
+      const problems = loaded.ok
+        ? [...loaded.value.warnings, ...checkSecurityFiles(loaded.value.config)]
+        : loaded.error;
+      const ok = problems.every(({ severity }) => severity !== 'error');
       if (options.json === true) {
         const summary = { code: 'ConfigInvalid', message: `${file} has ${problems.length} problem(s).` };
-        printJson(context, loaded.ok ? { ok: true, problems } : { ok: false, error: summary, problems });
+        printJson(context, ok ? { ok: true, problems } : { ok: false, error: summary, problems });
       } else {
-        if (problems.length > 0)
-          line(loaded.ok ? context.terminal.out : context.terminal.err, explainProblems(problems));
-        if (loaded.ok) line(context.terminal.out, `${file} is a valid configuration.`);
+        if (problems.length > 0) line(ok ? context.terminal.out : context.terminal.err, explainProblems(problems));
+        if (ok) line(context.terminal.out, `${file} is a valid configuration.`);
       }
-      process.exitCode = loaded.ok ? 0 : 1;
+      process.exitCode = ok ? 0 : 1;
     });
   examples(check, [['check a file before deploying it', 'kimberlite config check node-0.yaml']]);
 }

@@ -9,6 +9,7 @@ interface Flags {
   readonly dataDir: string;
   readonly basePort: number;
   readonly fresh?: boolean;
+  readonly secure?: boolean;
   readonly restart: boolean;
   readonly verbose?: boolean;
 }
@@ -26,6 +27,11 @@ export function addDev(program: Command, context: Context): void {
     .option('--data-dir <dir>', 'store the data in this directory', '.kimberlite')
     .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 7001)
     .option('--fresh', "delete the dev cluster's data first; fails if the directory holds other files")
+    .option(
+      '--secure',
+      'require TLS and tokens, also on later starts; writes ca.pem and admin.token to the data directory',
+    )
+    .option('--no-secure', 'turn TLS and tokens off again')
     .option('--no-restart', 'do not restart nodes that exit')
     .option('--verbose', 'show all node log lines, not only warnings and errors')
     .action(async (flags: Flags) => {
@@ -34,6 +40,7 @@ export function addDev(program: Command, context: Context): void {
         directory: resolve(context.directory, flags.dataDir),
         basePort: flags.basePort,
         fresh: flags.fresh === true,
+        secure: flags.secure,
         restart: flags.restart,
         verbose: flags.verbose === true,
         afterwards: 'the data is kept',
@@ -42,6 +49,7 @@ export function addDev(program: Command, context: Context): void {
   examples(command, [
     ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],
     ['run one node, without replication', 'kimberlite dev --nodes 1'],
+    ['require TLS and tokens, as in production', 'kimberlite dev --secure'],
     ['run a separate cluster of five nodes', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],
     [
       'allow connections from a local web application',

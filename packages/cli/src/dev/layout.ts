@@ -4,6 +4,7 @@ import { isHex128 } from '@kimberlite/base';
 import { isDirectoryLocked } from '@kimberlite/node';
 import { type CliFailure, fail } from '../failure.ts';
 import { syncPath } from '../offline/sync-path.ts';
+import { fileNames, securityKeys } from '../security/credential-files.ts';
 import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
 
@@ -11,6 +12,7 @@ import { leavingGraceMs, retryMs } from './ports.ts';
 //   cluster.json        the cluster's id, how many nodes, the base port of the last start
 //   node-i.json         configuration of node i, written anew at each start
 //   node-i/             data of node i
+//   *.pem, admin.token  with --secure: the same files that `init` writes
 //   dev.lock            who runs it now
 
 /** `cluster.json`. */
@@ -21,6 +23,8 @@ export interface DevCluster {
   readonly basePort: number;
   /** False until every node's directory has been formatted: then nothing ever ran, and formatting may begin again. */
   readonly formatted: boolean;
+  /** Whether the nodes require TLS and tokens. Absent if they never did. */
+  readonly secure?: boolean;
 }
 
 export interface DevNode {
@@ -32,14 +36,18 @@ export interface DevNode {
   readonly admin: number;
 }
 
+export const portsOf = (basePort: number, replica: number): Pick<DevNode, 'client' | 'peer' | 'admin'> => ({
+  client: basePort + replica,
+  peer: basePort + 10 + replica,
+  admin: basePort + 20 + replica,
+});
+
 export const nodesOf = (directory: string, basePort: number, nodes: number): readonly DevNode[] =>
   Array.from({ length: nodes }, (_, replica) => ({
     replica,
     dataDir: join(directory, `node-${replica}`),
     configFile: join(directory, `node-${replica}.json`),
-    client: basePort + replica,
-    peer: basePort + 10 + replica,
-    admin: basePort + 20 + replica,
+    ...portsOf(basePort, replica),
   }));
 
 const clusterFile = (directory: string): string => join(directory, 'cluster.json');
@@ -65,9 +73,15 @@ export function readCluster(directory: string): DevCluster | null {
 function parseCluster(text: string): DevCluster | null {
   try {
     const value = JSON.parse(text) as Partial<Record<keyof DevCluster, unknown>>;
-    const { clusterId, nodes, basePort, formatted } = value;
+    const { clusterId, nodes, basePort, formatted, secure } = value;
     if (!isHex128(clusterId) || !isDevNodeCount(nodes) || typeof basePort !== 'number') return null;
-    return { clusterId, nodes, basePort, formatted: formatted === true };
+    return {
+      clusterId,
+      nodes,
+      basePort,
+      formatted: formatted === true,
+      ...(typeof secure === 'boolean' && { secure }),
+    };
   } catch {
     return null;
   }
@@ -89,9 +103,37 @@ export function writeCluster(directory: string, cluster: DevCluster): void {
 /** Everything a dev cluster may have put there; anything else makes the directory somebody else's. */
 const ours = /^(cluster\.json(\.new)?|dev\.lock|node-\d+|node-\d+\.json)$/;
 
+const isCredential = (name: string): boolean =>
+  /^node-\d+(-key)?\.pem$/.test(name) || Object.values<string>(fileNames).includes(name);
+
+/** A production cluster's keys have the same names, so the name alone is no reason to delete or replace a file. */
+function ownsCredentials(directory: string): boolean {
+  try {
+    return readCluster(directory)?.secure !== undefined;
+  } catch {
+    // --fresh is the remedy for a damaged description.
+    return existsSync(join(directory, 'node-0.json'));
+  }
+}
+
+/** Whether this start is secure: as requested, otherwise as before. */
+export function planSecurity(
+  directory: string,
+  before: DevCluster | null,
+  wanted: boolean | undefined,
+): Pick<DevCluster, 'secure'> {
+  if (before?.secure !== undefined) return { secure: wanted ?? before.secure };
+  if (wanted !== true) return {};
+  const foreign = foreignEntries(directory).filter(isCredential);
+  if (foreign.length === 0) return { secure: true };
+  const message = `${directory} contains keys that do not belong to the dev cluster: ${foreign.join(', ')}.`;
+  throw fail('DataDirectoryForeign', message, 'Move them away, because --secure writes files with these names.');
+}
+
 export function foreignEntries(directory: string): readonly string[] {
   if (!existsSync(directory)) return [];
-  return readdirSync(directory).filter((name) => !ours.test(name));
+  const others = readdirSync(directory).filter((name) => !ours.test(name));
+  return ownsCredentials(directory) ? others.filter((name) => !isCredential(name)) : others;
 }
 
 const nodesIn = (directory: string): readonly string[] =>
@@ -180,13 +222,15 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
         'Put the directory back or restore a backup. To start over without the data: kimberlite dev --nodes 1 --fresh.',
       );
     }
-    const endpoint = `ws://127.0.0.1:${cluster.basePort + ((replica + 1) % cluster.nodes)}`;
+    const address = `127.0.0.1:${cluster.basePort + ((replica + 1) % cluster.nodes)}`;
+    const credentials = `--ca ${join(directory, fileNames.ca)} --token-file ${join(directory, fileNames.adminToken)}`;
+    const connection = cluster.secure === true ? `wss://${address} ${credentials}` : `ws://${address}`;
     throw fail(
       'NodeDirectoryMissing',
       `The data of node ${replica} is missing: there is no ${superblock}.`,
       'It will not be reformatted, because an empty node could undo acknowledged writes. Put the directory\n' +
         `back. If it is permanently lost, start the other nodes with \`kimberlite start --config ${directory}/node-N.json\`, then run\n` +
-        `\`kimberlite recover --config ${directory}/node-${replica}.json --endpoints ${endpoint} --old-machine-is-gone\`.\n` +
+        `\`kimberlite recover --config ${directory}/node-${replica}.json --endpoints ${connection} --old-machine-is-gone\`.\n` +
         'To start over without any of the data: kimberlite dev --fresh.',
     );
   }
@@ -206,6 +250,7 @@ export function nodeConfig(
     peer: `127.0.0.1:${node.peer}`,
     admin: `127.0.0.1:${node.admin}`,
     replicas: all.map(({ peer }) => `127.0.0.1:${peer}`),
+    ...(cluster.secure === true && securityKeys(node.replica)),
   };
 }
 

@@ -1,13 +1,18 @@
 import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
 import { configOfFile, formatNode } from '../node-process.ts';
+import { fileNames } from '../security/credential-files.ts';
+import { exportLines } from '../security/shell-lines.ts';
 import { line } from '../terminal.ts';
+import { type DevCredentials, prepareCredentials } from './credentials.ts';
 import {
   type DevCluster,
   type DevNode,
   nodesOf,
+  planSecurity,
   planStart,
   requireStopped,
   wipe,
@@ -28,6 +33,8 @@ export interface DevOptions {
   readonly directory: string;
   readonly basePort: number;
   readonly fresh: boolean;
+  /** @default as on the previous start */
+  readonly secure?: boolean | undefined;
   readonly restart: boolean;
   readonly verbose: boolean;
   /** What becomes of the data afterwards, as people are told. */
@@ -54,11 +61,18 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
     const nodes = nodesOf(directory, options.basePort, count);
     await requireFreePorts(nodes, lock.stale);
     const clusterId = before?.clusterId ?? randomBytes(16).toString('hex');
-    const cluster: DevCluster = { clusterId, nodes: count, basePort: options.basePort, formatted: before !== null };
+    const cluster: DevCluster = {
+      clusterId,
+      nodes: count,
+      basePort: options.basePort,
+      formatted: before !== null,
+      ...planSecurity(directory, before, options.secure),
+    };
     if (before === null) await formatAll(context, directory, cluster, nodes);
     writeCluster(directory, { ...cluster, formatted: true });
     writeConfigs(cluster, nodes);
-    return await supervise(context, options, nodes);
+    const credentials = cluster.secure === true ? await prepareCredentials(directory, cluster) : null;
+    return await supervise(context, options, nodes, credentials);
   } finally {
     lock.release();
   }
@@ -78,7 +92,12 @@ async function formatAll(
   for (const node of nodes) await formatNode(configOfFile(node.configFile));
 }
 
-async function supervise(context: Context, options: DevOptions, nodes: readonly DevNode[]): Promise<0 | 1> {
+async function supervise(
+  context: Context,
+  options: DevOptions,
+  nodes: readonly DevNode[],
+  credentials: DevCredentials | null,
+): Promise<0 | 1> {
   const { terminal } = context;
   const say = (text: string): void => line(terminal.err, terminal.colors.yellow(text));
   let ended = false;
@@ -129,9 +148,9 @@ async function supervise(context: Context, options: DevOptions, nodes: readonly 
   });
   try {
     supervisor.start();
-    const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended });
+    const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended, credentials });
     if (!options.verbose) levelMin = 40;
-    if (answers) printWelcome(context, options, nodes);
+    if (answers) printWelcome(context, options, nodes, credentials !== null);
     else if (!ended) say('The cluster is not ready yet. Run `kimberlite status` to check each node.');
     return await end;
   } finally {
@@ -140,23 +159,25 @@ async function supervise(context: Context, options: DevOptions, nodes: readonly 
 }
 
 /** Client endpoints alone are shown as ws://: what is printed can be copied into a program. */
-function printWelcome(context: Context, options: DevOptions, nodes: readonly DevNode[]): void {
+function printWelcome(context: Context, options: DevOptions, nodes: readonly DevNode[], isSecure: boolean): void {
   const { out, colors } = { out: context.terminal.out, colors: context.terminal.colors };
-  const endpoints = nodes.map((node) => `ws://127.0.0.1:${node.client}`);
+  const s = isSecure ? 's' : '';
+  const endpoints = nodes.map((node) => `ws${s}://127.0.0.1:${node.client}`);
   // From here the other commands find this cluster by themselves.
   const found = chooseEndpoints(undefined, {}, context.directory).join() === endpoints.join();
-  const flag = found ? '' : ` --endpoints ${endpoints.join(',')}`;
+  const flag = found || isSecure ? '' : ` --endpoints ${endpoints.join(',')}`;
   const quoted = endpoints.map((endpoint) => `'${endpoint}'`).join(', ');
   line(out, colors.green(`Kimberlite is up: ${nodesText(nodes.length)}, data in ${options.directory}`));
   line(out);
   for (const node of nodes) {
     line(
       out,
-      `  node ${node.replica}  ${endpoints[node.replica] ?? ''}  ${colors.dim(`admin http://127.0.0.1:${node.admin}/`)}`,
+      `  node ${node.replica}  ${endpoints[node.replica] ?? ''}  ${colors.dim(`admin http${s}://127.0.0.1:${node.admin}/`)}`,
     );
   }
   line(out);
   line(out, 'Connect from another terminal:');
+  if (isSecure) for (const text of exportLines(options.directory, endpoints)) line(out, text);
   line(out, `  npx kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'${flag}`);
   line(out, `  npx kimberlite query '{"tenantId":0,"table":"$tenants"}'${flag}`);
   line(out, `  npx kimberlite repl${flag}      ${colors.dim('(type help)')}`);
@@ -164,7 +185,13 @@ function printWelcome(context: Context, options: DevOptions, nodes: readonly Dev
   line(out);
   line(out, 'or from a program:');
   line(out, `  import { connect } from 'kimberlite/client';`);
-  line(out, `  const db = await connect({ endpoints: [${quoted}] });`);
+  if (isSecure) {
+    const read = (name: string): string => `readFileSync(${JSON.stringify(join(options.directory, name))}, 'utf8')`;
+    line(out, `  import { readFileSync } from 'node:fs';`);
+    line(out, `  const ca = ${read(fileNames.ca)};`);
+    line(out, `  const token = ${read(fileNames.adminToken)}.trim();`);
+  }
+  line(out, `  const db = await connect({ endpoints: [${quoted}]${isSecure ? ', token, tls: { ca }' : ''} });`);
   line(out);
   line(out, colors.dim(`Ctrl-C stops it; ${options.afterwards}.`));
 }

@@ -1,3 +1,7 @@
+import { get as getPlain, type IncomingMessage } from 'node:http';
+import { get as getSecure } from 'node:https';
+import { json } from 'node:stream/consumers';
+import type { DevCredentials } from './credentials.ts';
 import type { DevNode } from './layout.ts';
 
 const pollMs = 50;
@@ -9,11 +13,18 @@ interface Seen {
   readonly view: unknown;
 }
 
-async function look(node: DevNode): Promise<Seen | null> {
+async function look(node: DevNode, credentials: DevCredentials | null): Promise<Seen | null> {
   try {
     const signal = AbortSignal.timeout(answerTimeoutMs);
-    const response = await fetch(`http://127.0.0.1:${node.admin}/status`, { signal });
-    return (await response.json()) as Seen;
+    const target = { host: '127.0.0.1', port: node.admin, path: '/status', signal };
+    const request =
+      credentials === null
+        ? getPlain(target)
+        : getSecure({ ...target, ca: credentials.ca, headers: { authorization: `Bearer ${credentials.token}` } });
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
+      request.on('response', resolve).on('error', reject),
+    );
+    return (await json(response)) as Seen;
   } catch {
     return null;
   }
@@ -22,11 +33,11 @@ async function look(node: DevNode): Promise<Seen | null> {
 /** Resolves to true once every node is in normal status and one of them primary; false when `given up` or out of time. */
 export async function clusterAnswers(
   nodes: readonly DevNode[],
-  options: { readonly timeoutMs: number; readonly giveUp: () => boolean },
+  options: { readonly timeoutMs: number; readonly giveUp: () => boolean; readonly credentials: DevCredentials | null },
 ): Promise<boolean> {
   const deadline = performance.now() + options.timeoutMs;
   while (!options.giveUp() && performance.now() < deadline) {
-    const seen = await Promise.all(nodes.map(look));
+    const seen = await Promise.all(nodes.map((node) => look(node, options.credentials)));
     const normal = seen.filter((row) => row?.status === 'normal');
     if (normal.length === nodes.length && normal.some((row) => row?.role === 'primary')) return true;
     await new Promise((resolve) => setTimeout(resolve, pollMs));

@@ -1,0 +1,115 @@
+import { X509Certificate } from 'node:crypto';
+import { dirname, join, resolve } from 'node:path';
+import type { NodeConfig } from '@kimberlite/node';
+import type { Command } from 'commander';
+import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
+import { UsageFailure } from '../failure.ts';
+import { configOfFile } from '../node-process.ts';
+import { canonicalHost, lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security/arguments.ts';
+import {
+  authorityDaysDefault,
+  certificateDaysDefault,
+  createAuthority,
+  dayMs,
+  issueCertificate,
+} from '../security/certificates.ts';
+import { certificateFiles, fileNames, loopbackHosts, newAuthorityName } from '../security/credential-files.ts';
+import { writeNewFiles } from '../security/new-files.ts';
+import { readAuthority } from '../security/read-keys.ts';
+import { line } from '../terminal.ts';
+
+interface OutputFlags {
+  readonly out: string;
+  readonly days: number;
+  readonly json?: boolean;
+}
+
+interface CreateFlags extends OutputFlags {
+  readonly ca: string;
+  readonly caKey?: string;
+  readonly config?: string;
+  readonly clusterId?: string;
+  readonly hosts?: readonly string[];
+}
+
+const withOutput = (command: Command, days: number): Command =>
+  withJson(
+    command
+      .requiredOption('--out <dir>', 'write the certificate and its key to this directory, without overwriting')
+      .option('--days <n>', 'set the lifetime', wholeNumber('--days', 1, lifetimeDaysMax), days),
+  );
+
+export function addCert(program: Command, context: Context): void {
+  const cert = program
+    .command('cert')
+    .summary('issue node certificates')
+    .description('Issue node certificates, or create a CA.');
+  const create = cert
+    .command('create')
+    .summary('issue a node certificate')
+    .description('Issue a certificate for a renewal, an added member or a restored cluster.')
+    .option('--config <file>', "take the cluster id and host names from this node's configuration")
+    .option('--cluster-id <id>', 'issue it for this cluster', parseClusterId)
+    .option('--hosts <a,b>', 'add these names or IP addresses', listOf('--hosts', parseHost))
+    .option('--ca <file>', 'issue it from this CA', fileNames.ca)
+    .option('--ca-key <file>', `sign it with this key (default: ${fileNames.caKey} next to the CA)`)
+    .action((flags: CreateFlags) => createCertificate(context, flags));
+  const ca = cert
+    .command('ca')
+    .summary('create a certificate authority')
+    .description('Create a CA to replace one that is expiring or whose key was lost or exposed.')
+    .action((flags: OutputFlags) => createCa(context, flags));
+  const renew = [
+    'renew a certificate, in the directory that init wrote',
+    'kimberlite cert create --config node-0.yaml --out renewed',
+  ] as const;
+  const rotate = ['create a new CA', 'kimberlite cert ca --out new-ca'] as const;
+  examples(withOutput(create, certificateDaysDefault), [renew]);
+  examples(withOutput(ca, authorityDaysDefault), [rotate]);
+  examples(cert, [renew, rotate]);
+}
+
+/** Every name under which the node is reached. */
+function hostsOf(config: NodeConfig): readonly string[] {
+  const { replicas, replica, client, admin, advertisedClient, advertisedAdmin, allowedHosts, tlsPeerName } = config;
+  const advertised = [advertisedClient, advertisedAdmin].map((url) => url && new URL(url).hostname);
+  const names = [replicas[replica]?.host, client.host, admin.host, ...advertised, ...allowedHosts, tlsPeerName];
+  return names.flatMap((name) => canonicalHost(name ?? '') ?? []);
+}
+
+const expiryOf = (cert: string): string => new Date(new X509Certificate(cert).validTo).toISOString();
+
+async function createCertificate(context: Context, flags: CreateFlags): Promise<void> {
+  const { out, err } = context.terminal;
+  const path = (given: string): string => resolve(context.directory, given);
+  const config = flags.config === undefined ? undefined : configOfFile(path(flags.config));
+  const cluster = flags.clusterId ?? config?.clusterId;
+  if (cluster === undefined || (config ?? flags.hosts) === undefined) {
+    throw new UsageFailure('No node was named. Pass --config, or both --cluster-id and --hosts.');
+  }
+  const hosts = [...new Set([...(config ? hostsOf(config) : []), ...(flags.hosts ?? []), ...loopbackHosts])];
+  const authority = readAuthority(path(flags.ca), path(flags.caKey ?? join(dirname(flags.ca), fileNames.caKey)));
+  const days = Math.min(flags.days, (authority.expiresAtMs - Date.now()) / dayMs);
+  const { cert, key } = await issueCertificate({ authority, cluster, hosts, days });
+  const name = config === undefined ? 'node' : `node-${config.replica}`;
+  const files = writeNewFiles(path(flags.out), certificateFiles(name, { cert: cert + authority.intermediates, key }));
+  const expiresAt = expiryOf(cert);
+  if (days < flags.days)
+    line(err, 'warning: the certificate ends early because its CA expires; see `kimberlite cert ca`.');
+  if (flags.json === true) return printJson(context, { ok: true, files, clusterId: cluster, hosts, expiresAt });
+  line(out, `Wrote ${files.join(' and ')}.`);
+  line(out, `The certificate is valid for ${hosts.join(', ')} until ${expiresAt}.`);
+  line(out, "Copy the files to the node's tlsKey and tlsCert. A running node reloads them.");
+}
+
+async function createCa(context: Context, flags: OutputFlags): Promise<void> {
+  const authority = await createAuthority({ name: newAuthorityName(), days: flags.days });
+  const files = writeNewFiles(resolve(context.directory, flags.out), certificateFiles('ca', authority));
+  const expiresAt = expiryOf(authority.cert);
+  if (flags.json === true) return printJson(context, { ok: true, files, expiresAt });
+  const { out } = context.terminal;
+  line(out, `Wrote ${files.join(' and ')}, valid until ${expiresAt}. To replace a CA:`);
+  line(out, `  1. Append the new ${fileNames.ca} to the CA file of every node and client.`);
+  line(out, "  2. Replace each node's certificate, using `kimberlite cert create --ca` with the new CA.");
+  line(out, '  3. Remove the old CA from those files.');
+}

@@ -1,0 +1,150 @@
+import { resolve } from 'node:path';
+import { createToken, generateSigningKey, readUnverifiedToken, type Role } from '@kimberlite/auth';
+import { roles } from '@kimberlite/base';
+import { type Command, Option } from 'commander';
+import { withClient } from '../cluster.ts';
+import {
+  type ClusterOptions,
+  type Context,
+  endpointsOf,
+  examples,
+  printJson,
+  wholeNumber,
+  withCluster,
+  withJson,
+} from '../context.ts';
+import { fail, UsageFailure } from '../failure.ts';
+import { listOf, parseTtl } from '../security/arguments.ts';
+import { fileNames, signingKeyFiles } from '../security/credential-files.ts';
+import { writeNewFiles } from '../security/new-files.ts';
+import { readCredential, readSigningKey } from '../security/read-keys.ts';
+import { line } from '../terminal.ts';
+
+interface CreateFlags {
+  readonly key: string;
+  readonly role: Role;
+  readonly tenant?: number | 'all';
+  readonly tables?: readonly string[];
+  readonly ttl: string;
+  readonly subject?: string;
+  readonly audience?: string;
+  readonly json?: boolean;
+}
+
+interface RevokeFlags extends ClusterOptions {
+  readonly id?: string;
+  readonly subject?: string;
+  readonly file?: string;
+}
+
+/** `expiresAt` is in microseconds since 1970. */
+type Revocation = { readonly tokenId: string; readonly expiresAt?: number } | { readonly subject: string };
+
+const example = {
+  create: [
+    'let an application write to tenant 7',
+    'kimberlite token create --key signing-key.pem --role write --tenant 7 --subject billing --ttl 30d',
+  ],
+  revoke: ['revoke a leaked token', 'kimberlite token revoke --file leaked.token --token-file admin.token --ca ca.pem'],
+  keygen: ['start a key rotation', 'kimberlite token keygen --out new-key'],
+} as const;
+
+const parseTenant = (text: string): number | 'all' =>
+  text === 'all' ? text : wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER)(text);
+
+export function addToken(program: Command, context: Context): void {
+  const token = program
+    .command('token')
+    .summary('create and revoke access tokens')
+    .description('Create and revoke access tokens.');
+  const create = token
+    .command('create')
+    .summary('print a signed token')
+    .description('Print a signed JWT. This needs no connection to the cluster.')
+    .requiredOption('--key <file>', 'sign with this private key')
+    .addOption(new Option('--role <role>', 'grant this role').choices(roles).makeOptionMandatory())
+    .option('--tenant <id>', 'limit it to this tenant (default: all)', parseTenant)
+    .option('--tables <a,b>', 'limit it to these tables and projections (default: all)', listOf('--tables'))
+    .option('--ttl <time>', 'set the lifetime, such as 90s, 15m or 30d', '1h')
+    .option('--subject <name>', 'name its holder, for logs and revocation')
+    .option('--audience <id>', 'limit it to the cluster with this id or authAudience')
+    .action((flags: CreateFlags) => printToken(context, flags));
+  const revoke = token
+    .command('revoke')
+    .summary('revoke tokens before they expire')
+    .description('Revoke tokens on all nodes and end their connections. This needs the admin role for all tenants.')
+    .option('--id <id>', 'revoke the token with this id (its jti claim)')
+    .option('--subject <name>', 'revoke all tokens issued to this subject so far')
+    .option('--file <file>', 'revoke the token in this file')
+    .action((flags: RevokeFlags) => revokeTokens(context, flags));
+  const keygen = token
+    .command('keygen')
+    .summary('create a signing key')
+    .description(`Create ${fileNames.signingKey} and its public key, ${fileNames.authKeys}.`)
+    .requiredOption('--out <dir>', 'write the keys to this directory, without overwriting')
+    .action((flags: { out: string; json?: boolean }) => writeKeys(context, flags.out, flags.json === true));
+  examples(withJson(create), [example.create]);
+  examples(withCluster(revoke), [example.revoke]);
+  examples(withJson(keygen), [example.keygen]);
+  examples(token, Object.values(example));
+}
+
+async function printToken(context: Context, flags: CreateFlags): Promise<void> {
+  const { key: file, tenant: tenantId = 'all', ttl, json, ...claims } = flags;
+  const ttlMs = parseTtl(ttl);
+  const key = readSigningKey(resolve(context.directory, file));
+  const token = await createToken({ ...claims, key, tenantId, ttlMs }).catch((error: unknown) => {
+    if (!(error instanceof TypeError)) throw error;
+    throw new UsageFailure(error.message.replace(/^createToken/, 'Cannot create the token'));
+  });
+  if (json === true) printJson(context, { ok: true, token, ...readUnverifiedToken(token) });
+  else line(context.terminal.out, token);
+}
+
+function revocationOfFile(path: string): Revocation {
+  const text = readCredential(path).trim();
+  const caller = readUnverifiedToken(text);
+  if (caller === null) {
+    throw fail(
+      'TokenInvalid',
+      `${path} does not contain a Kimberlite token.`,
+      'Put exactly one token in it, or use --id or --subject.',
+    );
+  }
+  const { tokenId, expiresAtMs } = caller;
+  if (tokenId === null) throw fail('TokenInvalid', `The token in ${path} has no id (jti).`, 'Revoke it by --subject.');
+  const expiresAt = expiresAtMs * 1000;
+  return Number.isSafeInteger(expiresAt) ? { tokenId, expiresAt } : { tokenId };
+}
+
+function revocationOf(context: Context, { id, subject, file }: RevokeFlags): Revocation {
+  const [value, ...others] = [id, subject, file].filter((given) => given !== undefined);
+  if (!value || others.length > 0)
+    throw new UsageFailure('Name what to revoke with exactly one of --id, --subject and --file.');
+  if (file !== undefined) return revocationOfFile(resolve(context.directory, file));
+  if (readUnverifiedToken(value) !== null) {
+    throw new UsageFailure('Expected an id or subject, not a whole token. Save the token to a file and use --file.');
+  }
+  return id === undefined ? { subject: value } : { tokenId: value };
+}
+
+async function revokeTokens(context: Context, flags: RevokeFlags): Promise<void> {
+  const revocation = revocationOf(context, flags);
+  await withClient(endpointsOf(context, flags), (db) => db.execute({ type: 'RevokeTokens', ...revocation }));
+  if (flags.json === true) return printJson(context, { ok: true, ...revocation });
+  const what =
+    'subject' in revocation
+      ? `all tokens issued to ${JSON.stringify(revocation.subject)} so far`
+      : `token ${JSON.stringify(revocation.tokenId)}`;
+  line(context.terminal.out, `Revoked ${what}.`);
+}
+
+function writeKeys(context: Context, directory: string, json: boolean): void {
+  const files = writeNewFiles(resolve(context.directory, directory), signingKeyFiles(generateSigningKey()));
+  if (json) return printJson(context, { ok: true, files });
+  const { out } = context.terminal;
+  line(out, `Wrote ${files.join(' and ')}. To replace a key:`);
+  line(out, `  1. Append the new ${fileNames.authKeys} to every node's authKeys file. Running nodes reload it.`);
+  line(out, `  2. Issue tokens with the new ${fileNames.signingKey}.`);
+  line(out, '  3. Remove the old public key from the nodes. Its tokens stop working.');
+}

@@ -1,0 +1,58 @@
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { generateSigningKey } from '@kimberlite/auth';
+import { CliFailure, fail } from '../failure.ts';
+import { createAuthority, issueCertificate } from '../security/certificates.ts';
+import {
+  adminTokenFile,
+  certificateFiles,
+  fileNames,
+  loopbackHosts,
+  newAuthorityName,
+  signingKeyFiles,
+} from '../security/credential-files.ts';
+import { type NewFile, writeNewFiles } from '../security/new-files.ts';
+import { readAuthority, readSigningKey } from '../security/read-keys.ts';
+import type { DevCluster } from './layout.ts';
+
+/** What `dev` needs to query its own secure nodes. */
+export interface DevCredentials {
+  readonly ca: string;
+  readonly token: string;
+}
+
+/**
+ * Keeps the CA and the signing key, so that clients and their tokens survive a restart. Reissues the node
+ * certificates and the admin token, so that expiry or revocation cannot lock the developer out.
+ */
+export async function prepareCredentials(directory: string, cluster: DevCluster): Promise<DevCredentials> {
+  const path = (name: string): string => join(directory, name);
+  const lacks = (...names: string[]): boolean => !names.map(path).every(existsSync);
+  const replace = (files: readonly NewFile[]): void => {
+    for (const { name } of files) rmSync(path(name), { force: true });
+    writeNewFiles(directory, files);
+  };
+  const { ca, caKey, signingKey, authKeys } = fileNames;
+  if (lacks(ca, caKey)) replace(certificateFiles('ca', await createAuthority({ name: newAuthorityName() })));
+  if (lacks(signingKey, authKeys)) replace(signingKeyFiles(generateSigningKey()));
+  const authority = replaceable(() => readAuthority(path(ca), path(caKey)));
+  const key = replaceable(() => readSigningKey(path(signingKey)));
+  for (let replica = 0; replica < cluster.nodes; replica++) {
+    const pair = await issueCertificate({ authority, cluster: cluster.clusterId, hosts: loopbackHosts });
+    replace(certificateFiles(`node-${replica}`, pair));
+  }
+  const token = await adminTokenFile(key, cluster.clusterId);
+  replace([token]);
+  return { ca: authority.cert, token: token.text.trim() };
+}
+
+/** Gives an unusable key file the fix that suits a dev cluster. */
+function replaceable<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof CliFailure)) throw error;
+    const [problem = ''] = error.message.split('\n');
+    throw fail(error.report.code, problem, 'Delete that file and start again to get a new one. The data is kept.');
+  }
+}

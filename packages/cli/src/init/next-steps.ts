@@ -1,0 +1,61 @@
+import { join } from 'node:path';
+import { isLoopback } from '@kimberlite/node';
+import { certificateDaysDefault } from '../security/certificates.ts';
+import { adminTokenDays, fileNames, securityKeys } from '../security/credential-files.ts';
+import { exportLines, shellWord } from '../security/shell-lines.ts';
+import { clientEndpoints, type ClusterPlan } from './cluster-files.ts';
+
+/** The files that one node's machine needs. */
+export const filesOfNode = (replica: number): readonly string[] => [
+  `node-${replica}.yaml`,
+  ...Object.values(securityKeys(replica)),
+];
+
+function startLines({ hosts }: ClusterPlan, directory: string): readonly string[] {
+  const isLocal = hosts.every(isLoopback);
+  const commands = (verb: string): readonly string[] =>
+    hosts.map(
+      (_, replica) =>
+        `  kimberlite ${verb} --config ${shellWord(join(isLocal ? directory : '', `node-${replica}.yaml`))}`,
+    );
+  return [
+    `Format each node once${isLocal ? '' : ', on its machine'}:`,
+    ...commands('format'),
+    '',
+    `Start each node${isLocal ? ' in its own terminal' : ''}:`,
+    ...commands('start'),
+  ];
+}
+
+const migrationLines = [
+  'If this cluster already has data, keep its configuration files and do not format it.',
+  'Add the tls and auth keys to them in stages, as docs/operations/security.md describes.',
+  'Otherwise run `kimberlite format` and `kimberlite start` with each node-N.yaml.',
+];
+
+/** What `init` prints. `mayExist`: the operator chose the cluster id. */
+export function nextSteps(plan: ClusterPlan, directory: string, mayExist: boolean): readonly string[] {
+  const { hosts, clusterId } = plan;
+  const width = Math.max(...hosts.map((host) => host.length));
+  const signingKey = shellWord(join(directory, fileNames.signingKey));
+  return [
+    `Wrote the files for cluster ${clusterId} to ${directory}.`,
+    '',
+    'Each node needs these files in one directory on its machine:',
+    ...hosts.map((host, replica) => `  ${host.padEnd(width)}  ${filesOfNode(replica).join(' ')}`),
+    '',
+    'Keep these secret, and off the nodes:',
+    `  ${fileNames.caKey}       renews the node certificates, which last ${certificateDaysDefault} days (kimberlite cert create)`,
+    `  ${fileNames.signingKey}  signs tokens (kimberlite token create)`,
+    `  ${fileNames.adminToken}      administers the cluster for ${adminTokenDays} days`,
+    '',
+    ...(mayExist ? migrationLines : startLines(plan, directory)),
+    '',
+    'Connect:',
+    ...exportLines(directory, clientEndpoints(plan)),
+    '  kimberlite status',
+    '',
+    `Give each application ${fileNames.ca} and its own token:`,
+    `  kimberlite token create --key ${signingKey} --role write --tenant 1 --subject app --ttl 30d`,
+  ];
+}

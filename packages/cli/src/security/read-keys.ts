@@ -1,0 +1,77 @@
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { decodeTextFile } from '@kimberlite/node';
+import { fail, reportOf, UsageFailure } from '../failure.ts';
+import type { CertificatePair } from './certificates.ts';
+
+/** Reads a key, certificate or token. An error never repeats a secret that was given in place of its path. */
+export function readCredential(path: string): string {
+  try {
+    return decodeTextFile(readFileSync(path));
+  } catch (error) {
+    if (/-----BEGIN|eyJ[\w-]+\.eyJ/.test(path)) {
+      throw new UsageFailure('Expected the path of a file, not its contents. Save them to a file first.');
+    }
+    throw fail(
+      'CannotRead',
+      `${path} cannot be read (${reportOf(error).code}).`,
+      'Check the path and its permissions.',
+    );
+  }
+}
+
+/** Text pasted from YAML or a web page is often indented or double-spaced, which OpenSSL refuses. */
+const readPem = (path: string): string =>
+  readCredential(path)
+    .replace(/\s*[\r\n]\s*/g, '\n')
+    .trim();
+
+function readPrivateKey(path: string, example: string): KeyObject {
+  const text = readPem(path);
+  try {
+    // Without a passphrase, OpenSSL may prompt for one.
+    return createPrivateKey({ key: text, passphrase: '' });
+  } catch {
+    const fix = `Use the ${example} that \`kimberlite init\` wrote, or convert your key with \`openssl pkey\`.`;
+    throw fail('KeyInvalid', `${path} is not an unencrypted private key in PEM format.`, fix);
+  }
+}
+
+const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }).toString();
+
+export const readSigningKey = (path: string): string => pemOf(readPrivateKey(path, 'signing-key.pem'));
+
+function readCertificates(path: string): readonly X509Certificate[] {
+  const blocks = readPem(path).match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [''];
+  try {
+    return blocks.map((block) => new X509Certificate(block));
+  } catch {
+    throw fail('AuthorityInvalid', `${path} is not a complete certificate in PEM format.`, 'Copy or convert it again.');
+  }
+}
+
+export interface Authority extends CertificatePair {
+  readonly expiresAtMs: number;
+  /** The PEM text that must follow a certificate from this CA. Empty for a root CA. */
+  readonly intermediates: string;
+}
+
+/** The certificate file may hold several CAs, as it does during a rotation. The key selects one. */
+export function readAuthority(certPath: string, keyPath: string): Authority {
+  const certificates = readCertificates(certPath);
+  const key = readPrivateKey(keyPath, 'ca-key.pem');
+  const [own] = certificates
+    .filter((certificate) => certificate.ca && certificate.checkPrivateKey(key))
+    .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
+  if (own === undefined) {
+    throw fail('AuthorityInvalid', `${keyPath} is not the key of a CA in ${certPath}.`, 'Use a CA with its own key.');
+  }
+  const expiresAtMs = Date.parse(own.validTo);
+  if (expiresAtMs <= Date.now()) {
+    const fix = 'Create a new one with `kimberlite cert ca`.';
+    throw fail('AuthorityInvalid', `The CA in ${certPath} expired on ${own.validTo}.`, fix);
+  }
+  const isIntermediate = ({ issuer, subject }: X509Certificate): boolean => issuer !== subject;
+  const intermediates = isIntermediate(own) ? [...new Set([own, ...certificates])].filter(isIntermediate).join('') : '';
+  return { cert: own.toString(), key: pemOf(key), expiresAtMs, intermediates };
+}
