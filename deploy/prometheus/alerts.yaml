@@ -34,10 +34,28 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz" }
       - alert: KimberliteWarning
-        expr: kimberlite_warning == 1
+        expr: kimberlite_warning{code!~"certificate-expiring|.+-reload-failed"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} reports {{ $labels.code }}; `kimberlite status` names the fix" }
+      - alert: KimberliteCertificateExpiring
+        # A node warns for the last 30 days, or for the last quarter of a shorter lifetime.
+        expr: kimberlite_warning{code="certificate-expiring"} == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: "The certificate or CA of {{ $labels.instance }} is due for renewal. runbook.md: certificate expiry" }
+      - alert: KimberliteCertificateExpiryImminent
+        # Requiring the warning spares short-lived certificates that are renewed on time.
+        expr: >-
+          kimberlite_tls_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+          and on (instance) kimberlite_warning{code="certificate-expiring"} == 1
+        labels: { severity: page }
+        annotations: { summary: "The certificate or CA of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. runbook.md: certificate expiry" }
+      - alert: KimberliteReloadFailed
+        expr: kimberlite_warning{code=~".+-reload-failed"} == 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} reports {{ $labels.code }} and may not start again. runbook.md: failed reload" }
       - alert: KimberliteHeapHigh
         expr: kimberlite_heap_live_bytes / kimberlite_heap_limit_bytes > 0.55
         for: 10m

@@ -1,15 +1,18 @@
-# /etc/kimberlite/node.yaml. Only `replica` and the two advertised URLs differ between machines.
-# Check it with: kimberlite config check /etc/kimberlite/node.yaml
-clusterId: 00000000000000000000000000000000   # node -p "crypto.randomBytes(16).toString('hex')"
+# /etc/kimberlite/node.yaml on the first of three machines. Generate yours, with its certificates, for three or five:
+#   kimberlite init --hosts db-0.internal,db-1.internal,db-2.internal --data-dir /var/lib/kimberlite --out cluster
+clusterId: 00000000000000000000000000000000
 replica: 0
-dataDir: /var/lib/kimberlite/node
+dataDir: /var/lib/kimberlite/node-0
 replicas:
   - db-0.internal:7011
-  - db-1.internal:7011
-  - db-2.internal:7011
+  - db-1.internal:7012
+  - db-2.internal:7013
 client: 0.0.0.0:7001
 peer: 0.0.0.0:7011
 admin: 0.0.0.0:7021
-advertisedClient: ws://db-0.internal:7001
-advertisedAdmin: http://db-0.internal:7021
-peerSecret: change-me-to-a-secret-of-your-own   # node -p "crypto.randomBytes(24).toString('base64url')"
+advertisedClient: wss://db-0.internal:7001
+advertisedAdmin: https://db-0.internal:7021
+tlsCert: node-0.pem
+tlsKey: node-0-key.pem
+tlsCa: ca.pem
+authKeys: auth-keys.pem

@@ -21,6 +21,8 @@ const primary = { ...backup, ...leads, cluster_can_commit: 1, cluster_can_lose: 
 const exposed = { ...primary, cluster_can_lose: 0 };
 const isolated = { ...backup, replica_has_quorum: 0 };
 const deposed = { ...isolated, ...leads, replica_view: 0 };
+const expiresIn = (days: number) => ({ ...backup, tls_certificate_expiry_timestamp_seconds: days * 86_400 });
+const warns = (code: string, node: Node = backup): Node => ({ ...node, [`warning code="${code}"`]: 1 });
 
 /** Name, nodes, the pages after 30 seconds, and the tickets after 11 minutes. */
 const scenarios: readonly (readonly [string, readonly Node[], readonly string[], readonly string[]])[] = [
@@ -42,6 +44,16 @@ const scenarios: readonly (readonly [string, readonly Node[], readonly string[],
     ['ClockAlone', 'OutOfSync'],
   ],
   ['a warning', [primary, backup, { ...backup, 'warning code="budget-exceeds-heap"': 1 }], [], ['Warning']],
+  ['a fresh short-lived certificate', [primary, expiresIn(1)], [], []],
+  ['a certificate to renew', [primary, warns('certificate-expiring', expiresIn(4))], [], ['CertificateExpiring']],
+  [
+    'a certificate about to expire',
+    [primary, warns('certificate-expiring', expiresIn(2))],
+    ['CertificateExpiryImminent'],
+    ['CertificateExpiring'],
+  ],
+  ['a bad new certificate', [primary, warns('certificate-reload-failed')], [], ['ReloadFailed']],
+  ['bad new token keys', [primary, warns('token-keys-reload-failed')], [], ['ReloadFailed']],
   ['a filling heap', [primary, backup, { ...backup, heap_live_bytes: 60, heap_limit_bytes: 100 }], [], ['HeapHigh']],
 ];
 
