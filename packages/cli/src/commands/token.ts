@@ -130,7 +130,7 @@ function revocationOf(context: Context, { id, subject, file }: RevokeFlags): Rev
 
 async function revokeTokens(context: Context, flags: RevokeFlags): Promise<void> {
   const revocation = revocationOf(context, flags);
-  await withClient(endpointsOf(context, flags), (db) => db.execute({ type: 'RevokeTokens', ...revocation }));
+  await withClient(endpointsOf(context, flags), (db) => db.exec({ type: 'RevokeTokens', ...revocation }));
   if (flags.json === true) return printJson(context, { ok: true, ...revocation });
   const what =
     'subject' in revocation
