@@ -4,9 +4,9 @@ packages:
   - test
 # npm reads the root manifest during a git install and rejects `workspace:*`, so these are linked by hoisting.
 publicHoistPattern:
-  - "@kimberlite/auth"
-  - "@kimberlite/cli"
-  - "@kimberlite/client"
+  - '@kimberlite/auth'
+  - '@kimberlite/cli'
+  - '@kimberlite/client'
 engineStrict: true
 autoInstallPeers: false
 allowBuilds:

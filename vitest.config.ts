@@ -22,7 +22,7 @@ const exhaustive = [
   'packages/log/test/{*crash,damage,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
   'packages/kernel/test/{bounds,checkpoint,flipped-state,histories/*,memory,properties}.test.ts',
   'packages/client/test/session-chaos.test.ts',
-  'packages/vsr/test/{walk,damaged-restarts,rotting-walks,member-mishaps,failover}.test.ts',
+  'packages/vsr/test/{walk,damaged-restarts,random-corruption,member-mishaps,failover}.test.ts',
 ];
 
 /** The source file that an import of workspace code names, or null for any other import. */

@@ -27,8 +27,7 @@ groups:
         expr: kimberlite_cluster_can_lose == 0 and kimberlite_cluster_can_commit == 1 and kimberlite_cluster_voters > 2
         for: 5m
         labels: { severity: ticket }
-        annotations:
-          { summary: "One more failure can stop writes; `kimberlite status` shows which replica or link is missing" }
+        annotations: { summary: "One more failure can stop writes; `kimberlite status` shows which replica or link is missing" }
       - alert: KimberliteOutOfSync
         expr: kimberlite_replica_has_quorum * kimberlite_replica_caught_up == 0
         for: 2m
@@ -66,15 +65,11 @@ groups:
         expr: up{job="kimberlite"} == 0 or kimberlite_replica_up == 0
         for: 1m
         labels: { severity: ticket }
-        annotations:
-          { summary: "{{ $labels.instance }} is down: the cluster tolerates one failure fewer. runbook.md: lost node" }
+        annotations: { summary: "{{ $labels.instance }} is down: the cluster tolerates one failure fewer. runbook.md: lost node" }
       - alert: KimberliteQuarantined
         expr: kimberlite_replica_status{status="quarantined"} == 1
         labels: { severity: page }
-        annotations:
-          {
-            summary: "{{ $labels.instance }} disagrees with the majority about the state. runbook.md: a node is quarantined",
-          }
+        annotations: { summary: "{{ $labels.instance }} disagrees with the majority about the state. runbook.md: a node is quarantined" }
       - alert: KimberliteNotNormal
         expr: kimberlite_replica_up == 1 unless on (instance) kimberlite_replica_status{status="normal"} == 1
         for: 1m
@@ -88,10 +83,7 @@ groups:
       - alert: KimberlitePeerRefused
         expr: increase(kimberlite_peer_refusals_total{reason!~"replaced|stopping"}[5m]) > 0
         labels: { severity: ticket }
-        annotations:
-          {
-            summary: "{{ $labels.instance }}: a peer connection was refused ({{ $labels.reason }}); see the node's log",
-          }
+        annotations: { summary: "{{ $labels.instance }}: a peer connection was refused ({{ $labels.reason }}); see the node's log" }
       - alert: KimberlitePeerApart
         expr: kimberlite_peer_connected == 0
         for: 1m
@@ -107,29 +99,23 @@ groups:
         expr: kimberlite_replica_up == 1 unless on (instance) kimberlite_clock_offset_seconds
         for: 1m
         labels: { severity: ticket }
-        annotations:
-          { summary: "The clock of {{ $labels.instance }} does not agree with a majority. runbook.md: clocks" }
+        annotations: { summary: "The clock of {{ $labels.instance }} does not agree with a majority. runbook.md: clocks" }
       - alert: KimberliteClockJumped
         # A restart of a majority would adopt the jump, and log time cannot go back.
         expr: kimberlite_clock_jump_seconds >= 60
         for: 1m
         labels: { severity: page }
-        annotations:
-          { summary: "{{ $labels.instance }} is ignoring a clock jump of {{ $value }} s. docs/operations/clocks.md" }
+        annotations: { summary: "{{ $labels.instance }} is ignoring a clock jump of {{ $value }} s. docs/operations/clocks.md" }
       - alert: KimberliteClockStepped
         expr: kimberlite_clock_jump_seconds > 0 < 60
         for: 10m
         labels: { severity: ticket }
-        annotations:
-          { summary: "{{ $labels.instance }} is ignoring a clock step of {{ $value }} s. docs/operations/clocks.md" }
+        annotations: { summary: "{{ $labels.instance }} is ignoring a clock step of {{ $value }} s. docs/operations/clocks.md" }
       - alert: KimberliteLogTimeAhead
         expr: kimberlite_log_time_ahead_seconds > 0
         for: 1m
         labels: { severity: ticket }
-        annotations:
-          {
-            summary: "Log time is {{ $value }} s ahead of the clock of {{ $labels.instance }}. docs/operations/clocks.md",
-          }
+        annotations: { summary: "Log time is {{ $value }} s ahead of the clock of {{ $labels.instance }}. docs/operations/clocks.md" }
       - alert: KimberliteDiskFillsUp
         # Checkpoints bound the log, but both grow with the state. Adjust 8e9 to the size of your disk.
         expr: kimberlite_disk_used_bytes + 3 * 86400 * deriv(kimberlite_disk_used_bytes[6h]) > 8e9
@@ -150,8 +136,7 @@ groups:
         expr: kimberlite_disk_low == 1
         for: 1m
         labels: { severity: ticket }
-        annotations:
-          { summary: "{{ $labels.instance }} has too little disk space for its next log file and checkpoint" }
+        annotations: { summary: "{{ $labels.instance }} has too little disk space for its next log file and checkpoint" }
       - alert: KimberliteEventLoopLag
         expr: nodejs_eventloop_lag_p99_seconds{job="kimberlite"} > 0.2
         for: 1m

@@ -40,7 +40,7 @@ it('migration to TLS and tokens, and rotation of the CA and signing key, fail no
     const from = cluster.log.length;
     change();
     const has = (replica) =>
-      cluster.log.slice(from).some((entry) => entry.replica === replica && /^reloaded/.test(entry.line));
+      cluster.log.slice(from).some((entry) => entry.replica === replica && entry.line.startsWith('reloaded'));
     await until('every node has reloaded', () => cluster.replicas.every(has));
     await progress();
   };

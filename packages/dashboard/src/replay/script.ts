@@ -67,6 +67,7 @@ async function replay(files: Iterable<File>): Promise<void> {
   drawProgress(1, 1);
   const { op, position, stateHash, stopped, checkpoints } = replayed;
   const { cluster, replica } = reader.superblock;
+  const omitted = reader.cutOff.map((record) => record.op).join(', ');
   show([
     ['Cluster', cluster],
     ['Replica', String(replica)],
@@ -74,7 +75,10 @@ async function replay(files: Iterable<File>): Promise<void> {
     ['At op', String(op)],
     ['Position', String(position)],
     ['Written', new Date(replayed.replay.timestamp() / 1000).toISOString()],
+    ...(omitted === '' ? [] : [['Ops omitted after a torn write', omitted] as const]),
   ]);
+  const [gap] = reader.damagedGaps;
+  if (gap !== undefined) return say('bad', `The prepare before op ${gap.nextOp} is damaged and has no header record.`);
   const isDamaged = stopped !== null && stopped.op <= committedAtLeast(durable.value, to);
   const problem = isDamaged ? stopped : checkpoints[0];
   if (problem !== undefined) return say('bad', `Op ${problem.op}: ${problem.message}.`);

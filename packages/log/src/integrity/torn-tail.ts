@@ -63,6 +63,7 @@ export function inspectTail(
     const file = fileName('segment', segment);
     const fitsOneWrite = segment === last.segment && endOf(last) - offset <= groupBytesMax;
     disk.read(file, offset, Math.min(lengthBytes, recordBytesMax), (read) => {
+      // A power cut can leave a torn sector unreadable, so a read error does not prove damage.
       const state = read.ok ? recordState(read.value, next.gap, identity) : 'incomplete';
       // An intact record means that a running node has filled the gap since the scan.
       if (state === 'intact' || (state === 'incomplete' && fitsOneWrite)) {
