@@ -31,6 +31,7 @@ export const logMarks = [
   'checkpoint-resumed',
   'checkpoint-received',
   'log-trimmed',
+  'log-erased',
   'trimmed-file-removed',
 ] as const;
 

@@ -31,3 +31,4 @@ export {
   inspectCheckpoints,
 } from './integrity/verify-checkpoints.ts';
 export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './integrity/verify.ts';
+export type { OpInView } from './write/segment-ages.ts';

@@ -24,6 +24,8 @@ import { superblockBytes, type Superblock } from './format/superblock.ts';
 import type { ScrubStep } from './integrity/scrub-step.ts';
 import { Scrubber } from './integrity/scrubber.ts';
 import { SuperblockWrites } from './write/superblock-writes.ts';
+import { Erasure } from './write/erasure.ts';
+import type { OpInView, SegmentAges } from './write/segment-ages.ts';
 import { Trimming } from './write/trimming.ts';
 
 /** An open log. Callbacks run after the call has returned, and never after a fatal error. */
@@ -74,6 +76,12 @@ export interface Log {
    */
   readonly trim: (op: Op, keep: readonly CheckpointRef[]) => void;
   /**
+   * Removes from the files all checkpoints before the committed op `point`, all prepares up to it, and all prepares of
+   * earlier views. The caller must have trimmed past it. One call at a time; closing the log abandons it. Completes with
+   * false if it must be repeated: it waits for a write, a repair, disk space, or a truncated prepare to be replaced.
+   */
+  readonly erase: (point: OpInView, done: (isErased: boolean) => void) => void;
+  /**
    * Checks the next slice of the files, cyclically and one call at a time, and repairs what it can from local data. A
    * damaged prepare must be appended again. `checkpoints` are those in use; a damaged one must be received again.
    * `unusedAbove` gives the op after which damage cannot hide a prepare that the replica must keep; without it such
@@ -104,6 +112,7 @@ export interface OpenLogOptions extends MarkPort {
   readonly superblock: Superblock;
   readonly index: LocationIndex;
   readonly lost: LostPrepares;
+  readonly ages: SegmentAges;
   readonly segment: number;
   readonly offset: number;
   readonly existing: FileAllocatorOptions['existing'];
@@ -142,6 +151,7 @@ export class OpenLog implements Log {
   private readonly writer: CheckpointWriter;
   private readonly receiver: CheckpointReceiver;
   private readonly trimming: Trimming;
+  private readonly erasure: Erasure;
   private readonly scrubber: Scrubber;
   private superblockBusy = false;
   private callerSequence = -1;
@@ -169,14 +179,15 @@ export class OpenLog implements Log {
     const shared = { geometry, files, commit, onFailure, ...options, checkpoints, superblock };
     this.scrubber = new Scrubber(shared);
     this.trimming = new Trimming({ ...shared, receiver });
+    this.erasure = new Erasure({ ...shared, trimming: this.trimming, read: (op, id, done) => this.read(op, id, done) });
   }
 
   /** A failed write or sync is final: what the disk holds now is unknown (pitfall 27). */
   private fail(error: DiskError): void {
     if (this.state === 'dead') return;
     this.state = 'dead';
-    const { commit, files, superblock, writer, receiver, trimming, scrubber } = this;
-    for (const part of [commit, files, superblock, writer, receiver, trimming, scrubber]) part.stop();
+    const { commit, files, superblock, writer, receiver, trimming, erasure, scrubber } = this;
+    for (const part of [commit, files, superblock, writer, receiver, trimming, erasure, scrubber]) part.stop();
     const what = `The disk failed (${error.code}, ${error.file}): ${error.message}`;
     this.options.onFatal(new Error(`${what}. ${afterFailure(error.code)}`));
   }
@@ -273,6 +284,10 @@ export class OpenLog implements Log {
     if (this.state === 'open') this.trimming.trim(op, keep);
   }
 
+  erase(point: OpInView, done: (isErased: boolean) => void): void {
+    this.later(() => this.erasure.run(point, done));
+  }
+
   scrub(
     checkpoints: readonly CheckpointRef[],
     done: (step: ScrubStep) => void,
@@ -308,6 +323,7 @@ export class OpenLog implements Log {
     assert(this.state !== 'closing', 'a log is closed once');
     if (this.state === 'dead') return;
     this.state = 'closing';
+    this.erasure.stop();
     const { commit, writer, receiver, trimming, superblock, files, scrubber } = this;
     const parts: readonly ((next: () => void) => void)[] = [
       (next) => scrubber.close(next),

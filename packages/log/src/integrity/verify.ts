@@ -27,6 +27,7 @@ import {
   superblockCopyBytes,
 } from '../format/superblock.ts';
 import { readTolerant } from '../tolerant-read.ts';
+import type { OpInView } from '../write/segment-ages.ts';
 import { type CheckpointInspection, type CheckpointProblem, inspectCheckpoint } from './verify-checkpoints.ts';
 import { isNear, judgeStrays, type StrayProblem } from './verify-strays.ts';
 
@@ -68,6 +69,8 @@ export interface VerifyReport {
   readonly checkpoints: readonly CheckpointInspection[];
   /** Files that are being created or received, or were left by an interrupted trim. They need no repair. */
   readonly leftovers: readonly string[];
+  /** Whether a checkpoint or retained segment holds anything that `Log.erase` would remove. */
+  readonly needsErasure: (point: OpInView) => boolean;
 }
 
 /** Problems beyond this many are counted as one: a report is for people. */
@@ -128,9 +131,11 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
           checkChain(v);
           const { unfinished, checkpoints } = v;
           const leftovers = files.value.filter((file) => isLeftover(file) || isTrimmed(file, geometry, trim));
-          const { highest } = v.found;
+          const { highest, ages } = v.found;
+          const needsErasure = (point: OpInView): boolean =>
+            ages.lastErasedBy(point) > 0 || checkpoints.some(({ op }) => op < point.op);
           withoutTrimmed(v, (problems) =>
-            done(ok({ problems, highest, intact: v.confirmed.size, unfinished, checkpoints, leftovers })),
+            done(ok({ problems, highest, intact: v.confirmed.size, unfinished, checkpoints, leftovers, needsErasure })),
           );
         },
       );
@@ -362,6 +367,7 @@ function verifyRecord(v: Verification, prepare: Prepare, place: Location, paddin
   const file = fileName('segment', place.segment);
   const record = v.found.header(op);
   if (isBehind(place, v.lastWhole)) v.lastWhole = place;
+  v.found.ages.note(place.segment, prepare.header);
   checkHeadersFile(v, op);
   if (record.state === 'header' && record.place.segment === place.segment && record.place.offset === place.offset) {
     if (op >= v.found.lowest && record.header.id === prepare.header.id) v.confirmed.add(op);
@@ -378,7 +384,10 @@ function verifyRecord(v: Verification, prepare: Prepare, place: Location, paddin
 function verifyStrays(v: Verification, done: Done<LogError>): void {
   const { disk, running } = v.options;
   const { identity, geometry } = v.owner;
-  const { found, lastWhole } = v;
+  const { found } = v;
+  // An erasure leaves a segment early. An intact frame at the start of the next one shows that the log continues there.
+  const begun = v.strays.findLast(({ op, offset }) => op !== null && offset === blockBytes);
+  const lastWhole = begun !== undefined && isBehind(begun, v.lastWhole) ? begun : v.lastWhole;
   judgeStrays({ disk, identity, geometry, found, end: lastNamed(v), lastWhole, running }, v.strays, (judged) => {
     if (!judged.ok) return done(judged);
     for (const problem of judged.value.problems) report(v, problem);

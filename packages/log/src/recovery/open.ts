@@ -290,6 +290,7 @@ function scanSegments(opening: Opening, done: Done<LogError>): void {
       onRecord: ({ header }: Prepare, place: Location) => {
         const { op } = header;
         found.noteUsed(segment, place.offset + recordBytes(place.lengthBytes));
+        found.ages.note(segment, header);
         if (op < found.lowest) return;
         if (found.hasHeadersFor(op)) return found.noteWhole(header, place);
         const file = fileName('headers', headerPlace(superblock.geometry, op).sequence);
@@ -391,7 +392,9 @@ function clearTornWrites({ options, found }: Opening, done: Done<LogError>): voi
   if (torn.size > 0) options.mark?.('torn-write-cleared');
   if (torn.size < found.damage.length) options.mark?.('damage-left-alone');
   for (const damage of found.damage) {
-    if (!torn.has(damage)) found.noteUsed(damage.segment, damage.offset + damage.lengthBytes);
+    if (torn.has(damage)) continue;
+    found.noteUsed(damage.segment, damage.offset + damage.lengthBytes);
+    found.ages.noteDamage(damage.segment);
   }
   const clear = (damage: Damage): Task<LogError> =>
     withDisk((end) =>
@@ -423,6 +426,7 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
     superblock,
     index: found.index,
     lost,
+    ages: found.ages,
     segment,
     offset: found.usedEnd.get(segment) ?? blockBytes,
     existing: {

@@ -11,6 +11,7 @@ import {
   type LogIdentity,
 } from '../format/layout.ts';
 import { LocationIndex } from '../location-index.ts';
+import { SegmentAges } from '../write/segment-ages.ts';
 import type { BodyState } from './recovery.ts';
 import type { Damage } from './segment-scan.ts';
 
@@ -40,6 +41,7 @@ interface Claim {
 export class SlotScan {
   /** The newest intact prepare of each op; after `planRepairs` only where its header record is, or will be, its own. */
   readonly index = new LocationIndex();
+  readonly ages = new SegmentAges();
   readonly damage: Damage[] = [];
   /** Whole prepares whose header record is damaged: the newest of each op. */
   private readonly unrecorded = new Map<number, Whole>();

@@ -101,6 +101,18 @@ export class FileAllocator {
     return place;
   }
 
+  /** Continues in the next segment. If that does not exist yet, starts to make it and returns false. */
+  advance(): boolean {
+    if (this.existing.segment === this.segment) {
+      this.restAppends.segment = 0;
+      this.prepare('segment');
+      return false;
+    }
+    this.segment += 1;
+    this.offset = blockBytes;
+    return true;
+  }
+
   /** True when the headers file of that op exists. */
   reserveHeader(op: number): boolean {
     const { geometry } = this.options;

@@ -5,7 +5,9 @@ import type { Disk, DiskError } from '../disk.ts';
 import type { FileAllocator } from './file-allocator.ts';
 import { encodeHeaderRecord } from '../format/header-record.ts';
 import {
+  blockBytes,
   fileName,
+  frameBytes,
   type Geometry,
   headerPlace,
   headerRecordBytes,
@@ -15,6 +17,7 @@ import {
 } from '../format/layout.ts';
 import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
+import type { SegmentAges } from './segment-ages.ts';
 
 /** Bytes of bodies in one write. Holds several of the largest prepares; what is over waits for the next sync. */
 export const groupBytesMax = 8_388_608;
@@ -37,6 +40,7 @@ export interface GroupCommitOptions extends MarkPort {
   readonly geometry: Geometry;
   readonly index: LocationIndex;
   readonly files: FileAllocator;
+  readonly ages: SegmentAges;
   /** Where appends go on after the opening. */
   readonly segment: number;
   readonly offset: number;
@@ -65,6 +69,9 @@ export class GroupCommit {
   private stopped = false;
   /** The task of `pause` while it waits for the writes under way. */
   private paused: ((resume: () => void) => void) | 'running' | null = null;
+  private readonly laterPauses: ((resume: () => void) => void)[] = [];
+  /** Nothing was written since a segment was left before its end. */
+  private hasSkipped = false;
   private onIdle: (() => void) | null = null;
 
   /** All bodies before this place are durable, or nothing; behind it they are being written. */
@@ -121,24 +128,49 @@ export class GroupCommit {
   }
 
   /** Writes an intact prepare again at the end of the log. Its old record is not touched. */
-  relocate(prepare: Prepare): void {
+  relocate(prepare: Prepare, done = (): void => {}): void {
     const { op } = prepare.header;
     assert(!this.isPending(op), 'a relocated prepare never overtakes a newer one of its op');
     this.pending.set(op, 1);
-    this.write({ prepare, done: () => {} });
+    this.write({ prepare, done });
   }
 
   /** Runs `task` once no write is under way and all header records are durable. Appends wait until it calls `resume`. */
   pause(task: (resume: () => void) => void): void {
-    assert(this.paused === null, 'one pause at a time');
+    if (this.paused !== null) return void this.laterPauses.push(task);
     this.paused = task;
     this.pump();
+  }
+
+  /** Completes once all durable prepares have their header records. */
+  whenRecorded(done: () => void): void {
+    this.pause((resume) => {
+      resume();
+      done();
+    });
+  }
+
+  /**
+   * Makes appends go to a later segment than this one, if one is ready. It waits for the write under way, whose prepares
+   * are not in the index yet, so that a trim cannot remove them with their segment.
+   */
+  leaveSegment(segment: number, done: (hasLeft: boolean) => void): void {
+    const { files } = this.options;
+    this.pause((resume) => {
+      if (files.current === segment && files.advance()) {
+        this.durableEnd = { segment: files.current, offset: blockBytes };
+        this.hasSkipped = true;
+      }
+      const hasLeft = files.current > segment;
+      resume();
+      done(hasLeft);
+    });
   }
 
   private runPaused(task: (resume: () => void) => void): void {
     this.paused = 'running';
     task(() => {
-      this.paused = null;
+      this.paused = this.laterPauses.shift() ?? null;
       this.pump();
     });
   }
@@ -166,7 +198,9 @@ export class GroupCommit {
     this.known += 1;
     disk.sync(fileName('segment', place.segment), (synced) => {
       if (this.stopped) return;
-      if (!synced.ok) return onFailure(synced.error);
+      // An erasure may have relocated the prepare and removed its old segment.
+      const isMoved = !synced.ok && synced.error.code === 'missing' && index.place(op)?.segment !== place.segment;
+      if (!synced.ok && !isMoved) return onFailure(synced.error);
       this.known -= 1;
       // A read has found it damaged meanwhile.
       if (index.place(op) === null) return this.write(append);
@@ -232,13 +266,29 @@ export class GroupCommit {
     const bytes = new Uint8Array(sizeBytes);
     for (const { prepare, place } of group) {
       encodeRecordInto(bytes, place.offset - first.place.offset, prepare, place, identity);
+      this.options.ages.note(place.segment, prepare.header);
     }
     this.bodiesBusy = true;
     const file = fileName('segment', first.place.segment);
-    disk.writeDurable(file, first.place.offset, bytes, (written) => {
+    const write = (): void =>
+      disk.writeDurable(file, first.place.offset, bytes, (written) => {
+        if (this.stopped) return;
+        if (!written.ok) return this.options.onFailure(written.error);
+        this.completeBodies(group);
+      });
+    if (this.hasSkipped) this.writeFirstFrame(file, bytes, write);
+    else write();
+  }
+
+  /** Far from the previous record, only an intact frame lets `verifyLog` tell a torn write from damage. */
+  private writeFirstFrame(file: string, records: Uint8Array, done: () => void): void {
+    this.hasSkipped = false;
+    const block = new Uint8Array(blockBytes);
+    block.set(records.subarray(0, frameBytes));
+    this.options.disk.writeDurable(file, blockBytes, block, (written) => {
       if (this.stopped) return;
-      if (!written.ok) return this.options.onFailure(written.error);
-      this.completeBodies(group);
+      if (written.ok) done();
+      else this.options.onFailure(written.error);
     });
   }
 

@@ -10,6 +10,7 @@ import { type FileKind, type Geometry, headerPlace, parseFileName } from '../for
 import type { LocationIndex } from '../location-index.ts';
 import type { LostPrepares } from '../recovery/lost-prepares.ts';
 import type { Trim } from '../format/superblock.ts';
+import type { SegmentAges } from './segment-ages.ts';
 import type { SuperblockWrites } from './superblock-writes.ts';
 
 export interface TrimmingOptions extends MarkPort {
@@ -22,6 +23,7 @@ export interface TrimmingOptions extends MarkPort {
   readonly receiver: CheckpointReceiver;
   readonly superblock: SuperblockWrites;
   readonly lost: LostPrepares;
+  readonly ages: SegmentAges;
   readonly onFailure: (error: DiskError) => void;
 }
 
@@ -36,7 +38,7 @@ export class Trimming {
   private isAsked = false;
   private busy = false;
   private stopped = false;
-  private onIdle: (() => void) | null = null;
+  private readonly onIdle: (() => void)[] = [];
   /** The lowest op that is read or written, from the moment a trim begins. */
   lowest: number;
 
@@ -62,37 +64,48 @@ export class Trimming {
     this.pump();
   }
 
+  /** Completes the requested trim as far as possible, and removes emptied segments and all checkpoints before `op`. */
+  finish(op: number, done: () => void): void {
+    for (const found of this.checkpointFiles()) if (found.op < op) this.doomed.set(found.file, found.entry);
+    this.isAsked = true;
+    this.whenIdle(done);
+  }
+
   stop(): void {
     this.stopped = true;
   }
 
   whenIdle(done: () => void): void {
-    this.onIdle = done;
+    this.onIdle.push(done);
     this.pump();
   }
 
   /** As the files are now: one that gets such a name later is another one. */
   private doom(op: number, keep: readonly CheckpointRef[]): void {
-    const { checkpoints } = this.options;
     const kept = new Set(keep.map(({ header }) => header.op as number));
     const newest = Math.max(0, ...kept);
     this.doomed.clear();
-    for (const file of checkpoints.names()) {
-      const known = parseFileName(file);
-      const entry = checkpoints.entry(file);
-      if (entry === null || (known?.type !== 'checkpoint' && known?.type !== 'receiving')) continue;
+    for (const { file, entry, ...known } of this.checkpointFiles()) {
       // Written, and whoever asks for the trim has not been told yet; or received, or to be gone on with.
       const isComing = known.op > newest || (known.type === 'receiving' && known.op >= op);
       if (!kept.has(known.op) && !isComing) this.doomed.set(file, entry);
     }
   }
 
+  private checkpointFiles() {
+    const { checkpoints } = this.options;
+    return checkpoints.names().flatMap((file) => {
+      const known = parseFileName(file);
+      const entry = checkpoints.entry(file);
+      return entry !== null && known !== null && 'op' in known ? [{ file, entry, ...known }] : [];
+    });
+  }
+
   private pump(): void {
     if (this.busy || this.stopped) return;
     if (this.isAsked) return this.run();
-    const idle = this.onIdle;
-    this.onIdle = null;
-    idle?.();
+    this.onIdle.shift()?.();
+    if (this.onIdle.length > 0) this.pump();
   }
 
   private run(): void {
@@ -143,6 +156,7 @@ export class Trimming {
         if (this.stopped) return;
         if (!result.ok) return onFailure(result.error);
         this.busy = false;
+        this.options.ages.dropBelow(files.lowestOf('segment'));
         files.freed();
         this.pump();
       },
