@@ -200,7 +200,7 @@ export interface Checkpoint extends Idempotent {
 
 /**
  * Makes every replica delete the checkpoints and log superseded by the newest checkpoint that a quorum has, regardless
- * of retention. Success means scheduled.
+ * of retention. It also erases deleted tenants from all files. Success means scheduled.
  */
 export interface Compact extends Idempotent {
   readonly type: 'Compact';

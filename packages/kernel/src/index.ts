@@ -13,6 +13,7 @@ export { showCell, showRow, toJson } from './values/cell.ts';
 export type * from './command.ts';
 export type * from './effect.ts';
 export type * from './error.ts';
+export { eraseOutcome } from './state/erase-outcomes.ts';
 export { isRevoked } from './state/revocations.ts';
 export { nextExpiry } from './state/expiry.ts';
 export { pendingHeapBytes } from './memory/heap-estimate.ts';

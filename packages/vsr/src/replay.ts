@@ -15,6 +15,7 @@ import {
   type VersionRange,
 } from '@kimberlite/base';
 import { ContentDecoder, encodeContent } from './checkpoint/content.ts';
+import type { ErasurePoint } from './checkpoint/erasure-marks.ts';
 import { createReplica } from './create-replica.ts';
 import { applyOp } from './execution/apply.ts';
 import { adoptCheckpoint } from './execution/replace-state.ts';
@@ -81,6 +82,8 @@ export interface Replay {
   readonly timestamp: () => number;
   /** Hex; equals the state hash of every replica that has applied the same op. */
   readonly stateHash: () => string;
+  /** The op up to which the applied log has requested an erasure, or op 0. */
+  readonly erasure: () => ErasurePoint;
   /** Starts from a checkpoint. Call it before applying any op. */
   readonly restore: (ref: CheckpointRef) => Restoring;
   /** The bytes of a checkpoint at the op that was applied last. */
@@ -150,8 +153,8 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const { sessions } = r.clientTable;
     const { inForce } = versions;
     const { living, applied: membership } = members;
-    const { schedule } = checkpointing;
-    return encodeContent({ state, sessions, living, membership, inForce, schedule }, stateMachine);
+    const { schedule, erasure } = checkpointing;
+    return encodeContent({ state, sessions, living, membership, inForce, schedule, erasure }, stateMachine);
   };
   const foundation: Replay['foundation'] = (other, positions) => {
     const parent = '0'.repeat(32);
@@ -170,6 +173,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     restore,
     content,
     foundation,
+    erasure: () => r.checkpointing.erasure.requested,
     op: () => r.applied,
     id: () => r.execution.appliedId,
     position: () => r.machine.position(r.state),

@@ -1,4 +1,5 @@
 import { epochOf, replicasMax, unreachable } from '@kimberlite/base';
+import { considerErasure } from './checkpoint/erasure.ts';
 import { onCheckpointTimer, onCheckpointWritten } from './checkpoint/handlers.ts';
 import { onPing, onPong, sendPings } from './clock/handlers.ts';
 import { readClock } from './clock/read-clock.ts';
@@ -64,6 +65,7 @@ export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading):
   onEvent(replica, event);
   enterNextEpoch(replica);
   checkDivergence(replica);
+  considerErasure(replica);
   watchWaiting(replica);
   checkInvariants(replica);
   if (replica.shutdown.stopped) replica.out.push({ type: 'stopped' });

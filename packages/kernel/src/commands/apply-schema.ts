@@ -7,6 +7,7 @@ import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, part, tablePlain, tenantPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
+import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import { forgetTimer } from '../state/expiry.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
@@ -67,6 +68,7 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
   draft.digest.subtract(entity);
   draft.count(0, -bytes);
   draft.forget();
+  eraseTenantNames(draft);
   // Its change log went with it, so nothing else says that there is nothing left to watch.
   draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
   return undefined;

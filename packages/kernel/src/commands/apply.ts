@@ -14,6 +14,7 @@ import {
 } from './apply-schema.ts';
 import type { Command, LoggedCommand, QueryCommand } from '../command.ts';
 import { Draft } from '../state/draft.ts';
+import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
 import { asReadBack, commandHash, needsRoomForOutcome, recall, remember, windowTenant } from '../state/idempotency.ts';
@@ -104,6 +105,8 @@ function execute(draft: Draft, command: LoggedCommand): KernelError | undefined 
     case 'DropProjection':
       return applyDropProjection(draft, command);
     case 'Checkpoint':
+      // For tenants that were deleted under protocol version 1.
+      eraseTenantNames(draft);
       draft.emit({ type: 'FlushToDisk', op: draft.op, position: draft.position });
       draft.result = { scheduled: true };
       return undefined;

@@ -510,6 +510,18 @@ export const replyTooLarge = defineRejection('replyTooLarge', (bytesMax: number)
   return { code: 'StateTransitionFailed', message, retryable: false, reason };
 });
 
+export const erasedAnswer = defineRejection('erasedAnswer', () => ({
+  ...stateTransitionFailed(
+    'the stored result of this query was erased after a tenant was deleted; send the query again',
+  ),
+  retryable: true,
+}));
+
+export const erasedRejection = defineRejection('erasedRejection', (blanked: KernelError) => ({
+  ...blanked,
+  message: `the command was rejected with ${blanked.code} and changed nothing; the details were erased after a tenant was deleted`,
+}));
+
 /** A committed command that fails validation. Admission normally prevents this, so the details are not stored. */
 export const invalidInLog = defineRejection('invalidInLog', (path: string) =>
   invalidCommand(path, 'is not valid; send it again to see the reason'),

@@ -27,7 +27,16 @@ function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
   const { living, applied: membership } = r.members;
   const { inForce } = r.versions;
   const sessions = copySessions(r.clientTable.sessions);
-  c.waiting = { header, state: r.state, sessions, schedule: c.schedule, living, membership, inForce };
+  c.waiting = {
+    header,
+    state: r.state,
+    sessions,
+    schedule: c.schedule,
+    living,
+    membership,
+    inForce,
+    erasure: c.erasure,
+  };
   branchState(r);
   writeNext(r);
 }

@@ -20,6 +20,13 @@ import { largeSessionTable } from '../sessions/eviction.ts';
 import { seal, sealedOutcome } from '../sessions/seals.ts';
 import type { SessionEntry } from '../sessions/state.ts';
 import { sizeOfOutcome } from '../sessions/table.ts';
+import {
+  type ErasureMarks,
+  erasureMarksBytes,
+  noErasure,
+  readErasureMarks,
+  writeErasureMarks,
+} from './erasure-marks.ts';
 
 // A checkpoint holds everything that replicas derive from the log, as one stream of canonical bytes.
 // Little-endian: form u32 · schedule (op u64, bytes u64) · living: six times u32 ·
@@ -29,7 +36,8 @@ import { sizeOfOutcome } from '../sessions/table.ts';
 // then the state machine's own bytes to the end.
 //
 // In form 3 the version in force, u32, follows the form. It is written only once that version has the feature, so
-// that nodes of different releases produce the same bytes.
+// that nodes of different releases produce the same bytes. In form 4 the erasure marks follow the version. It is written
+// from the first deletion on.
 
 /** Progress towards the next regular checkpoint. Extra checkpoints do not change it. */
 export interface CheckpointSchedule {
@@ -50,10 +58,12 @@ export interface CheckpointContent<S> {
   readonly membership: Membership | null;
   /** The protocol version in force at the checkpoint's op. */
   readonly inForce: number;
+  /** @default noErasure */
+  readonly erasure?: ErasureMarks;
 }
 
 /** Readable formats. Form 1 has no membership. Forms 1 and 2 have no version field and imply version 1. */
-const forms: readonly number[] = [1, 2, 3];
+const forms: readonly number[] = [1, 2, 3, 4];
 const headBytes = 4 + 8 + 8 + replicasMax * 4;
 const membershipBytesMax = 4096;
 const sessionBytes = 16 + 8 * 4 + 4;
@@ -92,12 +102,14 @@ function* gathered(pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
 
 /** Encodes a checkpoint lazily. Equal contents produce equal bytes. */
 export function* encodeContent<S>(content: CheckpointContent<S>, machine: StateMachine<S>): Generator<Uint8Array> {
-  const { schedule, sessions, state, living, inForce } = content;
+  const { schedule, sessions, state, living, inForce, erasure = noErasure } = content;
+  const marksBytes = erasure.deleted > 0 ? erasureMarksBytes : 0;
   const saysVersion = isInForce('version-in-checkpoints', inForce);
   const membership = content.membership === null ? new Uint8Array(0) : encodeMembership(content.membership);
-  const head = new FixedWriter(headBytes + (saysVersion ? 4 : 0) + 4 + membership.length + 4);
-  head.u32(saysVersion ? 3 : 2);
+  const head = new FixedWriter(headBytes + (saysVersion ? 4 : 0) + marksBytes + 4 + membership.length + 4);
+  head.u32(marksBytes > 0 ? 4 : saysVersion ? 3 : 2);
   if (saysVersion) head.u32(inForce);
+  if (marksBytes > 0) writeErasureMarks(head, erasure);
   head.u64(schedule.op).u64(schedule.bytes);
   for (let replica = 0; replica < replicasMax; replica++) head.u32(living[replica] ?? 0);
   head.u32(membership.length).raw(membership).u32(sessions.size);
@@ -121,6 +133,7 @@ export class ContentDecoder<S> {
   private living: readonly number[] = [];
   private membership: Membership | null = null;
   private inForce: number = firstVersion;
+  private erasure: ErasureMarks | undefined;
   private readonly sessions = new Map<ClientId, SessionEntry>();
   private sessionsLeft = 0;
   private current: SessionRead | null = null;
@@ -153,10 +166,12 @@ export class ContentDecoder<S> {
   }
 
   finish(): Result<CheckpointContent<S>, string> {
-    const { schedule, sessions, living, membership, inForce } = this;
+    const { schedule, sessions, living, membership, inForce, erasure } = this;
     if (schedule === null || !this.isPastSessions) return err('the content is truncated within the session table');
     const state = this.states.finish();
-    return state.ok ? ok({ state: state.value, sessions, schedule, living, membership, inForce }) : state;
+    return state.ok
+      ? ok({ state: state.value, sessions, schedule, living, membership, inForce, ...(erasure && { erasure }) })
+      : state;
   }
 
   private get isPastSessions(): boolean {
@@ -183,7 +198,9 @@ export class ContentDecoder<S> {
     if (reader.remaining < headBytes + 8) return this.wait(reader);
     const form = reader.u32();
     if (!forms.includes(form)) return 'the content has an unknown format; install a newer release';
-    if (form === 3) this.inForce = reader.u32();
+    if (form === 4 && reader.remaining < headBytes + erasureMarksBytes + 8) return this.wait(reader);
+    if (form >= 3) this.inForce = reader.u32();
+    if (form === 4) this.erasure = readErasureMarks(reader);
     const [op, bytes] = [reader.u64(), reader.u64()];
     const living = Array.from({ length: replicasMax }, () => reader.u32());
     const membershipBytes = form === 1 ? 0 : reader.u32();

@@ -2,6 +2,7 @@ import { type CheckpointRef, type PrepareHeader, type RecoveredLog, replicasMax 
 import type { CheckpointMark } from '../protocol/durable-state.ts';
 import type { Replica } from '../replica.ts';
 import type { CheckpointContent, CheckpointSchedule } from './content.ts';
+import { type ErasureMarks, type ErasurePoint, noErasure } from './erasure-marks.ts';
 
 /** A checkpoint waiting to be written: the immutable state and a copy of the sessions. */
 export interface Capture<S> extends CheckpointContent<S> {
@@ -36,6 +37,13 @@ export interface Checkpointing<S> {
   passedSinceStable: number;
   /** `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that checkpoint. */
   compaction: 'none' | 'wanted' | 'naming';
+  /** The last applied op that requested a compaction. */
+  compactedAt: number;
+  erasure: ErasureMarks;
+  /** The latest requested erasure for which this replica has released its log and checkpoints. The host completes it. */
+  erasable: ErasurePoint;
+  /** The view and newest checkpoint op at which a sole voter last proposed a second checkpoint for an erasure. */
+  spareRequest: { readonly view: number; readonly after: number } | null;
   /** Each replica's latest checkpoint reports, newest first. */
   reported: readonly (readonly CheckpointMark[])[];
   /** Checkpoints that peers are fetching. They are kept until the peers finish or move to a newer one. */
@@ -73,6 +81,10 @@ export function createCheckpointing<S>(options: {
     coveredTo: stable?.op ?? 0,
     passedSinceStable: 0,
     compaction: 'none',
+    compactedAt: 0,
+    erasure: noErasure,
+    erasable: noErasure.requested,
+    spareRequest: null,
     served: [],
     reported: Array.from({ length: replicasMax }, () => []),
     // A checkpoint fetched without a known quorum does not show where the log starts, so also use `missingTo`.

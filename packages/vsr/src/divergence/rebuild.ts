@@ -1,5 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { discardWriting } from '../checkpoint/capture.ts';
+import { noErasure } from '../checkpoint/erasure-marks.ts';
 import { setRefs } from '../checkpoint/retention.ts';
 import { isVouchedFor } from '../checkpoint/stability.ts';
 import { isSoleVoter } from '../core/role.ts';
@@ -67,6 +68,7 @@ export function replayFromFirstOp<S>(r: Replica<S>): void {
   r.clientTable.sessions = new Map();
   r.clientTable.outcomeBytes = 0;
   r.checkpointing.schedule = { op: 0, bytes: 0 };
+  r.checkpointing.erasure = noErasure;
   r.members.applied = null;
   setIncarnations(r);
   r.versions.inForce = r.durable.foundedIn;

@@ -28,6 +28,7 @@ import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
 import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
+import { markDeletion, markEarlierDeletions, markErasure } from './mark-erasure.ts';
 
 // Executes committed ops in order, each once per boot.
 
@@ -62,6 +63,7 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   const batch = decodeBatch(prepareBody(prepare));
   assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
   const effects: unknown[] = [];
+  const versionBefore = r.versions.inForce;
   let extraCheckpoint = false;
   r.execution.appliedTimestamp = header.timestamp;
   for (const request of batch.value) {
@@ -69,6 +71,8 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
     releaseRequest(r, request);
     captureAfterRequest(r, header.op, request);
   }
+  markEarlierDeletions(r, header.op, versionBefore);
+  extraCheckpoint = markErasure(r, header, extraCheckpoint);
   r.members.fences.delete(header.op);
   r.members.boundaries.delete(header.op);
   r.applied = header.op;
@@ -163,6 +167,10 @@ function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest
   r.state = applied.state;
   for (const effect of applied.effects) effects.push(effect);
   if (applied.dueChanged === true) r.intake.due.changed = true;
-  if (applied.compact === true) r.checkpointing.compaction = 'wanted';
+  if (applied.deleted === true) markDeletion(r, op);
+  if (applied.compact === true) {
+    r.checkpointing.compaction = 'wanted';
+    r.checkpointing.compactedAt = op;
+  }
   return applied;
 }

@@ -1,5 +1,6 @@
 import { assert, type CheckpointRef, type PrepareHeader } from '@kimberlite/base';
 import type { CheckpointContent } from '../checkpoint/content.ts';
+import { noErasure } from '../checkpoint/erasure-marks.ts';
 import { forgetReports } from '../divergence/reports.ts';
 import { extendLinks } from '../log/entries.ts';
 import { setIncarnations } from '../membership/state.ts';
@@ -15,6 +16,7 @@ export function adoptCheckpoint<S>(r: Replica<S>, ref: CheckpointRef, content: C
   r.clientTable.outcomeBytes = 0;
   for (const { outcomeBytes } of r.clientTable.sessions.values()) r.clientTable.outcomeBytes += outcomeBytes;
   r.checkpointing.schedule = content.schedule;
+  r.checkpointing.erasure = content.erasure ?? noErasure;
   setIncarnations(r, content.living);
   r.members.applied = content.membership;
   // The checkpoint covers the last op of this epoch, so this replica will never apply that op.
@@ -34,6 +36,7 @@ export function adoptCheckpoint<S>(r: Replica<S>, ref: CheckpointRef, content: C
 /** Installs an unrelated state. Restarts the audit and drops the local reports, which describe the old state. */
 export function replaceState<S>(r: Replica<S>, state: S): void {
   r.state = state;
+  r.checkpointing.compactedAt = 0;
   r.audit.report = null;
   forgetReports(r, r.self);
   r.audit.auditor = r.machine.auditor?.() ?? null;

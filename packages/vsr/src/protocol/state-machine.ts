@@ -28,6 +28,8 @@ export interface Applied<State> {
   readonly checkpoint?: true;
   /** Requests that every replica delete the data that the newest stable checkpoint makes redundant. */
   readonly compact?: true;
+  /** The request deleted data that the next compaction must remove from every file. */
+  readonly deleted?: true;
   /** The result of `due` may have changed. */
   readonly dueChanged?: true;
 }
@@ -110,6 +112,12 @@ export interface StateMachine<State> {
    * @default the identity function
    */
   readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
+  /**
+   * Removes data that was deleted from `state` from a stored reply, or returns the same bytes. The result is replicated
+   * and must still tell the client whether its request took effect. Must not throw.
+   * @default returns `stored`
+   */
+  readonly eraseReply?: (state: State, stored: Uint8Array) => Uint8Array;
   /** Answers a query without changing the state. An invalid query yields an encoded error, not an exception. */
   readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
   /** Position of the last command applied. */

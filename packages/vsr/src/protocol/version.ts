@@ -17,6 +17,8 @@ export const features = {
   'large-session-table': 2,
   /** A restored cluster takes its first position from the clock, and a Query in the log refuses lost positions. */
   'fresh-positions': 2,
+  /** A checkpoint and a compaction remove deleted data from stored replies and files (form 4 of a checkpoint). */
+  erasure: 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -1,9 +1,10 @@
 import { assert, type ClientId, type SessionNumber, sessionTableBytesMax } from '@kimberlite/base';
+import { noteMemoryDamage } from '../divergence/state.ts';
 import type { SessionInfo } from '../protocol/state-machine.ts';
 import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { sessionsToEvict, smallSessionTable } from './eviction.ts';
-import { seal } from './seals.ts';
+import { isIntact, isOutcomeIntact, seal, sealedOutcome } from './seals.ts';
 import type { Outcome, SessionEntry } from './state.ts';
 
 // The client table (VR Revisited, section 4). It changes only when ops are applied, because a prepared op can be
@@ -48,6 +49,26 @@ export function keepOutcome<S>(r: Replica<S>, entry: SessionEntry, number: numbe
   entry.outcomes.set(number, outcome);
   entry.executed = Math.max(entry.executed, number);
   countBytes(r, entry, sizeOfOutcome(outcome));
+  evictLargest(r);
+}
+
+/** Replaces the bodies of the outcomes up to `lastOp`. They stay in the table, so their requests never run again. */
+export function rewriteOutcomes<S>(r: Replica<S>, lastOp: number, rewrite: (body: Uint8Array) => Uint8Array): void {
+  for (const entry of r.clientTable.sessions.values()) {
+    for (const [number, outcome] of entry.outcomes) {
+      const body = outcome.op <= lastOp ? rewrite(outcome.body) : outcome.body;
+      if (body === outcome.body) continue;
+      if (!isIntact(entry) || !isOutcomeIntact(outcome)) noteMemoryDamage(r, `session ${entry.session}`);
+      entry.outcomes.set(number, sealedOutcome({ ...outcome, body }));
+      countBytes(r, entry, body.length - outcome.body.length);
+      seal(entry);
+    }
+  }
+  // Evict only at the end, because the order of the table differs between replicas.
+  evictLargest(r);
+}
+
+function evictLargest<S>(r: Replica<S>): void {
   while (r.clientTable.outcomeBytes > sessionTableBytesMax) {
     let largest: { client: ClientId; bytes: number } | null = null;
     for (const [client, { outcomeBytes: bytes }] of r.clientTable.sessions) {

@@ -62,7 +62,7 @@ import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeVersion1Outcomes } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, needsVersion2 } from './premature-commands.ts';
-import { encodeReply, restoreReply } from './stored-reply.ts';
+import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 
 // The kernel as the replica sees it: bytes in, bytes out. Everything here runs on every replica for every
 // committed request, so it is total and depends on nothing but its arguments. What admission let through is
@@ -89,6 +89,8 @@ interface Run {
   checkpoint: boolean;
   /** Whether a Compact ran. */
   compact: boolean;
+  /** Whether a tenant was deleted. */
+  deleted: boolean;
   /** Whether a timer was set or cancelled: the replica arms it. */
   dueChanged: boolean;
 }
@@ -104,6 +106,9 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   const { state, outcomes, effects } = applyBatch(run.state, entries);
   run.state = state;
   run.outcomes.push(...outcomes);
+  run.deleted ||= outcomes.some(
+    (outcome, i) => commands[i]?.type === 'DeleteTenant' && outcome.ok && !outcome.isReplay,
+  );
   // The notification is the reply; everything else is handed on.
   for (const own of effects) {
     for (const effect of own) {
@@ -184,6 +189,7 @@ function apply(
     cursorBytes: 0,
     checkpoint: false,
     compact: false,
+    deleted: false,
     dueChanged: false,
   };
   // Admission validates by the newest version, which may not be in force yet.
@@ -196,7 +202,7 @@ function apply(
     if (commands.ok) applyAll(run, commands.value.map(read), request);
     else rejectInvalid(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
   }
-  const { checkpoint, compact, dueChanged } = run;
+  const { checkpoint, compact, deleted, dueChanged } = run;
   const stable = hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run)) : undefined;
   const reply = stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
   return {
@@ -207,6 +213,7 @@ function apply(
     effects: run.effects,
     ...(checkpoint && { checkpoint }),
     ...(compact && { compact }),
+    ...(deleted && { deleted }),
     ...(dueChanged && { dueChanged }),
   };
 }
@@ -304,6 +311,7 @@ export function createKernelStateMachine({
     apply: (state, request) =>
       applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
     restoreReply,
+    eraseReply,
     query,
     due,
     position: (state) => state.position,

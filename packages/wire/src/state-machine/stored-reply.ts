@@ -1,5 +1,13 @@
 import { assert, concatBytes, isNatural, replyBytesMax } from '@kimberlite/base';
-import { isStoredRejection, type Outcome, restoreOutcome, storeOutcome, withoutKey } from '@kimberlite/kernel';
+import {
+  eraseOutcome,
+  isStoredRejection,
+  type KernelState,
+  type Outcome,
+  restoreOutcome,
+  storeOutcome,
+  withoutKey,
+} from '@kimberlite/kernel';
 import { unpack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeOutcomes, packedOutcome, unpackedOutcome } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
@@ -38,12 +46,25 @@ function readOutcome(item: unknown): Outcome | null {
   return unpackedOutcome(item);
 }
 
+/** Reads a stored reply of any protocol version. Null if it is damaged. */
+function readOutcomes(stored: Uint8Array): readonly Outcome[] | null {
+  const items = unpack(stored[0] === marker ? stored.subarray(1) : stored);
+  if (!items.ok || !Array.isArray(items.value)) return null;
+  const outcomes = items.value.map(readOutcome);
+  return outcomes.every((outcome) => outcome !== null) ? outcomes : null;
+}
+
+/** The stored reply without the data of deleted tenants. */
+export function eraseReply(state: KernelState, stored: Uint8Array): Uint8Array {
+  const before = readOutcomes(stored) ?? [];
+  const after = before.map((outcome) => eraseOutcome(state, outcome));
+  return after.every((outcome, i) => outcome === before[i]) ? stored : encodeReply(after, false).storedReply;
+}
+
 /** Damaged bytes pass unchanged: the client refuses them, and the audit finds them. */
 function rebuildReply(stored: Uint8Array): Uint8Array {
-  const items = unpack(stored.subarray(1));
-  if (!items.ok || !Array.isArray(items.value)) return stored;
-  const outcomes = items.value.map(readOutcome);
-  return outcomes.every((outcome) => outcome !== null) ? encodeOutcomes(outcomes) : stored;
+  const outcomes = readOutcomes(stored);
+  return outcomes === null ? stored : encodeOutcomes(outcomes);
 }
 
 /** One frame can repeat a request thousands of times, so each reply is rebuilt only once. */

@@ -1,0 +1,35 @@
+import type { Log } from '@kimberlite/log';
+import type { Replica } from '@kimberlite/vsr';
+import type { Ports } from '../ports.ts';
+
+/** The pause between attempts doubles within these bounds. Most wait only for a write, a few for a repair. */
+const retryUsMin = 10_000;
+const retryUsMax = 5_000_000;
+
+/** Has the log erase what the replica has released, and reports when it is gone. */
+export class ErasureMonitor {
+  private readonly ports: Pick<Ports, 'journal'>;
+  private erasedOp = 0;
+  private isBusy = false;
+  private retryUs = retryUsMin;
+  private dueUs = 0;
+
+  constructor(ports: Pick<Ports, 'journal'>) {
+    this.ports = ports;
+  }
+
+  /** Call it after the effects of a step were executed. */
+  look<State>(replica: Replica<State>, log: Log): void {
+    const { erasable } = replica.checkpointing;
+    if (erasable.op <= this.erasedOp || this.isBusy || replica.now < this.dueUs) return;
+    this.isBusy = true;
+    log.erase(erasable, (isErased) => {
+      this.isBusy = false;
+      this.retryUs = isErased ? retryUsMin : Math.min(retryUsMax, 2 * this.retryUs);
+      this.dueUs = replica.now + this.retryUs;
+      if (!isErased) return;
+      this.erasedOp = erasable.op;
+      this.ports.journal.write('info', 'erasure complete', { op: erasable.op });
+    });
+  }
+}

@@ -1,0 +1,83 @@
+import type { KernelError, KernelErrorCode } from '../error.ts';
+import type { Outcome } from '../outcome.ts';
+import { erasedAnswer, erasedRejection } from '../rejections/reject.ts';
+import { restoreOutcome, storedForm, storeOutcome } from '../rejections/stored-rejection.ts';
+import { tenantKey } from '../values/key.ts';
+import { Digest } from './digest.ts';
+import type { Draft } from './draft.ts';
+import { digestOutcome, hashedOutcome } from './idempotency.ts';
+import { addOutcome, emptyWindow, outcomesOf } from './idempotency-window.ts';
+import { findTenant, type KernelState, type RememberedOutcome } from './state.ts';
+
+// Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
+
+/** The first protocol version that erases them. */
+const erasureVersion = 2;
+
+/** These rejections hold only numbers. */
+const harmless: readonly KernelErrorCode[] = [
+  'TenantNotFound',
+  'InvalidTenantId',
+  'QuotaExceeded',
+  'PositionUnavailable',
+];
+/** Text fields whose values come from the kernel. */
+const keptFields: readonly string[] = ['code', 'at', 'bound'];
+
+function blank(value: unknown): unknown {
+  if (typeof value === 'string') return '';
+  if (typeof value !== 'object' || value === null) return value;
+  return Array.isArray(value) ? [] : {};
+}
+
+function blankFields(error: KernelError): KernelError {
+  const fields = Object.entries(error).sort(([a], [b]) => (a < b ? -1 : 1));
+  const blanked = fields.map(([name, value]) => [name, keptFields.includes(name) ? value : blank(value)]);
+  return Object.fromEntries(blanked) as KernelError;
+}
+
+/**
+ * Removes what may belong to a deleted tenant, or returns the same object. Writes keep their results and rejections their
+ * codes, so a retry still learns whether its command took effect. An outcome that names no tenant may belong to any.
+ */
+export function eraseOutcome(state: Pick<KernelState, 'tenants'>, outcome: Outcome): Outcome {
+  const { position } = outcome;
+  if (outcome.ok) {
+    return outcome.result !== undefined && 'rows' in outcome.result
+      ? { ok: false, error: erasedAnswer(), position }
+      : outcome;
+  }
+  const { error } = outcome;
+  const kind = storedForm(error)?.kind;
+  if (harmless.includes(error.code) || kind === 'erasedAnswer' || kind === 'erasedRejection') return outcome;
+  const tenant = 'tenantId' in error && error.tenantId !== null ? findTenant(state, error.tenantId) : undefined;
+  // A tenant that was created after the outcome has only reused the id.
+  if (tenant !== undefined && tenant.created < position) return outcome;
+  return { ok: false, error: erasedRejection(blankFields(error)), position };
+}
+
+const hash = new Digest();
+
+function withoutName(draft: Draft, remembered: RememberedOutcome): RememberedOutcome {
+  const before = restoreOutcome(remembered.outcome);
+  const after = !before.ok && before.error.code === 'TenantAlreadyExists' ? eraseOutcome(draft, before) : before;
+  if (after === before) return remembered;
+  const told = { ...remembered, outcome: storeOutcome(after) };
+  return hashedOutcome(told, digestOutcome(hash, 0, told), hash);
+}
+
+/** Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them. */
+export function eraseTenantNames(draft: Draft): void {
+  const key = tenantKey(0);
+  const window = draft.idempotency.get(key);
+  if (window === undefined || draft.version < erasureVersion) return;
+  const before = [...outcomesOf(window)];
+  const after = before.map((remembered) => withoutName(draft, remembered));
+  if (after.every((remembered, i) => remembered === before[i])) return;
+  const erased = emptyWindow(0, draft.edit);
+  for (const remembered of after) addOutcome(erased, remembered);
+  draft.digest.subtract(window.digest);
+  draft.digest.add(erased.digest);
+  draft.count(0, erased.usedBytes - window.usedBytes);
+  draft.idempotency = draft.idempotency.set(key, erased, draft.edit);
+}

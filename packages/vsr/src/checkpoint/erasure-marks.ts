@@ -1,0 +1,30 @@
+import type { FixedReader, FixedWriter } from '@kimberlite/base';
+
+/** An op and the view in which it was prepared. */
+export interface ErasurePoint {
+  readonly op: number;
+  readonly view: number;
+}
+
+/** Replicated and checkpointed, so that a replica that restarts or fetches its state still erases its files. */
+export interface ErasureMarks {
+  /** The last op that deleted data. While it is 0, the other fields stay 0 too. */
+  readonly deleted: number;
+  /** The last extra checkpoint. Its stored replies hold nothing that was deleted up to it. */
+  readonly checkpoint: ErasurePoint;
+  /** `checkpoint` at the last compaction. Earlier checkpoints and the log up to it must leave every file. */
+  readonly requested: ErasurePoint;
+}
+
+export const noErasure: ErasureMarks = { deleted: 0, checkpoint: { op: 0, view: 0 }, requested: { op: 0, view: 0 } };
+
+export const erasureMarksBytes = 5 * 8;
+
+export function writeErasureMarks(writer: FixedWriter, { deleted, checkpoint, requested }: ErasureMarks): void {
+  writer.u64(deleted).u64(checkpoint.op).u64(checkpoint.view).u64(requested.op).u64(requested.view);
+}
+
+export function readErasureMarks(reader: FixedReader): ErasureMarks {
+  const point = (): ErasurePoint => ({ op: reader.u64(), view: reader.u64() });
+  return { deleted: reader.u64(), checkpoint: point(), requested: point() };
+}
