@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { CliFailure, fail } from '../failure.ts';
 import { requireDirectory } from '../offline/directory.ts';
+import { eraseCopy } from '../offline/erase-copy.ts';
 import { repairCopy } from '../offline/repair-copy.ts';
 import { syncPath } from '../offline/sync-path.ts';
 import { line } from '../terminal.ts';
@@ -59,6 +60,7 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
     try {
       await createDirectory(to);
       copy = copyAll(from, to) ? await checkCopy(context, to) : null;
+      if (copy !== null && problemOf(copy) === null) copy = await withoutErasedData(context, to, copy);
     } catch (error) {
       rmSync(to, { recursive: true, force: true });
       throw error;
@@ -114,8 +116,26 @@ async function checkCopy(context: Context, path: string): Promise<CheckedCopy> {
   }
   // The repair has erased the omitted ops from the copy.
   const { problems, omittedOps } = found.document;
-  const { document, gap } = await verify(context, path, undefined);
-  return { repaired: problems.length, document: { ...document, omittedOps }, gap };
+  return checkAgain(context, path, problems.length, omittedOps);
+}
+
+async function checkAgain(
+  context: Context,
+  path: string,
+  repaired: number,
+  omittedOps: readonly number[],
+): Promise<CheckedCopy> {
+  const found = await verify(context, path, undefined);
+  return { ...found, repaired, document: { ...found.document, omittedOps } };
+}
+
+async function withoutErasedData(context: Context, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
+  const { unerased, leftovers, repaired, document } = copy;
+  for (const file of leftovers) rmSync(join(path, file));
+  syncPath(path);
+  if (unerased === null) return copy;
+  await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
+  return checkAgain(context, path, repaired, document.omittedOps);
 }
 
 function problemOf(copy: CheckedCopy | null): string | null {

@@ -69,6 +69,10 @@ export interface Verified {
   readonly document: VerifyDocument;
   /** Why the replay ended before ops that the log holds. A node fetches the op from its peers; `restore` cannot. */
   readonly gap: string | null;
+  /** The op of a requested erasure that the directory has not completed. */
+  readonly unerased: number | null;
+  /** Files of an interrupted write or trim. */
+  readonly leftovers: readonly string[];
 }
 
 export function verify(context: Context, path: string, toOp: number | undefined): Promise<Verified> {
@@ -132,7 +136,9 @@ async function verifyOnce(
     problems,
   };
   const hasGap = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
-  return { document, gap: hasGap ? stopped.message : null };
+  const erasure = replayed.replay.erasure();
+  const unerased = report.needsErasure(erasure) ? erasure.op : null;
+  return { document, gap: hasGap ? stopped.message : null, unerased, leftovers: report.leftovers };
 }
 
 const shownMax = 50;
