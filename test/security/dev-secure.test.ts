@@ -22,10 +22,10 @@ test('dev --secure prints working settings, and keeps its tokens and revocations
     writeFileSync(join(directory, holder), `${token}\r\n`);
     ids.set(holder, tokenId);
   }
-  // The last one revokes the token that sends it.
-  for (const words of ['--file file', `--id ${ids.get('id')}`, '--subject subject', '--subject admin']) {
+  for (const words of ['--file file', `--id ${ids.get('id')}`, '--subject subject']) {
     expect(await cli(`token revoke ${words}`), words).toMatchObject({ ok: true });
   }
+  expect((await cli('token revoke --subject admin')).error.message).toContain('your own token');
 
   await dev.stop();
   dev = await startDev(dev.directory, basePort);

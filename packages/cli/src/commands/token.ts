@@ -13,7 +13,7 @@ import {
   withCluster,
   withJson,
 } from '../context.ts';
-import { fail, UsageFailure } from '../failure.ts';
+import { CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
 import { listOf, parseTtl } from '../security/arguments.ts';
 import { fileNames, signingKeyFiles } from '../security/credential-files.ts';
 import { writeNewFiles } from '../security/new-files.ts';
@@ -128,9 +128,21 @@ function revocationOf(context: Context, { id, subject, file }: RevokeFlags): Rev
   return id === undefined ? { subject: value } : { tokenId: value };
 }
 
+/** A node sends nothing more to a revoked token, not even the reply to its revocation. */
+function explainLogout(error: unknown): never {
+  const report = reportOf(error);
+  if (report.code !== 'Unauthenticated') throw error;
+  throw new CliFailure(
+    report,
+    'This is expected if you revoked your own token. To confirm, query $revocations with a new one.',
+  );
+}
+
 async function revokeTokens(context: Context, flags: RevokeFlags): Promise<void> {
   const revocation = revocationOf(context, flags);
-  await withClient(endpointsOf(context, flags), (db) => db.exec({ type: 'RevokeTokens', ...revocation }));
+  await withClient(endpointsOf(context, flags), (db) =>
+    db.exec({ type: 'RevokeTokens', ...revocation }).catch(explainLogout),
+  );
   if (flags.json === true) return printJson(context, { ok: true, ...revocation });
   const what =
     'subject' in revocation

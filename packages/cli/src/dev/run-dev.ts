@@ -177,7 +177,7 @@ function printWelcome(context: Context, options: DevOptions, nodes: readonly Dev
   }
   line(out);
   line(out, 'Connect from another terminal:');
-  if (isSecure) for (const text of exportLines(options.directory, endpoints)) line(out, text);
+  if (isSecure && !found) for (const text of exportLines(options.directory, endpoints)) line(out, text);
   line(out, `  npx kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'${flag}`);
   line(out, `  npx kimberlite query '{"tenantId":0,"table":"$tenants"}'${flag}`);
   line(out, `  npx kimberlite repl${flag}      ${colors.dim('(type help)')}`);

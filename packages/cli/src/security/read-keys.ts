@@ -20,7 +20,7 @@ export function readCredential(path: string): string {
   }
 }
 
-/** Text pasted from YAML or a web page is often indented or double-spaced, which OpenSSL refuses. */
+/** Text pasted from YAML or a web page is often indented or double-spaced. OpenSSL refuses both. */
 const readPem = (path: string): string =>
   readCredential(path)
     .replace(/\s*[\r\n]\s*/g, '\n')
