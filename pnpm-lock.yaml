@@ -234,7 +234,11 @@ importers:
         specifier: ^4.6.7
         version: 4.6.7
 
-  packages/packaging: {}
+  packages/packaging:
+    devDependencies:
+      esbuild:
+        specifier: ^0.28.2
+        version: 0.28.2
 
   packages/replay:
     dependencies:

@@ -78,8 +78,8 @@ export function patchedCopy(directory: string, patches: readonly Patch[]): strin
     cpSync(join(repository, folder), join(directory, folder), {
       recursive: true,
       verbatimSymlinks: true,
-      // Sources, tests and what only tools read.
-      filter: (path) => !/\/(src|test|bench|canaries|regressions)$|\.(d\.ts|map|tsbuildinfo)$/.test(path),
+      // Leaves out sources and tests, and the CLI's bundle, which would bypass the patches.
+      filter: (path) => !/\/(src|test|bench|bundle|canaries|regressions)$|\.(d\.ts|map|tsbuildinfo)$/.test(path),
     });
   }
   symlinkSync(join(repository, 'node_modules'), join(directory, 'node_modules'));

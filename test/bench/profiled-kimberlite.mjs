@@ -3,7 +3,8 @@
 import { writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
 import { join } from 'node:path';
-import { shipped } from '../fuzz/processes.mjs';
+// Not the bundle: the profile is grouped by module path.
+import { main } from '../../packages/cli/dist/index.js';
 
 const session = new Session();
 session.connect();
@@ -22,4 +23,4 @@ process.on('SIGUSR2', () => {
     writeFileSync(join(process.env.PROFILE_DIRECTORY, `${process.pid}.cpuprofile`), JSON.stringify(result.profile));
   });
 });
-await import(shipped);
+await main(process.argv.slice(2));

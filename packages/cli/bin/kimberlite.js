@@ -3,8 +3,12 @@
 // unlinked `npx kimberlite` would ask the registry for a stranger's package.
 import { existsSync } from 'node:fs';
 
-// The first path is the build in a checkout; the second is its copy in the `kimberlite` tarball.
-const entry = ['../dist/index.js', '../../../dist/node_modules/@kimberlite/cli/dist/index.js']
+// In order: the bundle in a checkout, the separate modules that tests patch, and the bundle in the tarball.
+const entry = [
+  '../dist/bundle/index.js',
+  '../dist/index.js',
+  '../../../dist/node_modules/@kimberlite/cli/dist/bundle/index.js',
+]
   .map((path) => new URL(path, import.meta.url))
   .find((url) => existsSync(url));
 

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { bundleCli } from './bundle-cli.ts';
 import { writeClientPackage } from './client-package.ts';
 import { writeEntryPoints } from './entry-points.ts';
 import { undoGlobalLink } from './global-link.ts';
@@ -27,6 +28,7 @@ const [step, ...flags] = process.argv.slice(2);
 switch (step) {
   case 'entry-points':
     writeEntryPoints(join(repository, 'dist'), ['client', 'auth']);
+    await bundleCli(repository);
     break;
   case 'prepare':
     vendor(join(repository, 'packages/cli'), join(repository, 'dist'));

@@ -38,10 +38,7 @@ const algorithmByKeyKind = new Map<string, webcrypto.EcKeyImportParams | webcryp
 ]);
 
 /** The library is slow to load and patches `Reflect`, so only commands that issue certificates load it. */
-async function loadX509() {
-  await import('reflect-metadata');
-  return import('@peculiar/x509');
-}
+const loadX509 = (): Promise<typeof import('./x509.ts')> => import('./x509.ts');
 
 const generateKeys = (): Promise<webcrypto.CryptoKeyPair> =>
   webcrypto.subtle.generateKey(p256, true, ['sign', 'verify']);
