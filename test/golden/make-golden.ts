@@ -7,6 +7,7 @@ import {
   FixedWriter,
   makePrepare,
   op,
+  protocolVersion,
   type SessionNumber,
   sha256Hasher,
   view,
@@ -27,7 +28,7 @@ import { seal, sealedOutcome } from '../../packages/vsr/src/sessions/seals.ts';
 import type { SessionEntry } from '../../packages/vsr/src/sessions/state.ts';
 import { sizeOfOutcome } from '../../packages/vsr/src/sessions/table.ts';
 import { clientMessage, peerHello, peerMessage, serverMessage } from '../../packages/wire/test/arbitraries.ts';
-import { bin, cli, temporaryDirectory } from '../support/dev-cluster.ts';
+import { bin, cli, temporaryDirectory, until } from '../support/dev-cluster.ts';
 import { type Entry, show, sparseFile, writeEntries, writeFiles } from './golden-text.ts';
 
 // Makes the golden bytes of a version: once, when that version is new. What an earlier release wrote can not be made
@@ -182,10 +183,12 @@ function contents(): readonly Entry[] {
   ]);
   const joined = { ...second, membership };
   const third = { ...joined, inForce: 2 };
+  const fourth = { ...third, erasure: { deleted: 5, checkpoint: { op: 8, view: 3 }, requested: { op: 6, view: 2 } } };
   return [
     { name: 'form 1', says: sayContent(second), bytes: first },
     { name: 'form 2', says: sayContent(joined), bytes: encode(joined) },
     { name: 'form 3', says: sayContent(third), bytes: encode(third) },
+    { name: 'form 4', says: sayContent(fourth), bytes: encode(fourth) },
   ];
 }
 
@@ -197,6 +200,10 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
   try {
     cluster.startAll();
     await cluster.converged();
+    await until(
+      'the newest version is in force',
+      async () => (await cluster.status(0))?.versionInForce === protocolVersion,
+    );
     const db = await connect({ endpoints: cluster.endpoints });
     await db.createTenant({ tenantId: 1, name: 'one' });
     await db.tenant(1).createTable('t', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });

@@ -15,7 +15,7 @@ import {
   type VersionRange,
 } from '@kimberlite/base';
 import { ContentDecoder, encodeContent } from './checkpoint/content.ts';
-import type { ErasurePoint } from './checkpoint/erasure-marks.ts';
+import type { ErasurePoint } from './protocol/erasure-marks.ts';
 import { createReplica } from './create-replica.ts';
 import { applyOp } from './execution/apply.ts';
 import { adoptCheckpoint } from './execution/replace-state.ts';

@@ -26,7 +26,7 @@ import {
   noErasure,
   readErasureMarks,
   writeErasureMarks,
-} from './erasure-marks.ts';
+} from '../protocol/erasure-marks.ts';
 
 // A checkpoint holds everything that replicas derive from the log, as one stream of canonical bytes.
 // Little-endian: form u32 · schedule (op u64, bytes u64) · living: six times u32 ·

@@ -2,7 +2,7 @@ import { type CheckpointRef, type PrepareHeader, type RecoveredLog, replicasMax 
 import type { CheckpointMark } from '../protocol/durable-state.ts';
 import type { Replica } from '../replica.ts';
 import type { CheckpointContent, CheckpointSchedule } from './content.ts';
-import { type ErasureMarks, type ErasurePoint, noErasure } from './erasure-marks.ts';
+import { type ErasureMarks, type ErasurePoint, noErasure } from '../protocol/erasure-marks.ts';
 
 /** A checkpoint waiting to be written: the immutable state and a copy of the sessions. */
 export interface Capture<S> extends CheckpointContent<S> {

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { discardWriting } from '../checkpoint/capture.ts';
-import { noErasure } from '../checkpoint/erasure-marks.ts';
+import { noErasure } from '../protocol/erasure-marks.ts';
 import { setRefs } from '../checkpoint/retention.ts';
 import { isVouchedFor } from '../checkpoint/stability.ts';
 import { isSoleVoter } from '../core/role.ts';

@@ -1,6 +1,6 @@
 import { assert, type CheckpointRef, type PrepareHeader } from '@kimberlite/base';
 import type { CheckpointContent } from '../checkpoint/content.ts';
-import { noErasure } from '../checkpoint/erasure-marks.ts';
+import { noErasure } from '../protocol/erasure-marks.ts';
 import { forgetReports } from '../divergence/reports.ts';
 import { extendLinks } from '../log/entries.ts';
 import { setIncarnations } from '../membership/state.ts';
