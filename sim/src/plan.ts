@@ -112,7 +112,10 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const some = isFree && randomChance(random, watchersRate) ? { watchers: randomInt(random, 1, 3) } : {};
   const watching = options.watchers === undefined ? some : { watchers: options.watchers };
   const projections = isFree && randomChance(random, projectionsRate) ? { projections: true } : {};
-  const chores = isFree && randomChance(random, choresRunsRate) ? { choresRate: randomPick(random, choresRates) } : {};
+  const chores =
+    isFree && randomChance(random, choresRunsRate)
+      ? { choresRate: randomPick(random, choresRates), erasures: true }
+      : {};
   const scrubs = isFree && randomChance(random, seldomScrubbedRate) ? { scrubSeconds: seldomScrubSeconds } : {};
   const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores };
   // A plan that was cut down to fewer nodes still leaves a quorum unhurt.

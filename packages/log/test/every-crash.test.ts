@@ -16,15 +16,13 @@ import {
   type LogError,
   type LogReader,
   type OpenedLog,
-  openLog,
   openLogReader,
   type OpInspection,
-  verifyLog,
-  type VerifyReport,
   type Wanted,
 } from '@kimberlite/log';
 import { expect, test } from 'vitest';
-import { CrashDisk, type Image, keyOf } from './crash-images.ts';
+import { type Image, keyOf } from './crash-images.ts';
+import { inOrder, Machine, verify } from './crash-machine.ts';
 import { chain, identity, present, smallGeometry, unwrap } from './harness.ts';
 
 // A small world, and every state in which a power cut can leave its disk: two view changes that cut the log off, a new
@@ -73,43 +71,6 @@ function wantedBy({ view, logView, suffix, hasCheckpoint }: Said): Wanted {
     suffix: ids.map(({ header }) => ({ op: header.op, id: header.id, header })),
     ...(hasCheckpoint ? { base: { op: base.header.op, id: base.header.id } } : {}),
   };
-}
-
-const inOrder = (): number => 0;
-
-/** A machine over a disk, and whoever looks at that after every step. */
-class Machine {
-  readonly disk: CrashDisk;
-  private readonly seen: () => void;
-
-  constructor(image: Image, pick: (count: number) => number = inOrder, seen: () => void = () => {}) {
-    this.disk = new CrashDisk(image, pick);
-    this.seen = seen;
-  }
-
-  until(isOver: () => boolean): void {
-    for (this.seen(); !isOver(); this.seen()) if (!this.disk.step()) throw new Error('nothing goes on');
-  }
-
-  await<T>(start: (done: (value: T) => void) => void): T {
-    const ended: T[] = [];
-    start((value) => void ended.push(value));
-    this.until(() => ended.length > 0);
-    return ended[0] as T;
-  }
-
-  rest(): void {
-    for (this.seen(); this.disk.step(); ) this.seen();
-  }
-
-  open(): OpenedLog {
-    const onFatal = (error: Error): void => {
-      throw error;
-    };
-    return unwrap(
-      this.await<Result<OpenedLog, LogError>>((done) => openLog({ ...identity, disk: this.disk, onFatal }, done)),
-    );
-  }
 }
 
 /** What a crash must leave: told to somebody before, or found by a start that came to its end. */
@@ -207,11 +168,6 @@ function recoverFrom(m: Machine): {
   const opened = m.open();
   const index = present(opened.superblock[0]) - 1;
   return { index, recovered: opened.recover(wantedBy(present(said[index]))), log: opened.log };
-}
-
-function verify(m: Machine): VerifyReport {
-  const options = { ...identity, disk: m.disk, running: false };
-  return unwrap(m.await<Result<VerifyReport, LogError>>((done) => verifyLog(options, done)));
 }
 
 /** Before the next start: `verify` takes nothing for damage, and whoever reads the directory finds what was acknowledged. */

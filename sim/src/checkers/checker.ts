@@ -42,6 +42,7 @@ const checkerNames = [
   'divergence',
   'watch',
   'projections',
+  'erasure',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 

@@ -78,7 +78,9 @@ export function eachRecord(
     const lengthBytes = u32(bytes, at + 24);
     const here = fileOf('segment', u32(bytes, at + 16)) === file && u32(bytes, at + 20) * blockBytes === offset + at;
     const end = at + frameBytes + lengthBytes;
-    if (here) {
+    // After an erasure, the first frame of a segment is written once without its prepare.
+    const isFrameOnly = offset === blockBytes && bytes.subarray(frameBytes).every((byte) => byte === 0);
+    if (here && !isFrameOnly) {
       visit({
         op: u64(bytes, at + 32),
         segment: file,
@@ -243,7 +245,7 @@ export class Disks {
 }
 
 /** Where `wanted` starts in `bytes` at or after `from`, or -1. */
-function indexOfBytes(bytes: Uint8Array, wanted: Uint8Array, from: number): number {
+export function indexOfBytes(bytes: Uint8Array, wanted: Uint8Array, from: number): number {
   const [first = 0] = wanted;
   for (let at = bytes.indexOf(first, from); at >= 0; at = bytes.indexOf(first, at + 1)) {
     if (bytesEqual(bytes.subarray(at, at + wanted.length), wanted)) return at;

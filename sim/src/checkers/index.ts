@@ -6,6 +6,7 @@ import { Commits } from './commits.ts';
 import { divergence } from './divergence.ts';
 import { effects } from './effects.ts';
 import { epochs } from './epochs.ts';
+import { erasure } from './erasure.ts';
 import { expiry } from './expiry.ts';
 import { Groups } from './groups.ts';
 import { idempotency } from './idempotency.ts';
@@ -63,6 +64,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     timestamps(groups, prepares, commits, ledger, fail),
     idempotency(ledger, fail),
     expiry(ledger, fail),
+    erasure(world, ledger, fail),
     ledger.checker,
     effects(world, groups, commits, fail),
     readConfirmation(world, groups, asked, fail),

@@ -57,6 +57,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   readerPauses: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
+  erasures: optional(flag),
   callsMax: optional(whole),
   leases: optional(whole),
   projections: optional(flag),

@@ -2,6 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
 import { type Call, type CallEnd, History } from '../clients/history.ts';
+import { createAndErase } from './erasures.ts';
 import { Leases, leaseTable } from './leases.ts';
 import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
@@ -32,6 +33,8 @@ export interface WorkloadOptions {
   readonly projections?: boolean;
   /** Share of turns in which a client does an operator's chores instead: an extra checkpoint, or a shorter log; left out: none. */
   readonly choresRate?: number;
+  /** Some of the chores create a tenant and erase it; left out: none. */
+  readonly erasures?: boolean;
   /** Calls of all clients together, after which nobody makes another; left out: no such end. */
   readonly callsMax?: number;
 }
@@ -58,6 +61,9 @@ const chores: readonly CommandInput[] = [
   { type: 'Compact' },
   tableOf('rows', 'value', { idempotencyId: 'there already' }),
 ];
+
+/** Share of chores that erase a tenant. */
+const erasureRate = 0.25;
 
 /** How many times longer clients think once enough was acknowledged. */
 const slowdown = 4;
@@ -92,6 +98,7 @@ export class Workload {
   private readonly leases: Leases | null;
   private shared: Shared[] = [];
   private markers = 0;
+  private lastTenant = simTenant;
 
   constructor(options: {
     readonly scheduler: Scheduler;
@@ -201,6 +208,9 @@ export class Workload {
     const { random } = this;
     const { transferRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
+      if (this.options.erasures === true && randomChance(random, erasureRate)) {
+        return createAndErase(client, ++this.lastTenant, () => this.goOn(index, epoch));
+      }
       return client.submit(randomPick(random, chores), () => this.goOn(index, epoch));
     }
     if (transferRate !== undefined && randomChance(random, transferRate)) {

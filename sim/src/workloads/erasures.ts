@@ -1,0 +1,32 @@
+import type { CommandInput } from '@kimberlite/kernel';
+import type { ClusterClient } from '../clients/cluster-client.ts';
+
+/** A value that only this short-lived tenant holds. */
+export const secretOf = (tenantId: number): string => `~secret-${tenantId}~`;
+
+/** Creates a tenant with one row, then erases it. Stops early if a write might still reach the log later. */
+export function createAndErase(client: ClusterClient, tenantId: number, done: () => void): void {
+  const table = { tenantId, table: 'secrets' };
+  const writes: readonly CommandInput[] = [
+    { type: 'CreateTenant', tenantId, name: secretOf(tenantId) },
+    { type: 'CreateTable', ...table, columns: { id: 'text' }, primaryKey: ['id'] },
+    { type: 'Insert', ...table, row: { id: secretOf(tenantId) } },
+  ];
+  submitAll(client, writes, (areAnswered) => {
+    if (!areAnswered) return done();
+    submitAll(client, [{ type: 'DeleteTenant', tenantId }, { type: 'Checkpoint' }, { type: 'Compact' }], done);
+  });
+}
+
+function submitAll(
+  client: ClusterClient,
+  commands: readonly CommandInput[],
+  done: (areAnswered: boolean) => void,
+): void {
+  const answered: boolean[] = [];
+  for (const command of commands) {
+    client.submit(command, (end) => {
+      if (answered.push(end.type === 'outcome') === commands.length) done(!answered.includes(false));
+    });
+  }
+}
