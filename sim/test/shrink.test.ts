@@ -278,7 +278,7 @@ describe('a schedule in a file', () => {
     ['no text of JSON', '{', 'it is not JSON'],
     ['a list', '[]', 'it is not an object'],
     ['another format', { ...schedule, format: 'x' }, 'format is not one of kimberlite-schedule-1'],
-    ['a word too many', { ...schedule, more: 1 }, 'more is not known here'],
+    ['a word too many', { ...schedule, more: 1 }, 'more is an unknown field'],
     ['a seed that is none', { ...schedule, seed: -1 }, 'seed is not a whole number'],
     [
       'a fault that is none',

@@ -383,7 +383,7 @@ describe('damaged bytes', () => {
     const bytes = Buffer.from(whole(state));
     bytes[bytes.indexOf('unique') + 'unique'.length] = 2;
     const read = decode([bytes]);
-    expect(read).toEqual({ ok: false, error: expect.stringMatching(/contradicts index "by_v"/) });
+    expect(read).toEqual({ ok: false, error: expect.stringMatching(/conflicts with index "by_v"/) });
   });
 });
 

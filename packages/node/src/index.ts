@@ -1,5 +1,5 @@
 export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
-export { type Address, formatAddress, parseAddress } from './network/address.ts';
+export { type Address, formatAddress, isLoopback, parseAddress } from './network/address.ts';
 export {
   checkConfig,
   type ConfigSources,

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { replicaId } from '@kimberlite/base';
+import { replicaId, withTls } from '@kimberlite/base';
 import { type Group, membersOf } from '@kimberlite/vsr';
 import type { MemberAddress, PeerHello } from '@kimberlite/wire';
 import { OriginCheck } from './origin-check.ts';
@@ -54,6 +54,8 @@ export function originCheckOf(config: NodeConfig, members: () => readonly Member
   const named = [client, peer, admin, ...replicas].map(({ host }) => host).filter((host) => !isWildcard(host));
   return new OriginCheck({
     hosts: [...named, ...advertised, ...allowedHosts, hostname()],
-    origins: () => allowedOrigins ?? members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl])),
+    // A member that is migrating to TLS advertises http://, but also serves its dashboard over https://.
+    origins: () =>
+      allowedOrigins ?? members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl, withTls(adminUrl)])),
   });
 }
