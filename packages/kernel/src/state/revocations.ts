@@ -1,6 +1,6 @@
 import { type Caller, isNatural } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
-import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import type { Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { revocationGraceUs } from '../limits.ts';
 import { isRevocable } from '../validation/validate-revocation.ts';
 import { intKey, keyPart } from '../values/key.ts';
@@ -31,12 +31,6 @@ interface Holder {
   readonly digest: Digest;
   revocations: Revocations;
 }
-
-export const noRevocations = (): Revocations => ({
-  entries: OrderedMap.empty(),
-  expiring: OrderedMap.empty(),
-  position: 0,
-});
 
 export const revocationKey = (kind: Kind, value: string): string =>
   keyPart('text', false, kind) + keyPart('text', false, value);

@@ -8,7 +8,7 @@ import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import type { Restored } from '../restore/restore.ts';
-import { noRevocations, type Revocations } from './revocations.ts';
+import type { Revocations } from './revocations.ts';
 import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
 
 // State is a record of persistent maps. A value handed out is never changed again. Records with an `edit`
@@ -185,7 +185,7 @@ export function initialState(): KernelState {
     timers: OrderedMap.empty(),
     projections: OrderedMap.empty(),
     idempotency: OrderedMap.empty(),
-    revocations: noRevocations(),
+    revocations: { entries: OrderedMap.empty(), expiring: OrderedMap.empty(), position: 0 },
     changes: OrderedMap.empty(),
     changeBytes: 0,
     work: OrderedMap.empty(),
