@@ -7,6 +7,7 @@ const root = dirname(fileURLToPath(import.meta.url));
 
 /** These replace modules, which works only on source that Vitest loads itself. */
 const mocking = [
+  'packages/kernel/test/revocation.test.ts',
   'packages/kernel/test/small-limits.test.ts',
   'packages/node/test/format-node.test.ts',
   'packages/wire/test/stored-reply.test.ts',

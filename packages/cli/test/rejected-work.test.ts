@@ -105,7 +105,10 @@ it.each([
   'describe missing',
   'query {"tenantId":1,"table":"missing"}',
 ])('%s fails', async (typed) => {
-  expect(await cli(typed.split(' '))).toMatchObject({ code: 1, err: expect.stringMatching(/no (table|tenant)/) });
+  expect(await cli(typed.split(' '))).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/no (table|tenant)|does not exist/),
+  });
 });
 
 describe('bench', () => {

@@ -145,6 +145,7 @@ export class OneNodeServer {
       session,
       checksum: request.checksum,
       body,
+      version: 2,
     });
     this.state = state;
     this.finishWork();

@@ -19,6 +19,7 @@ import { ClientIntake } from './clients/client-intake.ts';
 import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
 import { DivergenceLog } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
+import { ErasureMonitor } from './monitors/erasure-monitor.ts';
 import { QuorumHealth } from './monitors/quorum-health.ts';
 import { HeapGuard } from './memory/heap-guard.ts';
 import { HeapMeter } from './memory/heap-meter.ts';
@@ -54,6 +55,7 @@ export class Host<State> {
   private readonly queue: Event[] = [];
   private draining = false;
   private readonly divergence: DivergenceLog;
+  private readonly erasure: ErasureMonitor;
   private readonly clock: ClockMonitor;
   private readonly progress: ProgressLog;
   private readonly quorumHealth: QuorumHealth<State>;
@@ -72,6 +74,7 @@ export class Host<State> {
     this.options = options;
     this.ports = options.ports;
     this.divergence = new DivergenceLog(options.ports);
+    this.erasure = new ErasureMonitor(options.ports);
     this.quorumHealth = new QuorumHealth(options);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock } = options.ports;
@@ -352,6 +355,7 @@ export class Host<State> {
     this.queue.length = 0;
     this.progress.look(replica);
     this.clock.look(replica);
+    if (this.phase === 'running' && this.log !== undefined) this.erasure.look(replica, this.log);
     this.scrub.sawCheckpoints(replica.checkpointing.damaged);
     if (replica.now >= this.monitorDueUs) this.monitor(replica);
   }
