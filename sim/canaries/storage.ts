@@ -248,4 +248,26 @@ export const storage: readonly Canary[] = [
     caughtBy: { kind: 'persistence' },
     world: ploy(powerCutInWrite),
   },
+  {
+    ...plain,
+    id: '71',
+    name: 'an erasure keeps the segment that also holds later ops',
+    patches: [log('if (last < lowest) {', 'if (true) {')],
+    caughtBy: { kind: 'erasure' },
+    world: {
+      ...faults('crash'),
+      plan: {
+        workload: {
+          keys: 4,
+          window: 1,
+          thinkUs: 30_000,
+          plenty: 200,
+          readRate: 0.1,
+          sharedRate: 0,
+          choresRate: 0.1,
+          erasures: true,
+        },
+      },
+    },
+  },
 ];

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { request } from '../bad-input/raw-client.ts';
+import { RawClient, request } from '../bad-input/raw-client.ts';
 import { until } from '../support/dev-cluster.ts';
 import { createNotes, randomId, SecureCluster } from './secure-cluster.ts';
 
@@ -51,6 +51,28 @@ describe('an authenticated connection', () => {
     pair[0].send([{ type: 'status' }]);
     expect((await pair[0].next('status')).row).toMatchObject({ dataDir: '', pid: 0, stateHash: '' });
     expect(pair[0].received).toEqual([]);
+  });
+
+  it('cannot leave a write behind for a weaker token to release', async () => {
+    const client = randomId();
+    const login = async (role) => cluster.hello(await cluster.token({ role, tenantId: 1, subject: 'eve' }), { client });
+    const writer = await login('write');
+    const session = await writer.register();
+    writer.send([request(session, 2, encodeCommands([insert(1, 99)])), { type: 'status' }]);
+    await writer.next('status');
+    writer.close();
+    const reader = await login('read');
+    await reader.next('welcome');
+    reader.send([request(session, 1, encodeCommands([{ type: 'Query', tenantId: 1, table: 'notes' }]))]);
+    expect((await reader.next('reply')).reply.type).toBe('outcome');
+    await expect(db.exec(insert(1, 99))).resolves.toHaveProperty('position');
+  });
+
+  it('cannot open more sessions by sending another hello', async () => {
+    const more = [{ type: 'hello', protocolVersion: 2, client: randomId(), cluster: null }];
+    expect((await (await cluster.hello(await cluster.token(), { more })).next('error')).message).toContain(
+      'second hello',
+    );
   });
 
   it('ends when its token expires', async () => {
@@ -112,6 +134,23 @@ it('a revocation ends watches on every node before the next change, and survives
   }
   for (const replica of cluster.replicas) await cluster.restart(replica);
   for (const raw of await loginEverywhere()) expect((await raw.next('error')).message).toContain('revoked');
+});
+
+it('neither a backup without the key nor tunnels without a token keep a client out', async ({ onTestFinished }) => {
+  const cluster = await SecureCluster.start(3, { clientsMax: '8' });
+  onTestFinished(() => cluster.close());
+  const { primary } = await cluster.status();
+  const [stale, gateway] = cluster.replicas.filter((replica) => replica !== primary);
+  const tunnel = () => RawClient.open(`${cluster.endpoint(gateway)}/?replica=${primary}`, {}, { ca: cluster.ca });
+  cluster.clients.push(...(await Promise.all(Array.from({ length: 12 }, tunnel))));
+  cluster.write('stale.pem', generateSigningKey().publicKey);
+  await cluster.restart(stale, { authKeys: cluster.path('stale.pem') });
+  await expect(cluster.connect({ endpoints: [cluster.endpoint(stale)] })).rejects.toMatchObject({
+    code: 'Unauthenticated',
+  });
+  await expect(
+    cluster.connect({ endpoints: [cluster.endpoint(stale), cluster.endpoint(gateway)] }),
+  ).resolves.toBeDefined();
 });
 
 describe('connections that have not logged in', () => {

@@ -92,7 +92,7 @@ const watch = (table) => ({
 const status = { type: 'status' };
 /** A message without an answer is followed by `status`, which shows that the connection survived it. */
 const messages = [
-  ['hello', [{ type: 'hello', protocolVersion: 2, client: randomId(), cluster: null }, status], valid],
+  ['hello', [status], valid],
   ['request', [request(0, 0, new Uint8Array(0))], valid],
   ['request', [request(0, 0, encodeCommands([{ type: 'Compact' }]))], []],
   ['query', [question(1, notes)], ofTable(read)],

@@ -1,8 +1,9 @@
 import { createPublicKey, type KeyObject } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { decodeProtectedHeader } from 'jose/decode/protected_header';
 import * as errors from 'jose/errors';
-import { createRemoteJWKSet } from 'jose/jwks/remote';
+import { createRemoteJWKSet, customFetch } from 'jose/jwks/remote';
 import { decodeJwt } from 'jose/jwt/decode';
 import { jwtVerify, type JWTVerifyGetKey } from 'jose/jwt/verify';
 import { algorithms, algorithmsOf, supportedKeys } from './algorithms.ts';
@@ -32,10 +33,14 @@ export interface TokenRefusal {
   readonly caller?: Caller;
 }
 
-/** Allows for an issuer whose clock is ahead when checking `nbf`. Expiry is checked without tolerance. */
+/** Allows for an issuer whose clock is ahead when checking `nbf` and `iat`. Expiry is checked without tolerance. */
 const clockToleranceSeconds = 60;
 /** The shortest time between two fetches caused by an unknown key id. */
 const jwksCooldownMs = 5000;
+/** The shortest time between any two fetches, so that callers cannot flood a provider that is failing. */
+const jwksRetryMs = 1000;
+/** A login waits this long for a token's issue time. Beyond that, the client retries. */
+const issueWaitMaxMs = 500;
 
 const verifyOptions = { algorithms: [...algorithms], clockTolerance: clockToleranceSeconds };
 const untrusted = "the token is not signed by a key that this node trusts; create it with this cluster's signing key";
@@ -75,10 +80,20 @@ export class TokenVerifier {
   }
 
   /** Checks a payload whose signature is valid. `key` is null for a provider's token. */
-  private accept(payload: { readonly aud?: unknown }, key: KeyObject | null): Result<VerifiedToken, TokenRefusal> {
+  private async accept(
+    payload: { readonly aud?: unknown },
+    key: KeyObject | null,
+  ): Promise<Result<VerifiedToken, TokenRefusal>> {
     const parsed = parseClaims(payload);
     if (!parsed.ok) return refuse(`the token has an ${parsed.error}`);
     const caller = parsed.value;
+    // Revoking a subject covers the tokens issued before then, so a token must not be used before its issue time.
+    const earlyMs = caller.issuedAtMs - Date.now();
+    if (earlyMs > issueWaitMaxMs) {
+      const code = earlyMs > clockToleranceSeconds * 1000 ? 'unauthenticated' : 'auth-unavailable';
+      return err({ code, message: "the token's issue time is in the future; check its issuer's clock", caller });
+    }
+    if (earlyMs > 0) await sleep(earlyMs);
     const lapsed = (): string | null => {
       if (Date.now() >= caller.expiresAtMs) {
         return `the token expired at ${new Date(caller.expiresAtMs).toISOString()}; get a new one`;
@@ -126,13 +141,27 @@ const isUnknownKey = (error: unknown): boolean =>
   error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWKSMultipleMatchingKeys;
 
 function remoteKeys(url: string): JWTVerifyGetKey {
-  const keys = createRemoteJWKSet(new URL(url), { cooldownDuration: jwksCooldownMs });
-  return (header, token) =>
-    keys(header, token).catch((error: Error) => {
-      if (isUnknownKey(error)) throw error;
-      const cause = (error.cause as NodeJS.ErrnoException | undefined)?.code ?? error.message;
-      throw new ProviderUnavailable(`cannot fetch the identity provider's keys (${cause}); check authJwksUrl`);
+  let fetchedMs = Number.NEGATIVE_INFINITY;
+  const keys = createRemoteJWKSet(new URL(url), {
+    cooldownDuration: jwksCooldownMs,
+    [customFetch]: async (target, init) => {
+      if (Math.abs(Date.now() - fetchedMs) < jwksRetryMs) throw new Error('the last attempt has just failed');
+      fetchedMs = Date.now();
+      return fetch(target, init);
+    },
+  });
+  return (header, token) => {
+    const { coolingDown } = keys;
+    return keys(header, token).catch((error: Error) => {
+      if (!isUnknownKey(error)) {
+        const cause = (error.cause as NodeJS.ErrnoException | undefined)?.code ?? error.message;
+        throw new ProviderUnavailable(`cannot fetch the identity provider's keys (${cause}); check authJwksUrl`);
+      }
+      throw coolingDown
+        ? new ProviderUnavailable("the token's key id is unknown; the keys will be fetched again")
+        : error;
     });
+  };
 }
 
 /** Parses a file of PEM public keys. The error completes a sentence that starts with the file's name. */

@@ -58,6 +58,7 @@ it.each([
   ['an expiry a moment ago', () => sign({ exp: now - 1 })],
   ['an expiry long ago', () => sign({ exp: now - 1000 })],
   ['a start in the future', () => sign({ nbf: now + 500 })],
+  ['an issue time in the future', () => sign({ iat: now + 500 })],
   ['no grant', () => sign({ kimberlite: undefined, role: 'admin' })],
   ['a misspelled restriction', () => sign({ kimberlite: { ...claims.kimberlite, table: ['a'] } })],
   ['no structure', () => 'a.b.c'],
@@ -94,15 +95,21 @@ describe('an identity provider', () => {
   });
 
   it('can rotate its keys', async () => {
+    vi.setSystemTime(Date.now());
     const by = at('/keys');
     expect(await verdict(sign(right, second, 'b'), by)).toMatch(/^unauthenticated/);
     keys.push(jwk(second, 'b'));
+    expect(await verdict(sign(right, second, 'b'), by)).toMatch(/^auth-unavailable/);
     vi.setSystemTime(Date.now() + 6000);
     expect(await verdict(sign(right, second, 'b'), by)).toBe('accepted');
   });
 
   it('makes clients retry while it is down, and does not lock out operators', async () => {
-    expect(await verdict(sign(right, first), at('/down'))).toMatch(/^auth-unavailable/);
+    vi.setSystemTime(Date.now());
+    const [by, requested] = [at('/down'), vi.fn()];
+    server.on('request', requested);
+    for (let i = 0; i < 3; i++) expect(await verdict(sign(right, first), by)).toMatch(/^auth-unavailable/);
+    expect(requested).toHaveBeenCalledOnce();
     expect(await verdict(createToken({ ...options, audience: 'c' }), at('/down'))).toBe('accepted');
   });
 });

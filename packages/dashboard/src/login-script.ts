@@ -31,7 +31,7 @@ function fetchStatus(adminUrl) {
 /** Resolves when the user has entered a token. The page sends no requests until then. */
 function askForToken(reason) {
   const form = byId('login'), field = byId('token');
-  if (token === null) tell('wait', 'This cluster requires a token.');
+  if (token === null) tell('wait', 'This cluster requires a token.' + (isSecureContext ? '' : ' This page would send it in plain text; open it with https:// instead.'));
   else tell('bad', 'The token was refused: ' + reason + '.');
   setToken(null);
   form.hidden = false;

@@ -12,6 +12,7 @@ import { AdminHttp, type Pages } from './admin/admin-http.ts';
 import { ClientNetwork } from './network/client/client-network.ts';
 import { createClock } from './platform/clock.ts';
 import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
+import { authModeOf } from './config/security-config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { createLogger } from './logging/logger.ts';
@@ -139,7 +140,7 @@ class Node {
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.wipedPeerCheck = new WipedPeerCheck(config.dataDir, this.journal, config.replicas.length);
-    this.descriptors = planDescriptors(config.clientsMax);
+    this.descriptors = planDescriptors(config.clientsMax + (authModeOf(config) === 'require' ? unauthenticatedMax : 0));
     this.security = new NodeSecurity(config, securityFiles, this.journal, this.metrics);
     this.authorize = adminAccess(this.security.authenticator, () => this.host);
     this.peers = this.makePeers(random);

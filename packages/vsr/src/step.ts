@@ -36,6 +36,7 @@ import {
 import { onCheckpointDamaged, onDamageFound } from './repair/scrub-handlers.ts';
 import type { Replica } from './replica.ts';
 import { onPrepare, onPrepareOk, onPrepareTimer } from './replication/handlers.ts';
+import { dropWaiting } from './requests/admission.ts';
 import { onClientRequests, onDueTimer } from './requests/handlers.ts';
 import { handOver, onStop, onTransfer } from './shutdown/handlers.ts';
 import {
@@ -110,6 +111,8 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return onReplaceMember(r, event.replica, event.ticket);
     case 'change-members':
       return onChangeMembers(r, event.change, event.ticket, event.dryRun);
+    case 'client-left':
+      return dropWaiting(r, event.client);
     case 'transfer':
       return onTransfer(r);
     case 'stop':

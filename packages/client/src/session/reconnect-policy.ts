@@ -2,6 +2,9 @@ import { backoffMs, assert, epochOf, randomFloat, type RandomState, type Replica
 import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire/client';
 import { type ClientTiming, endpointsMax } from './limits.ts';
 
+/** A second refused login within this time is final. */
+const refusalKeptMs = 30_000;
+
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 
 interface Entry {
@@ -65,6 +68,7 @@ export class ReconnectPolicy {
   /** Only endpoints with TLS were given: no others are dialled, whoever tells of them. */
   private readonly isSecure: boolean;
   private readonly requiresTls: boolean;
+  private refusedLogin: { readonly credential: object; readonly atMs: number } | null = null;
 
   constructor(
     endpoints: readonly string[],
@@ -173,6 +177,13 @@ export class ReconnectPolicy {
     if (entry.failures === 0) entry.failingSinceMs = nowMs;
     entry.failures++;
     entry.nextTryMs = nowMs + pauseMs * (0.5 + randomFloat(this.random));
+  }
+
+  /** True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong clock. */
+  mayRetryLogin(credential: object, nowMs: number): boolean {
+    const before = this.refusedLogin;
+    this.refusedLogin = { credential, atMs: nowMs };
+    return this.entries.length > 1 && (before?.credential !== credential || nowMs - before.atMs > refusalKeptMs);
   }
 
   /** Where this replica can be dialled now. */

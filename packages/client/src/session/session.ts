@@ -301,7 +301,8 @@ class Session implements ClientSession {
 
   private onError(link: Link, { code, message }: Extract<ServerMessage, { type: 'error' }>, nowMs: number): void {
     if (this.links.find(link.number) === null) return;
-    const refused = code === 'unauthenticated' ? link.credential : undefined;
+    let refused = code === 'unauthenticated' ? link.credential : undefined;
+    if (refused && link.phase !== 'ready' && this.policy.mayRetryLogin(refused, nowMs)) refused = undefined;
     if (refused !== undefined) this.options.credentials?.refused(refused, message);
     if (this.links.drop(link, refused === undefined ? `${code}: ${message}` : null, nowMs)) this.sender.loseWire();
   }

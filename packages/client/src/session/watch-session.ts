@@ -349,6 +349,8 @@ export class WatchSession {
         return this.onEnded(link, message, nowMs);
       case 'error':
         if (message.code === 'unauthenticated' && link.credential !== undefined) {
+          if (!link.isReady && this.policy.mayRetryLogin(link.credential, nowMs))
+            return this.drop(link, message.message, nowMs);
           this.options.credentials?.refused(link.credential, message.message);
           return this.drop(link, null, nowMs);
         }

@@ -1,4 +1,4 @@
-import { assert, type Caller, callerFields, type ClientId, clientId, encodeUtf8, type Role } from '@kimberlite/base';
+import { assert, type Caller, type ClientId, clientId, encodeUtf8, type Role } from '@kimberlite/base';
 import { isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
 import {
   type AccessPolicy,
@@ -10,6 +10,7 @@ import {
 } from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
+import { AuditLog } from './audit-log.ts';
 
 /** Who is on a connection. */
 export interface Credentials {
@@ -22,9 +23,6 @@ export interface Credentials {
 }
 
 export const revokedMessage = 'the token was revoked; get a new one';
-
-/** Denials logged per identity and second, so that one caller can neither fill the disk nor hide another's denials. */
-const loggedDenialsMax = 20;
 
 /** Stays the same when a token is refreshed. Tokens without a subject are told apart by what they allow. */
 const identityOf = ({ issuer, subject, tenantId, role, tables }: Caller): string =>
@@ -39,14 +37,14 @@ export class AccessGuard<State> {
   private readonly replica: () => Replica<State> | undefined;
   private readonly callers = new Map<ConnectionId, Caller>();
   private readonly identities = new Map<ConnectionId, string>();
-  private readonly recentDenials = new Map<string, number>();
-  private denialSecond = 0;
+  private readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
   private checkedVersion: number | null = null;
 
   constructor(options: HostOptions<State>, replica: () => Replica<State> | undefined) {
     this.options = options;
     this.replica = replica;
+    this.audit = new AuditLog(options.ports);
   }
 
   private get policy(): AccessPolicy<State> {
@@ -86,18 +84,18 @@ export class AccessGuard<State> {
     if (caller === undefined) return null;
     const verdict = this.policy.authorize(caller, message);
     if (!verdict.allowed) {
-      this.logDenial(caller, verdict.message);
+      this.audit.denial(caller, verdict.message);
       return verdict;
     }
-    if (verdict.audit.length > 0) this.logAction(caller, { commands: verdict.audit });
+    if (verdict.audit.length > 0) this.audit.commands(caller, verdict.audit);
     return null;
   }
 
   /** Returns why the caller may not use an admin route that needs `role`, or null. */
   authorizeRoute(caller: Caller, route: string, role: Role): string | null {
     const denial = clusterDenial(caller, route, role);
-    if (denial !== null) this.logDenial(caller, denial);
-    else if (role === 'admin') this.logAction(caller, { route });
+    if (denial !== null) this.audit.denial(caller, denial);
+    else if (role === 'admin') this.audit.route(caller, route);
     return denial;
   }
 
@@ -117,7 +115,7 @@ export class AccessGuard<State> {
   isRevoked(caller: Caller): boolean {
     const state = this.state();
     if (state === null || !this.policy.isRevoked(state, caller)) return false;
-    this.logDenial(caller, revokedMessage);
+    this.audit.denial(caller, revokedMessage);
     return true;
   }
 
@@ -132,10 +130,10 @@ export class AccessGuard<State> {
     return [...this.callers].flatMap(([connection, caller]) => (this.isRevoked(caller) ? connection : []));
   }
 
-  /** True on a new primary that accepts work but has not yet applied every acknowledged revocation. */
+  /** True without a state, and on a new primary that has not yet applied every acknowledged revocation. */
   get mayMissRevocations(): boolean {
     const replica = this.replica();
-    return replica !== undefined && isApplyingInherited(replica);
+    return replica === undefined || this.state() === null || isApplyingInherited(replica);
   }
 
   private state(): State | null {
@@ -146,21 +144,5 @@ export class AccessGuard<State> {
   private version(): number | null {
     const state = this.state();
     return state === null ? null : this.policy.revocationsVersion(state);
-  }
-
-  private logAction(caller: Caller, action: object): void {
-    this.options.ports.journal.write('info', 'admin action authorized', { ...callerFields(caller), ...action });
-  }
-
-  private logDenial(caller: Caller, reason: string): void {
-    const { clock, journal, metrics } = this.options.ports;
-    metrics.count('access_denied_total', 1);
-    const second = Math.floor(clock.read().monotonicUs / 1_000_000);
-    if (second !== this.denialSecond) this.recentDenials.clear();
-    this.denialSecond = second;
-    const identity = identityOf(caller);
-    const count = this.recentDenials.get(identity) ?? 0;
-    this.recentDenials.set(identity, count + 1);
-    if (count < loggedDenialsMax) journal.write('warn', 'access denied', { ...callerFields(caller), reason });
   }
 }

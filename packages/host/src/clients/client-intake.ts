@@ -53,6 +53,7 @@ function errorCodeOf(code: WireErrorCode): ConnectionErrorCode {
 type RefusalCause = Omit<Refusal, 'view' | 'primary'>;
 
 interface Arrival {
+  readonly connection: ConnectionId;
   readonly request: ClientRequest;
   readonly caller: Caller | undefined;
 }
@@ -127,9 +128,11 @@ export class ClientIntake<State> {
   }
 
   close(connection: ConnectionId): void {
+    const client = this.access.callerOf(connection) && this.connections.clientOf(connection);
     this.connections.close(connection);
     this.watches.leave(connection);
     this.access.close(connection);
+    if (client) this.own.post({ type: 'client-left', client });
   }
 
   receive(connection: ConnectionId, frame: Uint8Array): void {
@@ -155,7 +158,11 @@ export class ClientIntake<State> {
     if (refusal !== null) return this.refuse(connection, message, refusal);
     switch (message.type) {
       case 'request':
-        this.arrived.push({ request: requestOf(client, message.request), caller: this.access.callerOf(connection) });
+        this.arrived.push({
+          connection,
+          request: requestOf(client, message.request),
+          caller: this.access.callerOf(connection),
+        });
         return this.scheduleTurn();
       case 'query':
         this.asked.push(queryOf(client, message.query));
@@ -192,6 +199,10 @@ export class ClientIntake<State> {
       return this.hangUp(connection, 'wrong-cluster', message);
     }
     const caller = this.access.callerOf(connection);
+    // Otherwise one connection could open sessions until it evicts those of other tenants.
+    if (caller && this.connections.clientOf(connection) !== null) {
+      return this.hangUp(connection, 'bad-frame', 'a second hello; open a new connection instead');
+    }
     if (caller && this.access.isRevoked(caller)) return this.hangUp(connection, 'unauthenticated', revokedMessage);
     this.connections.greet(connection, this.access.ownClientId(connection, hello.client), version);
     this.tell(connection, {
@@ -245,8 +256,9 @@ export class ClientIntake<State> {
   }
 
   /** A revocation can commit, or this replica can become the primary, between a request's arrival and the end of the turn. */
-  private isStillAuthorized({ request, caller }: Arrival): boolean {
+  private isStillAuthorized({ connection, request, caller }: Arrival): boolean {
     if (caller === undefined) return true;
+    if (!this.connections.isOpen(connection)) return false;
     if (!this.access.mayMissRevocations) return !this.access.isRevoked(caller);
     const { client, session, number } = request;
     const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.whereTo() } as const;

@@ -48,7 +48,7 @@ export function adminAccess<State>(authenticator: Authenticator, host: () => Hos
     const { access } = host();
     if (access.isRevoked(credentials.caller)) return refusal('Unauthenticated', revokedMessage);
     if (role === 'admin' && access.mayMissRevocations) {
-      return refusal('Unavailable', 'this node has just become the primary; try again shortly');
+      return refusal('Unavailable', 'this node is still catching up with the log; try again shortly');
     }
     const denial = access.authorizeRoute(credentials.caller, describeRoute(route), role);
     return denial === null ? null : refusal('PermissionDenied', denial);

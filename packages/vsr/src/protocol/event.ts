@@ -86,6 +86,8 @@ export type Event =
       readonly ticket: number;
       readonly dryRun: boolean;
     }
+  /** A client's authorization has ended. Its requests that wait for a predecessor must not run later. */
+  | { readonly type: 'client-left'; readonly client: ClientRequest['client'] }
   /** The operator wants another replica to be the primary. */
   | { readonly type: 'transfer' }
   /** The operator wants this replica to stop: refuse new work and, as primary, hand over first. */

@@ -1,4 +1,4 @@
-import { assert, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
+import { assert, type ClientId, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
 import { isNormalPrimary } from '../core/role.ts';
 import { refuseRequest } from '../core/send.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
@@ -174,4 +174,16 @@ export function refuseWaiting<S>(r: Replica<S>, reason: RefusalReason): void {
     admission.waiting.clear();
     if (admission.inFlight.size === 0) r.intake.admissions.delete(key);
   }
+}
+
+/** Forgets one client's requests that wait for a predecessor. A client that reconnects sends them again. */
+export function dropWaiting<S>(r: Replica<S>, client: ClientId): void {
+  const entry = r.clientTable.sessions.get(client);
+  if (entry === undefined) return;
+  const key = admissionKey({ client, session: entry.session });
+  const admission = r.intake.admissions.get(key);
+  if (admission === undefined) return;
+  for (const request of admission.waiting.values()) countQueued(r, admission, request, -1);
+  admission.waiting.clear();
+  if (admission.inFlight.size === 0) r.intake.admissions.delete(key);
 }

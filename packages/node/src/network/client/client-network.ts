@@ -137,7 +137,8 @@ export class ClientNetwork implements Clients {
     const link = this.links.get(connection);
     if (link === undefined) return;
     this.options.metrics.countReason('client_refusals_total', 'closed-by-host');
-    this.options.journal.write('warn', 'closed a client connection', { connection, reason });
+    if (this.refusalThrottle.shouldLog(reason))
+      this.options.journal.write('warn', 'closed a client connection', { connection, reason });
     link.close(reason);
   };
 
@@ -221,7 +222,8 @@ export class ClientNetwork implements Clients {
     // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
     // Without a reserve for that, a full backup would hold clients of which none can write.
     const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
-    if (Math.max(served, forwarded) > connectionsMax) {
+    // Only its target knows whether a forwarded client has logged in, and applies both limits to it.
+    if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
       return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
     }
     if (served + 2 * forwarded + reserve <= descriptorsMax) return null;

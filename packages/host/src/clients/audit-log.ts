@@ -1,0 +1,47 @@
+import { type Caller, callerFields } from '@kimberlite/base';
+import type { Ports } from '../ports.ts';
+
+// Per caller and second, so that one caller can neither flood the log nor hide another's entries.
+const denialsMax = 20;
+/** Does not apply to an admin of all tenants. */
+const commandsMax = 200;
+
+/** Logs admin actions and denials with their caller. */
+export class AuditLog {
+  private readonly ports: Ports;
+  private readonly counts = new Map<string, number>();
+  private second = 0;
+
+  constructor(ports: Ports) {
+    this.ports = ports;
+  }
+
+  route(caller: Caller, route: string): void {
+    this.ports.journal.write('info', 'admin action authorized', { ...callerFields(caller), route });
+  }
+
+  commands(caller: Caller, all: readonly object[]): void {
+    const left = caller.tenantId === 'all' ? all.length : commandsMax - this.count('commands', caller, all.length);
+    if (left < 0) return;
+    const fields = { commands: all.slice(0, left), ...(left < all.length && { truncated: true }) };
+    this.ports.journal.write('info', 'admin action authorized', { ...callerFields(caller), ...fields });
+  }
+
+  denial(caller: Caller, reason: string): void {
+    const { journal, metrics } = this.ports;
+    metrics.count('access_denied_total', 1);
+    if (this.count('denials', caller, 1) < denialsMax)
+      journal.write('warn', 'access denied', { ...callerFields(caller), reason });
+  }
+
+  /** Adds to this second's count, and returns its previous value. */
+  private count(kind: string, { tenantId, subject, tokenId }: Caller, by: number): number {
+    const second = Math.floor(this.ports.clock.read().monotonicUs / 1_000_000);
+    if (second !== this.second) this.counts.clear();
+    this.second = second;
+    const key = `${kind} ${tenantId} ${subject ?? tokenId}`;
+    const before = this.counts.get(key) ?? 0;
+    this.counts.set(key, before + by);
+    return before;
+  }
+}
