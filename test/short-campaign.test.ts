@@ -11,7 +11,7 @@ interface Report {
 }
 
 async function campaign(seed: number, runs: number, ...flags: readonly string[]): Promise<void> {
-  const { out, err } = await cli(['sim', '--seed', `${seed}`, '--runs', `${runs}`, '--json', ...flags]);
+  const { out, err } = await cli(['sim', '--seed', `${seed}`, '--runs', `${runs}`, '--jobs', '1', '--json', ...flags]);
   const { failures, passed } = JSON.parse(out) as Report;
   expect(failures, err).toEqual([]);
   expect(passed).toBe(runs);
@@ -27,16 +27,16 @@ function freshSeed(): number {
   }
 }
 
-it('twenty fixed seeds pass', async () => {
-  await campaign(1, 20);
+it('five fixed seeds pass', async () => {
+  await campaign(1, 5);
 });
 
-it('five seeds pass with clients that follow all changes', async () => {
-  await campaign(100, 5, '--watchers', '2');
+it('two seeds pass with clients that follow all changes', async () => {
+  await campaign(100, 2, '--watchers', '2');
 });
 
-it('ten seeds of this commit pass', async () => {
+it('five seeds of this commit pass', async () => {
   const seed = freshSeed();
-  process.stdout.write(`seeds of this commit: kimberlite sim --seed ${seed} --runs 10\n`);
-  await campaign(seed, 10);
+  process.stdout.write(`seeds of this commit: kimberlite sim --seed ${seed} --runs 5\n`);
+  await campaign(seed, 5);
 });

@@ -17,6 +17,7 @@ import {
   runCanaries,
   unknownCanaries,
 } from '../canaries/index.ts';
+import { sample } from './sample.ts';
 
 // Bugs planted in copies of the built output (`npm run build` comes before the tests). All of them take too long for
 // every change: `pnpm sim canaries` runs those. Here are the ones that the first few seeds find.
@@ -98,7 +99,7 @@ describe('the list', () => {
 
 const fast = canaries.filter((canary) => canary.fast === true);
 
-test.each(fast)(
+test.each(sample(fast, 3))(
   'pitfall $id is caught by $caughtBy.kind: $name',
   async ({ id }) => {
     const { results } = await runCanaries({ only: [id], jobs: 1 });

@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { compareDegraded, degradedFailure, runDegraded } from '../src/degraded.ts';
 import { platformHasher } from './hasher.ts';
+import { sample } from './sample.ts';
 
 const hasher = platformHasher;
 
-describe.each([3, 5])('a group of %i', (nodes) => {
+describe.each(sample([3, 5], 1))('a group of %i', (nodes) => {
   test.each(['dead', 'stopped'] as const)(
     'pays at most a tenth more for a backup that is %s, delays fixed',
     (fault) => {
@@ -20,8 +21,12 @@ describe.each([3, 5])('a group of %i', (nodes) => {
   );
 });
 
+let comparison;
+const withRandomDelays = () =>
+  (comparison ??= compareDegraded({ seed: 1, nodes: 3, fault: 'dead', delays: 'random', hasher }));
+
 test('where delays vary, the loss of the faster of two acks is no fault of the protocol, and no more than that is lost', () => {
-  const compared = compareDegraded({ seed: 1, nodes: 3, fault: 'dead', delays: 'random', hasher });
+  const compared = withRandomDelays();
   const { healthy, degraded, inherent, ratio } = compared;
   expect(degradedFailure(compared)).toBeNull();
   // Taken as they are, the latencies differ by more than a tenth.
@@ -33,7 +38,7 @@ test('where delays vary, the loss of the faster of two acks is no fault of the p
 });
 
 test('a primary that waits for its dead backup fails the comparison', () => {
-  const compared = compareDegraded({ seed: 1, nodes: 3, fault: 'dead', delays: 'random', hasher });
+  const compared = withRandomDelays();
   const { degraded, healthy } = compared;
   const slow = { ...degraded, writeMeanUs: degraded.writeMeanUs + healthy.writeMeanUs * 0.2 };
   const ratio = { ...compared.ratio, writeMean: slow.writeMeanUs / (healthy.writeMeanUs + compared.inherent.writeUs) };

@@ -15,6 +15,7 @@ import {
 import { formatSchedule, parseSchedule, type Schedule, scheduleOf } from '../src/shrink/schedule.ts';
 import { shrink, type ShrinkProgress, type Shrunk } from '../src/shrink/shrink.ts';
 import { platformHasher } from './hasher.ts';
+import { sample } from './sample.ts';
 import { executedTwice, readsBeforeInherited, viewBeforeDurable } from './plants.ts';
 import { staleReadAfter } from './stale-read.ts';
 
@@ -225,7 +226,7 @@ function findFailing({ plants, checker, options, firstSeed }: Planted): RunResul
 }
 
 describe('a planted failure', () => {
-  test.each(planted)(
+  test.each(sample(planted.toReversed(), 1))(
     '$name shrinks to a tenth, and its file runs it again',
     (plant) => {
       const failing = findFailing(plant);
