@@ -123,7 +123,7 @@ describe('the page of a failing run', () => {
     await suspect.focus();
     await at.keyboard.press('Enter');
     expect(await seen('#details h3')).toMatch(/^get \w+\/\d+: found/);
-    expect(await seen('#details dl')).toMatch(new RegExp(`who\\s+${reader}`));
+    expect(await seen('#details dl')).toMatch(new RegExp(`actor\\s+${reader}`));
   });
 
   test('goes from event to event by keyboard, and back to the failure', async () => {

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
 import { explainProblems } from '../src/config/config-problem.ts';
 import { configKeys, variableOf } from '../src/config/config-keys.ts';
 import { loadConfig } from '../src/config/config.ts';
@@ -30,7 +31,10 @@ describe('the examples in deploy', () => {
   });
 
   it.each(files)('%s sets only variables that are read', (name) => {
-    const known = [...configKeys.map(({ key }) => variableOf(key)), 'KIMBERLITE_ENDPOINTS', 'KIMBERLITE_SERVICE_HOST'];
+    const known = [
+      ...configKeys.map(({ key }) => variableOf(key)),
+      ...['endpoints', 'config', 'ca', 'token', 'serviceHost'].map(variableOf),
+    ];
     const named = [...read(name).matchAll(/\bKIMBERLITE_[A-Z_]+/g)].map(([variable]) => variable);
     expect(named.filter((variable) => !known.includes(variable))).toEqual([]);
   });
@@ -41,26 +45,18 @@ describe('the examples in deploy', () => {
     expect(loaded.ok && loaded.value.warnings).toEqual([]);
   });
 
-  it.each<[string, Record<string, string>]>([
-    ['compose', { KIMBERLITE_REPLICAS: 'node-0:7011,node-1:7011,node-2:7011' }],
-    [
-      'kubernetes',
-      { KIMBERLITE_REPLICAS: 'kimberlite-0.kimberlite:7011,kimberlite-1.kimberlite:7011,kimberlite-2.kimberlite:7011' },
-    ],
-  ])('so is the environment of %s', (_, changes) => {
-    const env = {
-      KIMBERLITE_CLUSTER_ID: '0'.repeat(32),
-      KIMBERLITE_PEER_SECRET: 's'.repeat(16),
-      KIMBERLITE_REPLICA: '2',
-      KIMBERLITE_DATA_DIR: '/var/lib/kimberlite/node',
-      KIMBERLITE_CLIENT: '0.0.0.0:7001',
-      KIMBERLITE_PEER: '0.0.0.0:7011',
-      KIMBERLITE_ADMIN: '0.0.0.0:7021',
-      KIMBERLITE_ADVERTISED_CLIENT: 'ws://127.0.0.1:7003',
-      KIMBERLITE_ADVERTISED_ADMIN: 'http://127.0.0.1:7023',
-      ...changes,
-    };
-    const loaded = loadConfig({ env });
+  const compose = parse(read('docker/compose.yaml'), { merge: true }).services['node-0'].environment;
+  const [container] = parseAllDocuments(read('kubernetes/kimberlite.yaml'))
+    .map((document) => document.toJS())
+    .find(({ kind }) => kind === 'StatefulSet').spec.template.spec.containers;
+  const pod = Object.fromEntries(container.env.map(({ name, value }) => [name, value?.replace(/\$\(\w+\)/g, 'x')]));
+
+  it.each([
+    ['compose', compose],
+    ['kubernetes', pod],
+  ])('so is the environment of %s', (_, env) => {
+    const loaded = loadConfig({ file: join(deploy, 'systemd/node.yaml'), env });
     expect(loaded.ok ? explainProblems(loaded.value.warnings) : explainProblems(loaded.error)).toBe('');
+    expect(loaded.value.config.advertisedClient).toBe(env.KIMBERLITE_ADVERTISED_CLIENT);
   });
 });
