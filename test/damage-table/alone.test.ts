@@ -58,7 +58,7 @@ test('the log begins behind the older checkpoint: it stops, and says what is dam
   await until('it ends', async () => node.cluster.pid(0) === undefined);
   expect(logOf(node, 0)).toMatch(
     new RegExp(
-      `checkpoint at op ${3 * interval} and at op ${2 * interval}\\), .*is missing or damaged.*kimberlite restore`,
+      `checkpoint at op ${3 * interval} and at op ${2 * interval}\\) .*is missing or damaged.*kimberlite restore`,
     ),
   );
 });

@@ -1,6 +1,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
-import { mkdirSync, openSync, closeSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { heapFlags } from '@kimberlite/node';
@@ -202,7 +202,9 @@ export class ProcessCluster implements StruckCluster {
       );
     } catch (error) {
       this.options.signal?.throwIfAborted();
-      throw new Error(`${String(error)}; last seen: ${JSON.stringify(last)}`);
+      const down = this.members.filter((member) => member.process === null && existsSync(member.logFile));
+      const logs = down.map(({ replica }) => `\nnode ${replica} is down; its log ends:\n${this.logTail(replica, 5)}`);
+      throw new Error(`${String(error)}; last seen: ${JSON.stringify(last)}${logs.join('')}`);
     }
   }
 
