@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
 import dns from 'node:dns';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { crc32 } from 'node:zlib';
 import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } from '@kimberlite/base';
 import { WebSocket as NodeSocket } from 'ws';
+import { paceTlsDials } from './paced-dials.ts';
 import { closeGraceMs, type Platform, safely, type Socket, type SocketListener } from './socket.ts';
 import { describeDialError } from './tls-advice.ts';
 
@@ -33,10 +35,16 @@ function createResolver(): NameResolver {
 export function nodePlatform(): Platform {
   const resolver = createResolver();
   const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
+  // Parsing the CA for every dial would be a large part of a handshake's cost.
+  let trusted: { readonly ca: string; readonly context: SecureContext } | undefined;
+  const contextOf = (ca: string): SecureContext => {
+    if (trusted?.ca !== ca) trusted = { ca, context: createSecureContext({ ca }) };
+    return trusted.context;
+  };
   const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
     const socket = new NodeSocket(endpoint, {
       ...socketOptions,
-      ...(ca !== undefined && { ca }),
+      ...(ca !== undefined && { secureContext: contextOf(ca) }),
       perMessageDeflate: false,
       skipUTF8Validation: true,
       maxPayload: frameBytesMax,
@@ -83,7 +91,7 @@ export function nodePlatform(): Platform {
   };
   const defer: Platform['defer'] = (turn) => setImmediate(turn);
   return {
-    dial: safely(dial, defer),
+    dial: paceTlsDials(safely(dial, defer)),
     awaitsDns: (endpoint) => URL.canParse(endpoint) && resolver.isStalled(new URL(endpoint).hostname),
     defer,
     hasher: (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 32) as ReturnType<Hasher>,

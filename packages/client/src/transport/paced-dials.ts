@@ -1,0 +1,58 @@
+import type { Platform, Socket } from './socket.ts';
+
+/** Unfinished TLS dials of this process, per endpoint. */
+const handshakesMax = 32;
+
+interface Queue {
+  running: number;
+  readonly waiting: (() => void)[];
+}
+
+/**
+ * Queues TLS dials beyond a limit. When a process with many clients dials for all of them at once, the handshakes take so
+ * much CPU time that each misses its deadline, and so does every retry. The newest dial goes first, because it has the
+ * most time left.
+ */
+export function paceTlsDials(dial: Platform['dial']): Platform['dial'] {
+  const queues = new Map<string, Queue>();
+  return (endpoint, listener, ca) => {
+    if (!/^wss:/i.test(endpoint)) return dial(endpoint, listener, ca);
+    const queue = queues.get(endpoint) ?? { running: 0, waiting: [] };
+    queues.set(endpoint, queue);
+    let socket: Socket | undefined;
+    let isHandshaking = false;
+    const release = (): void => {
+      if (!isHandshaking) return;
+      isHandshaking = false;
+      queue.running -= 1;
+      queue.waiting.pop()?.();
+      if (queue.running === 0) queues.delete(endpoint);
+    };
+    const onOpen = (): void => {
+      release();
+      listener.onOpen();
+    };
+    const onClose = (reason: string): void => {
+      release();
+      listener.onClose(reason);
+    };
+    const start = (): void => {
+      isHandshaking = true;
+      queue.running += 1;
+      socket = dial(endpoint, { ...listener, onOpen, onClose }, ca);
+    };
+    const cancel = async (): Promise<void> => {
+      const index = queue.waiting.indexOf(start);
+      if (index < 0) return;
+      queue.waiting.splice(index, 1);
+      queueMicrotask(() => listener.onClose('closed while waiting to dial'));
+    };
+    if (queue.running < handshakesMax) start();
+    else queue.waiting.push(start);
+    return {
+      send: (frame) => socket?.send(frame),
+      unsentBytes: () => socket?.unsentBytes() ?? 0,
+      close: () => socket?.close() ?? cancel(),
+    };
+  };
+}
