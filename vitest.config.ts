@@ -17,13 +17,17 @@ const mocking = [
 /** These observe memory, CPU time or pauses, so they run alone. */
 const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts', 'test/failover/failover.test.ts'];
 
-/** Long randomized or exhaustive tests, which `npm run test:unit` leaves out. */
-const exhaustive = [
+/** Slow package tests, which `npm run test:unit` leaves out. */
+const slow = [
   'sim/test/**/*.test.ts',
-  'packages/log/test/{*crash,damage,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
-  'packages/kernel/test/{bounds,checkpoint,flipped-state,histories/*,memory,properties}.test.ts',
-  'packages/client/test/session-chaos.test.ts',
-  'packages/vsr/test/{walk,damaged-restarts,random-corruption,member-mishaps,failover}.test.ts',
+  'packages/log/test/{*crash,checkpoint,damage,erasure,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
+  'packages/kernel/test/{big-work,bounds,checkpoint,flipped-state,histories/*,memory,properties}.test.ts',
+  'packages/client/test/{lost-answers,session-chaos}.test.ts',
+  'packages/cli/test/{lines,members,rejected-work,sim-failure}.test.ts',
+  'packages/host/test/{health,heap-guard,watches}.test.ts',
+  'packages/node/test/{client-network,peer-network,start-node}.test.ts',
+  'packages/wire/test/{bodies,frames,kernel-state-machine}.test.ts',
+  'packages/vsr/test/{walk,conflicting-states,damaged-restarts,random-corruption,member-mishaps,failover}.test.ts',
 ];
 
 /** The source file that an import of workspace code names, or null for any other import. */
@@ -70,10 +74,10 @@ export default defineConfig({
     projects: [
       project('unit', {
         include: ['packages/*/test/**/*.test.ts'],
-        exclude: without(...mocking, ...exhaustive),
+        exclude: without(...mocking, ...slow),
       }),
       project('mocking', { include: mocking }, false),
-      project('exhaustive', { include: exhaustive, exclude: without(...mocking) }),
+      project('slow', { include: slow, exclude: without(...mocking) }),
       // Clusters of real processes.
       project('end-to-end', {
         include: ['test/**/*.test.ts'],
