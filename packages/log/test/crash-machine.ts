@@ -5,7 +5,7 @@ import { identity, unwrap } from './harness.ts';
 
 export const inOrder = (): number => 0;
 
-/** A machine over a disk, and whoever looks at that after every step. */
+/** A machine with a disk, and an observer that inspects the disk after every step. */
 export class Machine {
   readonly disk: CrashDisk;
   private readonly seen: () => void;

@@ -6,7 +6,7 @@ import type { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { NodeUrls } from './network/node-addresses.ts';
 
-/** Of the root, and of what a backup begins with. */
+/** The parent id of the root op, and of the op that a restored cluster starts from. */
 const noParent = '0'.repeat(32);
 
 export interface ClusterIdentityOptions {
@@ -65,8 +65,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * The configuration says who the cluster is only as it is founded. Were it believed later, new directories, which are
-   * empty, would outvote what is in the others.
+   * The configuration defines the members only when the cluster is created. If it applied later, new and empty
+   * directories could outvote those with data.
    */
   private checkFounding(): void {
     const { length } = this.config.replicas;
@@ -82,8 +82,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * Of five nodes two may list three replicas and three list five: either are a majority by their own count. Whoever meets the others
-   * before any of its own must not begin a second cluster beside theirs. Those who have met go on: one stray node stops no cluster.
+   * Stops a new node whose first peer lists other replicas. If two of five nodes list three replicas and the rest list
+   * five, each side is a majority and would create its own cluster. A node that has met a matching peer keeps running.
    */
   refuseToFound(message: string): void {
     const replica = this.host.inspect();
@@ -93,7 +93,7 @@ export class ClusterIdentity {
     this.fail(new Error(`${message}; ${fix}`));
   }
 
-  /** Known at the first start alone: later the directory holds what the cluster has made of it. */
+  /** Records the initial state. Only the first start can, because later checkpoints replace it. */
   private noteBeginning(): void {
     const durable = this.host.inspect()?.durable;
     if (durable === undefined || durable.view > 0 || durable.replaced) return;
@@ -101,7 +101,7 @@ export class ClusterIdentity {
     this.wipedPeerCheck.begin(stable === null ? 'nothing' : `op ${stable.op} (${stable.checksum.slice(0, 16)})`);
   }
 
-  /** The log goes back to where the cluster began for a while: later that is let go of. */
+  /** The id of the cluster's first op; null before it is applied and after it is trimmed. */
   private firstOp(): string | null {
     const replica = this.host.inspect();
     if (replica === undefined || replica.applied <= replica.logLow) return null;
@@ -110,8 +110,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * A machine that was fenced off is refused in the handshake, which tells it why, and also after a restart, when the log
-   * that says so has not been read yet. One whose number came with an epoch is heard, to be told that it was removed.
+   * Records replaced incarnations, so that the handshake refuses them with a reason, even before the log is replayed.
+   * An incarnation superseded by an epoch change may still connect, so that it learns of its removal.
    */
   noteFences(): void {
     const living = this.host.inspect()?.members.livingKnown ?? [];

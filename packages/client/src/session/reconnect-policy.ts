@@ -139,7 +139,7 @@ export class ReconnectPolicy {
     return healthiest(this.entries.filter((entry) => entry.replica === replica && entry !== via))?.endpoint ?? null;
   }
 
-  /** Whether there may be members by now that this policy lacks: whoever stays connected while they change has to ask. */
+  /** Whether the member list predates this view. A connected client must ask for the new one. */
   isBehind(view: number): boolean {
     return epochOf(view) > this.epoch;
   }

@@ -18,7 +18,7 @@ export interface SocketListener {
 
 /** What the shell needs of the platform. */
 export interface Platform {
-  /** Whoever dials decides how long to wait, and closes. `ca` holds the trusted authorities in PEM format. */
+  /** The caller sets the timeout and closes the socket. `ca` holds the trusted authorities in PEM format. */
   readonly dial: (endpoint: string, listener: SocketListener, ca?: string) => Socket;
   /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */
   readonly awaitsDns: (endpoint: string) => boolean;
