@@ -5,7 +5,7 @@ import { encodeOutcomes } from '../client/outcomes.ts';
 // not know it. Only the reply that the primary sends gives the real reason.
 
 const message =
-  'token revocation needs protocol version 2, but version 1 is in force; upgrade and start every node, then retry when `kimberlite status` shows version 2';
+  'token revocation needs protocol version 2, but version 1 is in force; upgrade and start every node, then retry when `kimberlite status --json` shows versionInForce 2';
 
 export const needsVersion2 = (command: Command): boolean =>
   command.type === 'RevokeTokens' || (command.type === 'Query' && command.query.table === '$revocations');
