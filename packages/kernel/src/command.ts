@@ -1,4 +1,5 @@
 import type { Aggregates, Query, Where } from './query/query-types.ts';
+import type { Fields } from './values/packed-fields.ts';
 import type { Column, ColumnInput, Row } from './values/value.ts';
 
 // Commands as they look after `validate`: normalised, so that one meaning has one form. All of it is plain
@@ -121,45 +122,45 @@ export interface Expiring {
   readonly ttlMs?: number;
 }
 
-export interface Insert extends Idempotent, Expiring {
+export interface Insert<F = Row> extends Idempotent, Expiring {
   readonly type: 'Insert';
   readonly tenantId: number;
   readonly table: string;
-  readonly row: Row;
+  readonly row: F;
 }
 
-export interface Update extends Idempotent, Expiring {
+export interface Update<F = Row> extends Idempotent, Expiring {
   readonly type: 'Update';
   readonly tenantId: number;
   readonly table: string;
   /** Every primary key column, and nothing else. */
-  readonly key: Row;
+  readonly key: F;
   /** Columns outside the primary key. */
-  readonly set: Row;
+  readonly set: F;
   /** Requires the row's `$version` to equal this. */
   readonly ifVersion?: number;
 }
 
 /** Inserts the row, or replaces all of it. */
-export interface Upsert extends Idempotent, Expiring {
+export interface Upsert<F = Row> extends Idempotent, Expiring {
   readonly type: 'Upsert';
   readonly tenantId: number;
   readonly table: string;
-  readonly row: Row;
+  readonly row: F;
   /** Requires the row's `$version` to equal this. 0 requires that the row does not exist. */
   readonly ifVersion?: number;
 }
 
-export interface Delete extends Idempotent {
+export interface Delete<F = Row> extends Idempotent {
   readonly type: 'Delete';
   readonly tenantId: number;
   readonly table: string;
-  readonly key: Row;
+  readonly key: F;
   readonly ifVersion?: number;
 }
 
 /** The commands that change one row. */
-export type RowCommand = Insert | Update | Upsert | Delete;
+export type RowCommand<F = Row> = Insert<F> | Update<F> | Upsert<F> | Delete<F>;
 
 /** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition {
@@ -179,12 +180,12 @@ export interface Precondition {
  * ones' writes. They share one position, which becomes the `$version` of every row written. Schema commands are not
  * allowed, because their work can span many positions.
  */
-export interface Transaction extends Idempotent {
+export interface Transaction<F = Row> extends Idempotent {
   readonly type: 'Transaction';
   readonly tenantId: number;
   readonly if: readonly Precondition[];
   /** At least one command, all for this tenant and without their own idempotency ids. */
-  readonly commands: readonly RowCommand[];
+  readonly commands: readonly RowCommand<F>[];
 }
 
 /** A read that goes through the log. Takes no idempotency id: it changes nothing. */
@@ -237,7 +238,7 @@ export interface RevokeTokens extends Idempotent {
   readonly expiresAt?: number;
 }
 
-export type Command =
+export type Command<F = Row> =
   | CreateTenant
   | DeleteTenant
   | CreateTable
@@ -247,11 +248,8 @@ export type Command =
   | DropIndex
   | CreateProjection
   | DropProjection
-  | Insert
-  | Update
-  | Upsert
-  | Delete
-  | Transaction
+  | RowCommand<F>
+  | Transaction<F>
   | QueryCommand
   | Checkpoint
   | Compact
@@ -275,7 +273,10 @@ export interface ContinueWork {
 /** A command that the primary issues itself. `validate` rejects it. */
 export type InternalCommand = TimerFired | ContinueWork;
 
-export type LoggedCommand = Command | InternalCommand;
+/** A client's command as the kernel applies it: its rows may still be packed. */
+export type ClientCommand = Command<Fields>;
+
+export type LoggedCommand = ClientCommand | InternalCommand;
 
 /** The input form of a command in a transaction. It inherits the transaction's tenant. */
 export type RowCommandInput = RowCommand extends infer C

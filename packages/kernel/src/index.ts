@@ -28,6 +28,7 @@ export {
   type ChangesRead,
   validateChangeFilter,
 } from './changes/read-changes.ts';
+export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';
 export type * from './outcome.ts';

@@ -11,6 +11,7 @@ import { expiryOf, moveExpiry } from '../state/expiry.ts';
 import { entryProblem, indexEntryKey, indexPartsKey, rowKey } from '../derived/index-entry.ts';
 import { indexEntryOverheadBytes, keyBytesMax, rowBytesMax, rowOverheadBytes } from '../limits.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
+import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import * as reject from '../rejections/reject.ts';
 import type { TableState } from '../state/state.ts';
 import type { Cell, Column, Row, StoredRow, Value } from '../values/value.ts';
@@ -232,12 +233,12 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Sto
   recordChange(draft, own, key, old, null);
 }
 
-function applyInsert(draft: Draft, command: Insert): Failure {
+function applyInsert(draft: Draft, command: Insert<Fields>): Failure {
   assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
   const cells = new Array<Cell>(table.columns.length);
-  const failure = fillRow(table, command.row, cells);
+  const failure = fillRow(table, rowOfFields(command.row), cells);
   if (failure !== undefined) return failure;
   const key = rowKey(table, cells);
   const tooLarge = keyProblem(table, key);
@@ -247,12 +248,12 @@ function applyInsert(draft: Draft, command: Insert): Failure {
   return writeRow(draft, table, key, null, cells, expiryOf(draft, command));
 }
 
-function applyUpsert(draft: Draft, command: Upsert): Failure {
+function applyUpsert(draft: Draft, command: Upsert<Fields>): Failure {
   assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
   const cells = new Array<Cell>(table.columns.length);
-  const failure = fillRow(table, command.row, cells);
+  const failure = fillRow(table, rowOfFields(command.row), cells);
   if (failure !== undefined) return failure;
   const key = rowKey(table, cells);
   const tooLarge = keyProblem(table, key);
@@ -312,18 +313,21 @@ function expectedRow({ table, keyCells, row }: Named, ifVersion: number | undefi
   return reject.preconditionFailed(table, shownKey(table, keyCells), ifVersion, row.version);
 }
 
-function applyUpdate(draft: Draft, command: Update): Failure {
-  const found = findRow(draft, command.tenantId, command.table, command.key);
+function applyUpdate(draft: Draft, command: Update<Fields>): Failure {
+  const found = findRow(draft, command.tenantId, command.table, rowOfFields(command.key));
   if (isError(found)) return found;
   const row = expectedRow(found, command.ifVersion);
   if (isError(row)) return row;
   const cells = renewedCells(found.table, row.cells);
   const expiresAt = expiryOf(draft, command, row.expiresAt);
-  return fillSet(found.table, command.set, cells) ?? writeRow(draft, found.table, found.key, row, cells, expiresAt);
+  return (
+    fillSet(found.table, rowOfFields(command.set), cells) ??
+    writeRow(draft, found.table, found.key, row, cells, expiresAt)
+  );
 }
 
-function applyDelete(draft: Draft, command: Delete): Failure {
-  const found = findRow(draft, command.tenantId, command.table, command.key);
+function applyDelete(draft: Draft, command: Delete<Fields>): Failure {
+  const found = findRow(draft, command.tenantId, command.table, rowOfFields(command.key));
   if (isError(found)) return found;
   const row = expectedRow(found, command.ifVersion);
   if (isError(row)) return row;
@@ -332,7 +336,7 @@ function applyDelete(draft: Draft, command: Delete): Failure {
 }
 
 /** Does what one command says, or gives the reason why not and changes nothing. */
-export function applyRowCommand(draft: Draft, command: RowCommand): Failure {
+export function applyRowCommand(draft: Draft, command: RowCommand<Fields>): Failure {
   switch (command.type) {
     case 'Insert':
       return applyInsert(draft, command);

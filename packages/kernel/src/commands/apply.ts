@@ -12,7 +12,7 @@ import {
   applySetQuota,
   applySetRetention,
 } from './apply-schema.ts';
-import type { Command, LoggedCommand, QueryCommand } from '../command.ts';
+import type { ClientCommand, LoggedCommand, QueryCommand } from '../command.ts';
 import { Draft } from '../state/draft.ts';
 import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import type { Effect } from '../effect.ts';
@@ -160,7 +160,7 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
 }
 
 /** Runs a command once per idempotency id: later ones get the first outcome, and nothing changes. */
-function runOnce(draft: Draft, command: Command, id: string, version = 1): Outcome {
+function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1): Outcome {
   const tenantId = windowTenant(command);
   const known = recall(draft, tenantId, id, draft.timestamp);
   const hash = commandHash(command);

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { emitQuotaAlert } from './quota-alerts.ts';
-import type { Command, LoggedCommand } from '../command.ts';
+import type { ClientCommand, LoggedCommand } from '../command.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, part, tenantPlain } from '../state/entry-digest.ts';
@@ -40,7 +40,7 @@ const entity = new Digest();
 export function countCommand(draft: Draft, command: LoggedCommand): void {
   const rate = rateOf(draft, command);
   if (rate === null) return;
-  const tenant = draft.ownTenant(windowTenant(command as Command));
+  const tenant = draft.ownTenant(windowTenant(command as ClientCommand));
   const before = countedNow(rate, draft.timestamp);
   const commands = before + (command.type === 'Transaction' ? command.commands.length : 1);
   const now = second(draft.timestamp);

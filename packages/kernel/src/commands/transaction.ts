@@ -7,6 +7,7 @@ import type { KernelError } from '../error.ts';
 import { transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
 import { compileWhere, Matcher } from '../query/where-operators.ts';
+import type { Fields } from '../values/packed-fields.ts';
 import * as reject from '../rejections/reject.ts';
 
 // All or nothing: the commands run on a fork of the draft, which is taken over when all of them went through and dropped
@@ -31,7 +32,7 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
   return reject.columnsDiffer(table, shownKey(table, keyCells), Object.keys(where), actual);
 }
 
-export function applyTransaction(draft: Draft, command: Transaction): KernelError | undefined {
+export function applyTransaction(draft: Draft, command: Transaction<Fields>): KernelError | undefined {
   const { tenantId, if: conditions, commands } = command;
   assert(conditions.length <= transactionPartsMax, 'a transaction has a bounded number of preconditions');
   assert(
@@ -46,7 +47,7 @@ export function applyTransaction(draft: Draft, command: Transaction): KernelErro
   const fork = commands.length === 1 ? draft : draft.fork();
   const results: (CommandResult | null)[] = [];
   for (let i = 0; i < commands.length; i++) {
-    const each = commands[i] as RowCommand;
+    const each = commands[i] as RowCommand<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
     const problem = applyRowCommand(fork, each);
     if (problem !== undefined) {

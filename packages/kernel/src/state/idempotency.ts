@@ -1,5 +1,5 @@
 import { assert, unreachable } from '@kimberlite/base';
-import type { Command } from '../command.ts';
+import type { ClientCommand } from '../command.ts';
 import { Digest } from './digest.ts';
 import type { Draft } from './draft.ts';
 import { digestEntity, outcomePlain, part } from './entry-digest.ts';
@@ -10,13 +10,14 @@ import type { Outcome } from '../outcome.ts';
 import { PackedReader, type Plain, type PlainRecord, scratch, zeroDigest } from '../codec/packed.ts';
 import type { RememberedOutcome, ToldOutcome } from './state.ts';
 import { restoreOutcome, type StoredOutcome } from '../rejections/stored-rejection.ts';
+import { rowOfFields } from '../values/packed-fields.ts';
 import type { Lanes } from '../values/value.ts';
 
 // A window per tenant, so that nobody evicts another's outcomes. The kernel page says LRU; but a hit must
 // not change state, so the order is by first use, which is by position.
 
 /** The tenant whose window remembers the command; 0 for what concerns the cluster or outlives its tenant. */
-export function windowTenant(command: Command): number {
+export function windowTenant(command: ClientCommand): number {
   switch (command.type) {
     // First what comes by the hundred: the others are compared with every name on the way to theirs.
     case 'Insert':
@@ -43,7 +44,7 @@ export function windowTenant(command: Command): number {
  * Whether a command with an idempotency id has to leave room for its outcome. Outcomes are state: without this,
  * commands that themselves add nothing would fill it past its budget. What makes room always goes on.
  */
-export function needsRoomForOutcome(command: Command): boolean {
+export function needsRoomForOutcome(command: ClientCommand): boolean {
   switch (command.type) {
     case 'Insert':
     case 'Update':
@@ -74,13 +75,20 @@ export function needsRoomForOutcome(command: Command): boolean {
   }
 }
 
+function withRows(command: ClientCommand): ClientCommand {
+  if (command.type === 'Transaction') return { ...command, commands: command.commands.map(withRows) } as ClientCommand;
+  if ('row' in command) return { ...command, row: rowOfFields(command.row) };
+  if ('set' in command) return { ...command, key: rowOfFields(command.key), set: rowOfFields(command.set) };
+  return 'key' in command ? { ...command, key: rowOfFields(command.key) } : command;
+}
+
 const hashed = new Digest();
 
 /** Identifies a command by its canonical form, without the idempotency id itself. */
-export function commandHash(command: Command): string {
+export function commandHash(command: ClientCommand): string {
   assert(command.type !== 'Query', 'a query takes no idempotency id');
   // A command is plain data by its definition; only its interfaces do not say so to the compiler.
-  scratch.reset().record(command as unknown as PlainRecord, 0, 'idempotencyId');
+  scratch.reset().record(withRows(command) as unknown as PlainRecord, 0, 'idempotencyId');
   scratch.hash(hashed, zeroDigest);
   return hashed.hex();
 }
