@@ -81,10 +81,12 @@ const two32 = 0x1_0000_0000;
  */
 export class FixedWriter {
   readonly bytes: Uint8Array;
-  private at = 0;
+  private at: number;
 
-  constructor(sizeBytes: number) {
-    this.bytes = new Uint8Array(sizeBytes);
+  /** Writes into new zeroed bytes of the given size, or into existing bytes from `offset` on. */
+  constructor(target: number | Uint8Array, offset = 0) {
+    this.bytes = typeof target === 'number' ? new Uint8Array(target) : target;
+    this.at = offset;
   }
 
   get offset(): number {
@@ -111,7 +113,7 @@ export class FixedWriter {
     return this;
   }
   u64(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, () => `u64 field out of range: ${value}`);
+    if (!Number.isSafeInteger(value) || value < 0) assert(false, `u64 field out of range: ${value}`);
     const at = this.take(8);
     this.put32(at, value >>> 0);
     this.put32(at + 4, Math.floor(value / two32));
@@ -188,13 +190,8 @@ export class FixedReader {
   }
   private get32(at: number): number {
     const { bytes } = this;
-    const [b0, b1, b2, b3] = [
-      bytes[at] as number,
-      bytes[at + 1] as number,
-      bytes[at + 2] as number,
-      bytes[at + 3] as number,
-    ];
-    return (b0 | (b1 << 8) | (b2 << 16) | (b3 << 24)) >>> 0;
+    const low = (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
+    return (low | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24)) >>> 0;
   }
   hex128(): string {
     const at = this.take(16);

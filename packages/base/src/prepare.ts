@@ -60,8 +60,8 @@ export function makePrepare(fields: NewPrepare, hasher: Hasher): Prepare {
   const { body } = fields;
   assert(body.length <= prepareBodyBytesMax, 'a prepare body is within its bound');
   const bodyChecksum = hasher(body);
-  const writer = new FixedWriter(prepareHeaderBytes + body.length);
-  writer.raw(new Uint8Array(idBytes)).u32(magic).u16(version).u16(0).hex128(fields.cluster);
+  const writer = new FixedWriter(prepareHeaderBytes + body.length, idBytes);
+  writer.u32(magic).u16(version).u16(0).hex128(fields.cluster);
   writer.u64(fields.op).u64(fields.view).hex128(fields.parent).u64(fields.timestamp);
   writer.u32(body.length).u32(0).hex128(bodyChecksum);
   assert(writer.offset <= prepareHeaderBytes, 'the header fits its fixed size');

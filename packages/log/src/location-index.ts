@@ -5,6 +5,16 @@ import { blockBytes, type Location } from './format/layout.ts';
 const wordsPerOp = 7;
 const opsPerChunk = 8192;
 
+/** The 32-bit word `index` of an id, parsed without cutting the string. */
+function wordOf(id: Checksum, index: number): number {
+  let word = 0;
+  for (let at = index * 8; at < index * 8 + 8; at++) {
+    const code = id.charCodeAt(at);
+    word = (word << 4) | (code <= 57 ? code - 48 : code - 87);
+  }
+  return word >>> 0;
+}
+
 /** Where the intact prepare of each op is. Only what is durable is entered. */
 export class LocationIndex {
   private readonly chunks = new Map<number, Uint32Array>();
@@ -28,7 +38,7 @@ export class LocationIndex {
     chunk[at] = place.segment;
     chunk[at + 1] = place.offset / blockBytes;
     chunk[at + 2] = place.lengthBytes;
-    for (let i = 0; i < 4; i++) chunk[at + 3 + i] = Number.parseInt(id.slice(i * 8, i * 8 + 8), 16);
+    for (let i = 0; i < 4; i++) chunk[at + 3 + i] = wordOf(id, i);
     if (op > this.highest) this.highest = op;
   }
 
@@ -88,7 +98,7 @@ export class LocationIndex {
     const at = (op % opsPerChunk) * wordsPerOp;
     if (chunk === undefined || chunk[at] === 0) return false;
     for (let i = 0; i < 4; i++) {
-      if (chunk[at + 3 + i] !== Number.parseInt(id.slice(i * 8, i * 8 + 8), 16)) return false;
+      if (chunk[at + 3 + i] !== wordOf(id, i)) return false;
     }
     return true;
   }

@@ -30,17 +30,29 @@ export function encodeHeaderRecord(
   place: Location,
   identity: LogIdentity,
 ): Uint8Array {
-  const writer = new FixedWriter(headerRecordBytes);
-  writer.u32(0).u32(magic).u16(version).u16(0).u32(identity.replica).u32(place.segment);
+  const bytes = new Uint8Array(headerRecordBytes);
+  encodeHeaderRecordInto(bytes, 0, op, prepareHeader, place, identity);
+  return bytes;
+}
+
+/** Like `encodeHeaderRecord`, but writes the record over zeros at `at`. */
+export function encodeHeaderRecordInto(
+  target: Uint8Array,
+  at: number,
+  op: number,
+  prepareHeader: Uint8Array,
+  place: Location,
+  identity: LogIdentity,
+): void {
+  const writer = new FixedWriter(target, at + 4);
+  writer.u32(magic).u16(version).u16(0).u32(identity.replica).u32(place.segment);
   writer
     .u32(place.offset / blockBytes)
     .u32(place.lengthBytes)
     .u32(0)
     .u64(op);
-  const { bytes } = writer;
-  bytes.set(prepareHeader.subarray(0, prepareHeaderBytes), prepareHeaderAt);
-  new DataView(bytes.buffer).setUint32(0, identity.crc32(bytes.subarray(4)), true);
-  return bytes;
+  target.set(prepareHeader.subarray(0, prepareHeaderBytes), at + prepareHeaderAt);
+  new FixedWriter(target, at).u32(identity.crc32(target.subarray(at + 4, at + headerRecordBytes)));
 }
 
 /** Of a record with two hashes in it more is left, whatever befell it. So there was none, and this is damage to zeros. */

@@ -95,7 +95,17 @@ export type FileKind = 'segment' | 'headers';
 export const superblockFile = 'superblock';
 const unfinishedPrefix = 'unfinished-';
 
-export const fileName = (kind: FileKind, sequence: number): string => `${kind}-${`${sequence}`.padStart(8, '0')}.wal`;
+/** The latest name of each kind. Every append needs both, and a disk looks up a string that it has seen before faster. */
+const latestNames = { segment: { sequence: -1, name: '' }, headers: { sequence: -1, name: '' } };
+
+export function fileName(kind: FileKind, sequence: number): string {
+  const latest = latestNames[kind];
+  if (latest.sequence !== sequence) {
+    latest.sequence = sequence;
+    latest.name = `${kind}-${`${sequence}`.padStart(8, '0')}.wal`;
+  }
+  return latest.name;
+}
 
 /** Name a file has until it is complete and synced; a crash leaves it behind and the next open removes it. */
 export const unfinishedName = (file: string): string => unfinishedPrefix + file;

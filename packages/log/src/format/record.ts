@@ -14,7 +14,7 @@ export interface Frame {
   readonly lengthBytes: number;
 }
 
-/** Writes frame and prepare at `at`; the rest of the block is zero already. */
+/** Writes frame and prepare at `at`. The record's blocks must be zero. */
 export function encodeRecordInto(
   target: Uint8Array,
   at: number,
@@ -22,16 +22,14 @@ export function encodeRecordInto(
   place: Location,
   identity: LogIdentity,
 ): void {
-  const writer = new FixedWriter(frameBytes);
-  writer.u32(0).u32(magic).u16(version).u16(0).u32(identity.replica).u32(place.segment);
+  const writer = new FixedWriter(target, at + 4);
+  writer.u32(magic).u16(version).u16(0).u32(identity.replica).u32(place.segment);
   writer
     .u32(place.offset / blockBytes)
     .u32(prepare.bytes.length)
     .u32(0);
   writer.u64(prepare.header.op).hex128(prepare.header.id);
-  const { bytes } = writer;
-  new DataView(bytes.buffer).setUint32(0, identity.crc32(bytes.subarray(4)), true);
-  target.set(bytes, at);
+  new FixedWriter(target, at).u32(identity.crc32(target.subarray(at + 4, at + frameBytes)));
   target.set(prepare.bytes, at + frameBytes);
 }
 

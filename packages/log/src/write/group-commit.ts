@@ -1,9 +1,8 @@
 import { assert, type Prepare } from '@kimberlite/base';
-import { together } from '../completion.ts';
 import type { MarkPort } from '../coverage.ts';
-import type { Disk, DiskError } from '../disk.ts';
+import type { Completion, Disk, DiskError } from '../disk.ts';
 import type { FileAllocator } from './file-allocator.ts';
-import { encodeHeaderRecord } from '../format/header-record.ts';
+import { encodeHeaderRecordInto } from '../format/header-record.ts';
 import {
   blockBytes,
   fileName,
@@ -18,6 +17,7 @@ import {
 import type { LocationIndex } from '../location-index.ts';
 import { encodeRecordInto } from '../format/record.ts';
 import type { SegmentAges } from './segment-ages.ts';
+import { WriteBuffer } from './write-buffer.ts';
 
 /** Bytes of bodies in one write. Holds several of the largest prepares; what is over waits for the next sync. */
 export const groupBytesMax = 8_388_608;
@@ -32,6 +32,13 @@ interface Placed {
   readonly place: Location;
   /** The header record is durable; for those who ask for it alone. */
   readonly recorded?: () => void;
+}
+
+/** The header records of neighbouring slots. */
+interface HeaderRun {
+  readonly file: string;
+  readonly offset: number;
+  bytes: Uint8Array;
 }
 
 export interface GroupCommitOptions extends MarkPort {
@@ -58,6 +65,8 @@ export class GroupCommit {
   private readonly options: GroupCommitOptions;
   private bodies: Append[] = [];
   private headers: Placed[] = [];
+  private readonly bodyBuffer = new WriteBuffer();
+  private readonly headerBuffer = new WriteBuffer();
   /** Appends under way of what is in the log already. */
   private known = 0;
   /** How many appends of each op are not over, their header records included. */
@@ -263,7 +272,7 @@ export class GroupCommit {
     const first = group[0];
     // The next file is being made; the allocator calls `pump` when it is there.
     if (first === undefined) return this.options.mark?.('append-waits-for-file');
-    const bytes = new Uint8Array(sizeBytes);
+    const bytes = this.bodyBuffer.take(sizeBytes);
     for (const { prepare, place } of group) {
       encodeRecordInto(bytes, place.offset - first.place.offset, prepare, place, identity);
       this.options.ages.note(place.segment, prepare.header);
@@ -310,6 +319,7 @@ export class GroupCommit {
 
   /** Everything that waits, up to the second append of one op: two writes to one slot never share a group (pitfall 46). */
   private takeHeaders(): readonly Placed[] {
+    if (this.headers.length === 1) return this.headers.splice(0);
     const ops = new Set<number>();
     let count = 0;
     for (const { prepare } of this.headers) {
@@ -324,55 +334,49 @@ export class GroupCommit {
   }
 
   private writeHeaders(): void {
-    const { disk } = this.options;
     const group = this.takeHeaders();
     const runs = this.encodeRuns(group);
+    let waiting = runs.length;
+    let failure: DiskError | null = null;
+    const written: Completion<void> = (result) => {
+      if (!result.ok) failure ??= result.error;
+      waiting -= 1;
+      if (waiting > 0 || this.stopped) return;
+      if (failure === null) this.completeHeaders(group);
+      else this.options.onFailure(failure);
+    };
     this.headersBusy = true;
-    together<DiskError>(
-      runs.map(
-        ({ file, offset, bytes }) =>
-          (done) =>
-            disk.writeDurable(file, offset, bytes, done),
-      ),
-      (written) => {
-        if (this.stopped) return;
-        if (!written.ok) return this.options.onFailure(written.error);
-        this.headersBusy = false;
-        for (const { prepare, recorded } of group) {
-          this.settle(prepare.header.op);
-          recorded?.();
-        }
-        this.pump();
-      },
-    );
+    for (const { file, offset, bytes } of runs) this.options.disk.writeDurable(file, offset, bytes, written);
   }
 
-  /** Header records as few writes: neighbouring slots become one. */
-  private encodeRuns(
-    group: readonly Placed[],
-  ): { readonly file: string; readonly offset: number; readonly bytes: Uint8Array }[] {
+  private completeHeaders(group: readonly Placed[]): void {
+    this.headersBusy = false;
+    for (const { prepare, recorded } of group) {
+      this.settle(prepare.header.op);
+      recorded?.();
+    }
+    this.pump();
+  }
+
+  /** Encodes header records as few writes: neighbouring slots become one. */
+  private encodeRuns(group: readonly Placed[]): readonly HeaderRun[] {
     const { geometry, identity } = this.options;
-    const ordered = [...group].sort((a, b) => a.prepare.header.op - b.prepare.header.op);
-    const runs: { file: string; offset: number; records: Uint8Array[] }[] = [];
+    const ordered = group.length === 1 ? group : [...group].sort((a, b) => a.prepare.header.op - b.prepare.header.op);
+    const bytes = this.headerBuffer.take(ordered.length * headerRecordBytes);
+    const runs: HeaderRun[] = [];
+    let at = 0;
     for (const { prepare, place } of ordered) {
       const { op } = prepare.header;
-      const slot = headerPlace(geometry, op);
-      const file = fileName('headers', slot.sequence);
-      const record = encodeHeaderRecord(op, prepare.bytes, place, identity);
+      const { sequence, offset } = headerPlace(geometry, op);
+      const file = fileName('headers', sequence);
+      encodeHeaderRecordInto(bytes, at, op, prepare.bytes, place, identity);
       const last = runs.at(-1);
-      if (
-        last !== undefined &&
-        last.file === file &&
-        last.offset + last.records.length * headerRecordBytes === slot.offset
-      ) {
-        last.records.push(record);
-      } else runs.push({ file, offset: slot.offset, records: [record] });
+      const end = at + headerRecordBytes;
+      if (last?.file === file && last.offset + last.bytes.length === offset) {
+        last.bytes = bytes.subarray(at - last.bytes.length, end);
+      } else runs.push({ file, offset, bytes: bytes.subarray(at, end) });
+      at = end;
     }
-    return runs.map(({ file, offset, records }) => {
-      const bytes = new Uint8Array(records.length * headerRecordBytes);
-      for (const [i, record] of records.entries()) bytes.set(record, i * headerRecordBytes);
-      assert(bytes.length > 0, 'a run has a record');
-      return { file, offset, bytes };
-    });
+    return runs;
   }
 }
