@@ -3,7 +3,7 @@ import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32, decodeUtf8, encodeUtf8, sha256Hasher } from '@kimberlite/base';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
 import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
@@ -119,6 +119,24 @@ describe('timers', () => {
     });
     await eventually('the deferred turn ran', () => deferred);
     expect(fired).toHaveLength(2);
+  });
+
+  it('postpone a timeout without replacing it each time, and fire when the last delay is over', () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const platform = vi.spyOn(globalThis, 'setTimeout');
+    const fired: string[] = [];
+    const timers = new NodeTimers((name) => fired.push(name));
+    for (let i = 0; i < 50; i++) {
+      vi.advanceTimersByTime(1);
+      timers.set('heartbeat-timeout', 200);
+    }
+    expect(platform).toHaveBeenCalledTimes(1);
+    platform.mockRestore();
+    vi.advanceTimersByTime(199);
+    expect(fired).toEqual([]);
+    vi.advanceTimersByTime(2);
+    expect(fired).toEqual(['heartbeat-timeout']);
   });
 
   it('what was read after a pause counts before the timeout it belies', async () => {

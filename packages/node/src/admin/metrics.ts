@@ -1,6 +1,7 @@
 import type { Metrics } from '@kimberlite/host';
 import type { StatusRow } from '@kimberlite/wire';
-import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
+import { collectProcessMetrics } from './process-metrics.ts';
 
 /** What a scrape shows of the replica itself. */
 export interface ReplicaFigures {
@@ -37,7 +38,7 @@ export class NodeMetrics implements Metrics {
   private readonly gauges = new Map<string, Gauge>();
 
   constructor(options: { readonly defaults: boolean } = { defaults: true }) {
-    if (options.defaults) collectDefaultMetrics({ register: this.registry });
+    if (options.defaults) collectProcessMetrics(this.registry);
     for (const name of fromZero) this.count(name, 0);
   }
 

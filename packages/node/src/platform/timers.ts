@@ -1,14 +1,18 @@
 import type { HostTimer, Timers } from '@kimberlite/host';
 
+interface Armed {
+  timeout: NodeJS.Timeout | undefined;
+  /** When the platform's timeout expires. It is earlier than `dueMs` if the timer was postponed. */
+  wakeMs: number;
+  dueMs: number;
+}
+
 /**
  * One timer of each name. A timer that is due fires only after the sockets have been read once more: after a pause
  * of the process the heartbeats that arrived meanwhile count before the timeout that missed them does (pitfall 28).
  */
 export class NodeTimers implements Timers {
-  private readonly armed = new Map<
-    HostTimer,
-    { readonly timeout: NodeJS.Timeout | undefined; readonly dueMs: number }
-  >();
+  private readonly armed = new Map<HostTimer, Armed>();
   private readonly fired: (timer: HostTimer) => void;
   private closed = false;
 
@@ -17,22 +21,39 @@ export class NodeTimers implements Timers {
   }
 
   readonly set = (timer: HostTimer, delayMs: number): void => {
-    this.cancel(timer);
     if (this.closed) return;
-    const inTurn = (): void => {
-      // Set again or cancelled by what was read in between.
-      if (this.armed.get(timer) !== handle) return;
-      this.armed.delete(timer);
-      this.fired(timer);
-    };
-    const isDue = (): void => void setImmediate(inTurn);
+    const nowMs = performance.now();
+    const dueMs = nowMs + delayMs;
+    const before = this.armed.get(timer);
+    // Every heartbeat postpones a timeout. Keep the platform's timer until it comes close enough to wake the process.
+    if (before !== undefined && before.wakeMs < dueMs && before.wakeMs > nowMs + delayMs / 2) {
+      before.dueMs = dueMs;
+      return;
+    }
+    clearTimeout(before?.timeout);
+    const armed: Armed = { timeout: undefined, wakeMs: dueMs, dueMs };
+    this.armed.set(timer, armed);
     // The platform has no timeout below a millisecond: work that goes on in the next turn would mostly wait.
-    const handle = {
-      timeout: delayMs > 0 ? setTimeout(isDue, delayMs) : undefined,
-      dueMs: performance.now() + delayMs,
-    };
-    if (delayMs <= 0) isDue();
-    this.armed.set(timer, handle);
+    if (delayMs > 0) armed.timeout = setTimeout(this.wake, delayMs, timer, armed);
+    else setImmediate(this.fire, timer, armed);
+  };
+
+  private readonly wake = (timer: HostTimer, armed: Armed): void => {
+    const leftMs = armed.wakeMs === armed.dueMs ? 0 : armed.dueMs - performance.now();
+    armed.wakeMs = armed.dueMs;
+    if (leftMs > 0) armed.timeout = setTimeout(this.wake, Math.ceil(leftMs), timer, armed);
+    else {
+      // From here on, setting the timer again must replace this entry, so that `fire` skips it.
+      armed.wakeMs = 0;
+      setImmediate(this.fire, timer, armed);
+    }
+  };
+
+  private readonly fire = (timer: HostTimer, armed: Armed): void => {
+    // Set again or cancelled by what was read in between.
+    if (this.armed.get(timer) !== armed) return;
+    this.armed.delete(timer);
+    this.fired(timer);
   };
 
   /** Fires a due timer without waiting for the sockets. Only for timers that send, never for timeouts. */
