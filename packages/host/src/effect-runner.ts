@@ -138,15 +138,18 @@ export class EffectRunner<State> {
     }
   }
 
-  /** One frame for all that speak the same version. */
+  /** Encodes the message again only for a peer with another protocol version than the one before. */
   private sendToPeers(peers: readonly ReplicaId[], message: Message): void {
     const { codec, ports } = this.options.host;
     const { network } = ports;
-    const frames = new Map<number, Uint8Array>();
+    let frame: Uint8Array | undefined;
+    let frameVersion = 0;
     for (const to of peers) {
       const version = network.versionTo?.(to) ?? codec.versions.newest;
-      const frame = frames.get(version) ?? codec.encodePeerMessage(message, this.options.incarnation(), version);
-      frames.set(version, frame);
+      if (frame === undefined || version !== frameVersion) {
+        frame = codec.encodePeerMessage(message, this.options.incarnation(), version);
+        frameVersion = version;
+      }
       network.send(to, frame);
     }
   }

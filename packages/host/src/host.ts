@@ -111,8 +111,10 @@ export class Host<State> {
       incarnation: () => this.replica?.members.incarnation ?? 0,
       post,
       reply: (client, reply) => this.clients.reply(client, reply),
-      applied: (applied) =>
-        this.clients.applied({ ...applied, isOld: applied.replay || applied.op <= this.headAtBoot }),
+      applied: ({ type, op, timestamp, primary, replay, effects }) => {
+        const isOld = replay || op <= this.headAtBoot;
+        this.clients.applied({ type, op, timestamp, primary, replay, effects, isOld });
+      },
       annotate: (message) =>
         (message.type === 'heartbeat-ok' || message.type === 'pong') && this.replica !== undefined
           ? { vitals: this.quorumHealth.vitals(this.replica), ...message }

@@ -250,9 +250,11 @@ class Node {
 
   /** By the other members, whether the connection is up. */
   private connections(): ReadonlyMap<number, boolean> {
-    const problems: ReadonlyMap<number, string | null> = this.peers.problems();
-    const others = membersOf(this.host.group()).filter((member) => member !== this.config.replica);
-    return new Map(others.map((other) => [other, problems.get(other) === null]));
+    const connections = new Map<number, boolean>();
+    for (const member of membersOf(this.host.group())) {
+      if (member !== this.config.replica) connections.set(member, this.peers.isConnected(member));
+    }
+    return connections;
   }
 
   private condition(): NodeCondition {

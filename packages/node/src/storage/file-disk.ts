@@ -110,15 +110,16 @@ class FileDiskImpl implements FileDisk {
     process.nextTick(() => {
       returned = true;
     });
-    const finish = (result: Result<T, DiskError>): void => {
-      this.pending -= 1;
-      done(result);
-      if (this.pending === 0 && this.onIdle !== null) this.closeAll(this.onIdle);
-    };
     return (result) => {
-      if (returned) finish(result);
-      else process.nextTick(finish, result);
+      if (returned) this.complete(done, result);
+      else process.nextTick(() => this.complete(done, result));
     };
+  }
+
+  private complete<T>(done: Completion<T>, result: Result<T, DiskError>): void {
+    this.pending -= 1;
+    done(result);
+    if (this.pending === 0 && this.onIdle !== null) this.closeAll(this.onIdle);
   }
 
   private refuseChange<T>(file: string, done: Completion<T>): boolean {
@@ -131,9 +132,7 @@ class FileDiskImpl implements FileDisk {
     this.open(file, (opened) => {
       if (!opened.ok) return done(opened);
       const handle = opened.value;
-      handle.users += 1;
-      this.uses += 1;
-      handle.lastUse = this.uses;
+      this.acquire(handle);
       use(handle, (result) => {
         this.release(handle);
         done(result);
@@ -193,6 +192,12 @@ class FileDiskImpl implements FileDisk {
     this.handles.delete(file);
     handle.forgotten = true;
     if (handle.users === 0) fs.close(handle.fd, () => {});
+  }
+
+  private acquire(handle: Handle): void {
+    handle.users += 1;
+    this.uses += 1;
+    handle.lastUse = this.uses;
   }
 
   /** A file may be removed or replaced while a read of it is under way, which goes on undisturbed. */
@@ -289,6 +294,16 @@ class FileDiskImpl implements FileDisk {
   }
 
   writeDurable(file: string, offset: number, bytes: Uint8Array, completion: Completion<void>): void {
+    const open = this.handles.get(file);
+    // Every op comes this way twice. The file is open and one system call does it all, which completes later anyway.
+    if (open?.durable === true && !this.readOnly && bytes.length > 0) {
+      this.pending += 1;
+      this.acquire(open);
+      return this.writeAll(file, open.fd, offset, bytes, (written) => {
+        this.release(open);
+        this.complete(completion, written);
+      });
+    }
     const done = this.tracked(completion);
     if (this.refuseChange(file, done)) return;
     this.withHandle<void>(file, done, (handle, finish) => {

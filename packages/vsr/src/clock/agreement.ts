@@ -14,21 +14,20 @@ export interface Interval {
 export function marzullo(
   intervals: readonly Interval[],
 ): { readonly shared: Interval; readonly sources: number } | null {
-  const edges = intervals.flatMap(({ lowUs, highUs }) => [
-    { at: lowUs, opens: 1 },
-    { at: highUs, opens: -1 },
-  ]);
-  // Sort starts before ends, so that touching intervals overlap.
-  edges.sort((a, b) => a.at - b.at || b.opens - a.opens);
-  let open = 0;
+  // The most sources are found at the start of some interval. There are at most six, so counting beats sorting.
   let sources = 0;
   let shared: Interval | null = null;
-  for (const [i, edge] of edges.entries()) {
-    open += edge.opens;
-    const next = edges[i + 1];
-    if (open > sources && next !== undefined) {
-      sources = open;
-      shared = { lowUs: edge.at, highUs: next.at };
+  for (const { lowUs } of intervals) {
+    let count = 0;
+    let highUs = Number.POSITIVE_INFINITY;
+    for (const other of intervals) {
+      if (other.lowUs > lowUs || other.highUs < lowUs) continue;
+      count += 1;
+      highUs = Math.min(highUs, other.highUs);
+    }
+    if (count > sources || (count === sources && shared !== null && lowUs < shared.lowUs)) {
+      sources = count;
+      shared = { lowUs, highUs };
     }
   }
   return shared === null ? null : { shared, sources };
@@ -67,10 +66,12 @@ export function clockVerdict<S>(r: Replica<S>, group: Group = r.group): ClockVer
   const peers = peerIntervals(r, group);
   const { majority } = quorumsOfGroup(group);
   // A majority that includes this replica must overlap the local interval.
-  const overlapping = peers
-    .filter((p) => p.lowUs <= own.highUs && p.highUs >= own.lowUs)
-    .map((p) => ({ lowUs: Math.max(p.lowUs, own.lowUs), highUs: Math.min(p.highUs, own.highUs) }));
-  const withSelf = marzullo([own, ...overlapping]);
+  const overlapping = [own];
+  for (const { lowUs, highUs } of peers) {
+    if (lowUs > own.highUs || highUs < own.lowUs) continue;
+    overlapping.push({ lowUs: Math.max(lowUs, own.lowUs), highUs: Math.min(highUs, own.highUs) });
+  }
+  const withSelf = marzullo(overlapping);
   if (withSelf !== null && withSelf.sources >= majority) return { type: 'agreed', interval: withSelf.shared };
   const without = marzullo(peers);
   if (without !== null && without.sources >= majority) r.mark('clock-outvoted');

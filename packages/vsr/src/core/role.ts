@@ -1,5 +1,5 @@
 import { epochOf, replicaId, type ReplicaId, viewsPerEpoch } from '@kimberlite/base';
-import { membersOf, primaryIn } from '../protocol/group.ts';
+import { primaryIn } from '../protocol/group.ts';
 import type { Replica } from '../replica.ts';
 
 // Queries about a replica's role in its group and view.
@@ -26,7 +26,12 @@ export const isNormalBackup = <S>(r: Replica<S>): boolean => r.status === 'norma
 export const isSettled = <S>(r: Replica<S>): boolean => r.logView === r.view;
 
 /** The other members, including standbys. */
-export const otherReplicas = <S>(r: Replica<S>): readonly ReplicaId[] =>
-  membersOf(r.group).flatMap((i) => (i === r.self ? [] : [replicaId(i)]));
+export function otherReplicas<S>(r: Replica<S>): readonly ReplicaId[] {
+  const others: ReplicaId[] = [];
+  for (const voter of r.group.voters) if (voter !== r.self) others.push(replicaId(voter));
+  for (const standby of r.group.standbys) if (standby !== r.self) others.push(replicaId(standby));
+  return others;
+}
 
-export const hasPeers = <S>(r: Replica<S>): boolean => otherReplicas(r).length > 0;
+export const hasPeers = <S>(r: Replica<S>): boolean =>
+  r.group.voters.length + r.group.standbys.length > (isMember(r) ? 1 : 0);

@@ -80,8 +80,11 @@ function thinned(reports: readonly StateReport[]): readonly StateReport[] {
   });
 }
 
-const isSame = (a: StateReport, b: StateReport): boolean =>
-  a.op === b.op && a.hash === b.hash && a.sessions === b.sessions;
+const hasReport = (known: PeerReports, { op, hash, sessions }: StateReport): boolean =>
+  known.reports.some((other) => other.op === op && other.hash === hash && other.sessions === sessions);
+
+const hasMark = (known: PeerReports, { op, checksum }: CheckpointMark): boolean =>
+  known.marks.some((other) => other.op === op && other.checksum === checksum);
 
 export function noteReports<S>(
   r: Replica<S>,
@@ -90,11 +93,9 @@ export function noteReports<S>(
   marks: readonly CheckpointMark[],
 ): void {
   const known = reportsOf(r, from);
-  const news = reports.filter((report) => !known.reports.some((other) => isSame(report, other)));
-  const newMarks = marks.filter(
-    (mark) => !known.marks.some((other) => other.op === mark.op && other.checksum === mark.checksum),
-  );
-  if (news.length === 0 && newMarks.length === 0) return;
+  if (reports.every((report) => hasReport(known, report)) && marks.every((mark) => hasMark(known, mark))) return;
+  const news = reports.filter((report) => !hasReport(known, report));
+  const newMarks = marks.filter((mark) => !hasMark(known, mark));
   // A new report for the same op replaces the old one, because the sender has rebuilt its state.
   const kept = known.reports.filter(({ op }) => !news.some((report) => report.op === op));
   const keptMarks = known.marks.filter(({ op }) => !newMarks.some((mark) => mark.op === op));

@@ -10,14 +10,16 @@ import type { TimesUs } from './state.ts';
 const heartbeatsMax = 64;
 
 /** Returns a copy with the time at index `at` raised to at least `us`. */
-export const withTime = (times: TimesUs, at: number, us: number): TimesUs =>
-  Array.from({ length: Math.max(times.length, at + 1) }, (_, i) => Math.max(times[i] ?? 0, i === at ? us : 0));
+export function withTime(times: TimesUs, at: number, us: number): TimesUs {
+  const copy = times.slice();
+  while (copy.length <= at) copy.push(0);
+  copy[at] = Math.max(copy[at] ?? 0, us);
+  return copy;
+}
 
-export function noteAnswered<S>(r: Replica<S>, peer: number, sentUs: number): void {
-  r.retransmission.answered = {
-    ...r.retransmission.answered,
-    sentUs: withTime(r.retransmission.answered.sentUs, peer, sentUs),
-  };
+export function noteAnswered<S>(r: Replica<S>, peer: number, atUs: number): void {
+  const { sentUs, gaveUs, heartbeatsUs } = r.retransmission.answered;
+  r.retransmission.answered = { sentUs: withTime(sentUs, peer, atUs), gaveUs, heartbeatsUs };
 }
 
 export const noteRepairRequest = <S>(r: Replica<S>, peer: number): void =>
@@ -41,12 +43,9 @@ export function pendingRepairs<S>(r: Replica<S>, peer: number): number {
 }
 
 export function noteHeartbeat<S>(r: Replica<S>): void {
-  const heartbeatsUs = withTime(
-    r.retransmission.answered.heartbeatsUs,
-    r.detector.heartbeatNumber % heartbeatsMax,
-    r.now,
-  );
-  r.retransmission.answered = { ...r.retransmission.answered, heartbeatsUs };
+  const { sentUs, gaveUs, heartbeatsUs } = r.retransmission.answered;
+  const at = r.detector.heartbeatNumber % heartbeatsMax;
+  r.retransmission.answered = { sentUs, gaveUs, heartbeatsUs: withTime(heartbeatsUs, at, r.now) };
 }
 
 export function noteHeartbeatAnswered<S>(r: Replica<S>, peer: number, number: number): void {

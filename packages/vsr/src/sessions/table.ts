@@ -18,7 +18,7 @@ export const sizeOfOutcome = (outcome: Outcome): number => outcome.body.length +
 export function raiseFloor<S>(r: Replica<S>, entry: SessionEntry, floor: number): void {
   if (floor <= entry.floor) return;
   entry.floor = floor;
-  for (const [number, outcome] of [...entry.outcomes]) {
+  for (const [number, outcome] of entry.outcomes) {
     if (number >= floor) continue;
     entry.outcomes.delete(number);
     countBytes(r, entry, -sizeOfOutcome(outcome));

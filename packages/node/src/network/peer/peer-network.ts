@@ -166,6 +166,10 @@ export class PeerNetwork implements Network {
     return this.peers.map((peer) => peer.hello);
   }
 
+  isConnected(replica: number): boolean {
+    return this.peers[replica]?.link?.accepted === true;
+  }
+
   /** Replica by replica, what keeps it apart; null where the connection is up. This replica is left out. */
   problems(): ReadonlyMap<ReplicaId, string | null> {
     return new Map(this.others().map((peer) => [peer.replica, this.problemOf(peer)]));
