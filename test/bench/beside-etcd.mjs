@@ -1,14 +1,15 @@
-// Kimberlite and etcd under the same load, in turn, on the same machine and disk.
+// Kimberlite, etcd and the bare pipeline under the same load, in turn, on the same machine and disk. The bare pipeline
+// (bare-pipeline-node.mjs) shows what the platform allows; its reads ask no quorum.
 //
 //   node test/bench/beside-etcd.mjs [--rounds 3] [--seconds 5] [--warm-up 10] [--levels 1,10,100,1000]
-//     [--connections 10] [--etcd-load /path/to/etcd-load] [--directory /where/both/keep/their/data] [--json]
+//     [--connections 10] [--etcd-load /path/to/etcd-load] [--directory /where/all/keep/their/data] [--json]
 //
-// Both are measured as they are after a while: --warm-up seconds of writes and half as many of reads at the highest
-// level come first, for either, and our client leaves its first two seconds out at each level (etcd's is compiled
-// before it starts; ours compiles itself while it runs). --warm-up 0 shows what processes do that have just started.
+// All are measured as they are after a while: --warm-up seconds of writes and half as many of reads at the highest
+// level come first, for each, and the JavaScript clients leave their first two seconds out at each level (etcd's is
+// compiled before it starts). --warm-up 0 shows what processes do that have just started.
 //
-// Only one of the two runs at a time. Medians over rounds are compared, and as ratios: this machine's absolute figures
-// mean little elsewhere. etcd is driven by its own Go client, ours by `kimberlite bench`; the processor time of both
+// Only one system runs at a time. Medians over rounds are compared, and as ratios: this machine's absolute figures
+// mean little elsewhere. etcd is driven by its own Go client, ours by `kimberlite bench`; the processor time of the
 // clients and of all servers is printed, because on a small machine the client is part of what is measured.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
@@ -17,6 +18,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ProcessCluster } from '@kimberlite/drill';
 import { cpuSeconds, median, readArguments, shipped } from '../fuzz/processes.mjs';
+import { startBarePipeline } from './bare-pipeline-cluster.mjs';
 import { startEtcd } from './etcd-cluster.mjs';
 import { timedRun } from './timed-run.mjs';
 
@@ -33,19 +35,19 @@ const options = readArguments({
 });
 const levels = options.levels.split(',').map(Number);
 const modes = ['write', 'read'];
-/** Seconds at each level that our client leaves out. */
+/** Seconds at each level that the JavaScript clients leave out. */
 const clientWarmUp = options.warmUp > 0 ? 2 : 0;
 const say = (line) => process.stderr.write(`${line}\n`);
 
 const directory = mkdtempSync(join(options.directory, 'kimberlite-beside-etcd-'));
 const load = options.etcdLoad === '' ? buildLoad() : options.etcdLoad;
-const systems = { etcd: runEtcd, kimberlite: runKimberlite };
+const systems = { etcd: runEtcd, kimberlite: runKimberlite, bare: runBarePipeline };
 const results = [];
 try {
   for (let round = 0; round < options.rounds; round++) {
     // Who goes first changes, so that neither always meets the warmer machine.
     const order = round % 2 === 0 ? ['etcd', 'kimberlite'] : ['kimberlite', 'etcd'];
-    for (const name of order) await systems[name](join(directory, `${name}-${round}`), round);
+    for (const name of [...order, 'bare']) await systems[name](join(directory, `${name}-${round}`), round);
   }
 } finally {
   rmSync(directory, { recursive: true, force: true });
@@ -121,38 +123,50 @@ async function runKimberlite(dir, round) {
   try {
     cluster.startAll();
     await cluster.primary();
-    const at = (mode, clients, seconds) => async () => {
-      const connections = Math.min(options.connections, clients);
-      const { stdout, cpuSeconds: cpu } = await timedRun(process.execPath, [
-        shipped,
-        'bench',
-        '--endpoints',
-        cluster.endpoints.join(','),
-        '--clients',
-        String(clients),
-        '--connections',
-        String(connections),
-        '--seconds',
-        String(seconds),
-        '--warm-up',
-        String(clientWarmUp),
-        '--value-bytes',
-        String(options.valueBytes),
-        '--mode',
-        mode,
-        '--json',
-      ]);
-      const { opsPerSecond, p50Ms, p99Ms, maxMs, errors } = JSON.parse(stdout);
-      // For processor time an operation: those of the warm-up, which are not in the document, at the measured rate.
-      const operations = opsPerSecond * (seconds + clientWarmUp);
-      return { operations, opsPerSecond, p50Ms, p99Ms, maxMs, errors, cpuSeconds: cpu };
-    };
+    const at = nodeLoad([shipped, 'bench', '--endpoints', cluster.endpoints.join(','), '--json']);
     const pids = cluster.members.map(({ replica }) => cluster.pid(replica));
     await everything('kimberlite', round, pids, at);
   } finally {
     await cluster.close();
     rmSync(dir, { recursive: true, force: true });
   }
+}
+
+async function runBarePipeline(dir, round) {
+  const bare = await startBarePipeline(dir);
+  try {
+    const script = fileURLToPath(new URL('./bare-pipeline-load.mjs', import.meta.url));
+    await everything('bare', round, bare.pids, nodeLoad([script, '--endpoint', bare.endpoint]));
+  } finally {
+    await bare.stop();
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+/** Runs a JavaScript client that has the flags and the JSON result of `kimberlite bench`. */
+function nodeLoad(command) {
+  return (mode, clients, seconds) => async () => {
+    const connections = Math.min(options.connections, clients);
+    const { stdout, cpuSeconds: cpu } = await timedRun(process.execPath, [
+      ...command,
+      '--clients',
+      String(clients),
+      '--connections',
+      String(connections),
+      '--seconds',
+      String(seconds),
+      '--warm-up',
+      String(clientWarmUp),
+      '--value-bytes',
+      String(options.valueBytes),
+      '--mode',
+      mode,
+    ]);
+    const { opsPerSecond, p50Ms, p99Ms, maxMs, errors } = JSON.parse(stdout);
+    // For processor time an operation: those of the warm-up, which are not in the document, at the measured rate.
+    const operations = opsPerSecond * (seconds + clientWarmUp);
+    return { operations, opsPerSecond, p50Ms, p99Ms, maxMs, errors, cpuSeconds: cpu };
+  };
 }
 
 async function everything(system, round, pids, at) {
@@ -187,13 +201,16 @@ function report() {
       };
       const etcd = of('etcd');
       const kimberlite = of('kimberlite');
+      const bare = of('bare');
       rows.push({
         mode,
         clients,
         etcd,
         kimberlite,
+        bare,
         throughputRatio: kimberlite.opsPerSecond / etcd.opsPerSecond,
         p50Ratio: kimberlite.p50Ms / etcd.p50Ms,
+        bareThroughputRatio: kimberlite.opsPerSecond / bare.opsPerSecond,
       });
     }
   }
@@ -204,13 +221,13 @@ function report() {
     `\n${version}; Node ${process.version}; ${cpus().length} cores; medians of ${options.rounds} rounds of ${options.seconds} s after ${options.warmUp} s of warm-up, ${options.valueBytes}-byte values, at most ${options.connections} connections`,
   );
   say(
-    'mode   calls |  etcd ops/s   p50 ms   p99 ms  cpu/op ms cl+srv |  kimb ops/s   p50 ms   p99 ms  cpu/op ms cl+srv | ops ratio  p50 ratio | errors',
+    'mode   calls |  etcd ops/s   p50 ms   p99 ms  cpu/op ms cl+srv |  kimb ops/s   p50 ms   p99 ms  cpu/op ms cl+srv | ops ratio  p50 ratio |  bare ops/s   p50 ms   p99 ms  cpu/op ms cl+srv | kimb/bare | errors',
   );
   for (const r of rows) {
     const half = (s) =>
       `${s.opsPerSecond.toFixed(0).padStart(11)} ${s.p50Ms.toFixed(2).padStart(8)} ${s.p99Ms.toFixed(2).padStart(8)}  ${`${s.clientCpuMsPerOp.toFixed(3)}+${s.serverCpuMsPerOp.toFixed(3)}`.padStart(16)}`;
     say(
-      `${r.mode.padEnd(6)} ${String(r.clients).padStart(5)} | ${half(r.etcd)} | ${half(r.kimberlite)} | ${r.throughputRatio.toFixed(2).padStart(9)} ${r.p50Ratio.toFixed(2).padStart(10)} | ${r.etcd.errors}, ${r.kimberlite.errors}`,
+      `${r.mode.padEnd(6)} ${String(r.clients).padStart(5)} | ${half(r.etcd)} | ${half(r.kimberlite)} | ${r.throughputRatio.toFixed(2).padStart(9)} ${r.p50Ratio.toFixed(2).padStart(10)} | ${half(r.bare)} | ${r.bareThroughputRatio.toFixed(2).padStart(9)} | ${r.etcd.errors}, ${r.kimberlite.errors}`,
     );
   }
 }
