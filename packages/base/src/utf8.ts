@@ -114,6 +114,27 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
   return isPieces && text.charCodeAt(0) !== bytes[start] ? undefined : text;
 }
 
+/** Whether `decodeUtf8` accepts these bytes, without building the text. */
+export function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
+  let at = from;
+  while (at < to) {
+    const first = bytes[at] as number;
+    if (first < 0x80) {
+      at++;
+      continue;
+    }
+    const extra = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
+    if (first < 0xc2 || first > 0xf4 || at + extra >= to) return false;
+    const second = bytes[at + 1] as number;
+    const low = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
+    const high = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
+    if (second < low || second > high) return false;
+    for (let i = 2; i <= extra; i++) if (((bytes[at + i] as number) & 0xc0) !== 0x80) return false;
+    at += extra + 1;
+  }
+  return true;
+}
+
 /** The signature of `decodeUtf8`, so that a faster platform decoder can replace it. */
 export type DecodeText = (bytes: Uint8Array, start: number, end: number) => string | undefined;
 

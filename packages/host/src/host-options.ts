@@ -47,6 +47,8 @@ export interface HostOptions<State> {
 /** Validates a request body before it enters the log. `checksum` has already been verified against the body. */
 export interface Admission {
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
+  /** Whether the body is in a form that replicas may not apply under the protocol version in force. */
+  readonly isPremature?: (body: Uint8Array, versionInForce: number) => boolean;
 }
 
 /** The process-level fields of a replica's status. */

@@ -1,5 +1,12 @@
 import { clientId, op, protocolVersion, requestNumber, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
-import { type Codec, createCodec, createKernelStateMachine, type ServerMessage } from '@kimberlite/wire';
+import {
+  type Codec,
+  createCodec,
+  createKernelStateMachine,
+  encodeCompactCommand,
+  joinCommands,
+  type ServerMessage,
+} from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { AccessGuard } from '../src/clients/access-guard.ts';
 import { ClientIntake } from '../src/clients/client-intake.ts';
@@ -8,7 +15,7 @@ import type { HostOptions } from '../src/index.ts';
 const clientOf = (connection: number) => clientId(`${connection}`.repeat(32));
 
 /** Three connections that have said hello, and what each of them hears. */
-function intakeWithThree(own: Partial<Codec> = {}) {
+function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
   const codec = createCodec();
   const sent = new Map<number, ServerMessage[]>();
   const closed: number[] = [];
@@ -34,9 +41,16 @@ function intakeWithThree(own: Partial<Codec> = {}) {
     cluster: 'c'.repeat(32),
     replica: 0,
   } as unknown as HostOptions<ReturnType<ReturnType<typeof createKernelStateMachine>['initial']>>;
-  const replica = () => undefined;
+  const replica = () => booted as never;
+  const posted: string[] = [];
   const access = new AccessGuard(host, replica);
-  const intake = new ClientIntake({ host, access, replica, statusRow: () => ({}) as never, post: () => {} });
+  const intake = new ClientIntake({
+    host,
+    access,
+    replica,
+    statusRow: () => ({}) as never,
+    post: ({ type }) => posted.push(type),
+  });
   const tell = (connection: number, message: unknown): void =>
     intake.receive(connection, codec.encodeClientFrame([message as never]));
   for (const connection of [1, 2, 3]) {
@@ -44,7 +58,7 @@ function intakeWithThree(own: Partial<Codec> = {}) {
     tell(connection, { type: 'hello', protocolVersion, client: clientOf(connection), cluster: null });
   }
   const heard = (connection: number): readonly string[] => (sent.get(connection) ?? []).map(({ type }) => type);
-  return { intake, tell, sent, heard, closed, lines };
+  return { intake, tell, sent, heard, closed, lines, posted };
 }
 
 // Such a client goes to the next node with the same question: were it the end of the process, no node would be left.
@@ -93,4 +107,21 @@ test('what was to be told of a state that proves wrong is refused or left out, a
   intake.reply(clientOf(1), outcome);
   intake.endTurn();
   expect(sent.get(1)).toMatchObject([{ reply: { type: 'outcome' } }]);
+});
+
+test('a compact request is refused, for a retry, until protocol version 2 is in force', () => {
+  const versions = { inForce: 1 };
+  const booted = { versions, durable: { logView: 0 }, group: { epoch: 0, voters: [0] } };
+  const { intake, tell, sent, posted } = intakeWithThree({}, booted);
+  const packed = encodeCompactCommand({ type: 'Delete', tenantId: 1, table: 't', key: { id: 1 } });
+  const body = joinCommands([packed ?? expect.unreachable()]);
+  const request = { session: 7, number: 1, floor: 1, checksum: sha256Hasher(body), body };
+  tell(1, { type: 'request', request });
+  intake.endTurn();
+  expect(sent.get(1)?.at(-1)).toMatchObject({ reply: { type: 'refused', refusal: { reason: 'recovering' } } });
+  expect(posted).toEqual([]);
+  versions.inForce = 2;
+  tell(1, { type: 'request', request });
+  intake.endTurn();
+  expect(posted).toEqual(['client-requests']);
 });

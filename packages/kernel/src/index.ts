@@ -51,4 +51,6 @@ export {
 export { withVersion1Wording } from './rejections/version-1-wording.ts';
 export { commandTypes, validate, validateInVersion } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
+export { isName } from './validation/validate-value.ts';
+export { isRecord } from './values/canonical-json.ts';
 export type * from './values/value.ts';

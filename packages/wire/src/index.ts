@@ -31,6 +31,7 @@ export {
   joinCommands,
   readCommands,
 } from './client/commands.ts';
+export { encodeCompactCommand, encodeCompactGet } from './compact/encode-calls.ts';
 export { parseJson, toBase64, toJson } from './encoding/json.ts';
 export { decodeOutcomes, encodeOutcomes } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';

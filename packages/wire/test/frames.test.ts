@@ -77,7 +77,7 @@ describe('round trips', () => {
     const asked = Array.from({ length: 90 }, (_, i) =>
       ask(i, Math.floor(i / 40), levels[Math.floor(i / 30)] ?? linearizable),
     );
-    const frame = codec.encodeClientFrame(asked);
+    const frame = codec.encodeClientFrame(asked, 1);
     expect(codec.decodeClientFrame(frame)).toEqual({ ok: true, value: asked });
     expect(frame.length).toBeLessThan(90 * 30);
     const tell = (query: number, op: number) =>

@@ -50,6 +50,8 @@ function errorCodeOf(code: WireErrorCode): ConnectionErrorCode {
   return code === 'version' ? 'wrong-version' : 'bad-frame';
 }
 
+const prematureMessage = 'the request needs a protocol version that is not in force on this replica yet';
+
 type RefusalCause = Omit<Refusal, 'view' | 'primary'>;
 
 interface Arrival {
@@ -220,6 +222,10 @@ export class ClientIntake<State> {
     if (this.replica === undefined && (message.type === 'request' || message.type === 'query')) {
       return { reason: 'recovering', retryAfterMs: 50 };
     }
+    if (message.type === 'request' && this.isPremature(message.request)) {
+      // Not `invalid`: the client may have learned of an upgrade that this replica has yet to apply.
+      return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
+    }
     const problem =
       message.type === 'request' && message.request.number > 0 ? this.checkRequest(message.request) : null;
     if (problem !== null) return { reason: 'invalid', retryAfterMs: 0, message: problem };
@@ -227,6 +233,11 @@ export class ClientIntake<State> {
     if (denial === null) return null;
     const { commands: denied } = denial;
     return { reason: 'denied', retryAfterMs: 0, message: denial.message, ...(denied && { denied }) };
+  }
+
+  private isPremature({ body }: Omit<ClientRequest, 'client'>): boolean {
+    const { replica } = this;
+    return replica !== undefined && this.options.stateMachine.isPremature?.(body, replica.versions.inForce) === true;
   }
 
   private checkRequest(request: Omit<ClientRequest, 'client'>): string | null {

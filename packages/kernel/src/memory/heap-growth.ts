@@ -1,7 +1,7 @@
 import { compileGrouping } from '../derived/aggregate.ts';
 import { toCell } from '../values/cell.ts';
 import { wholeCells } from '../values/columns.ts';
-import type { Command, Insert, Update, Upsert } from '../command.ts';
+import type { ClientCommand, Insert, Update, Upsert } from '../command.ts';
 import { groupHeapBytes, indexEntryHeapBytes, projectionHeapBytes } from './heap-estimate.ts';
 import { needsRoomForOutcome, windowTenant } from '../state/idempotency.ts';
 import { findOutcome } from '../state/idempotency-window.ts';
@@ -9,6 +9,7 @@ import { rowKey } from '../derived/index-entry.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { columnsMax } from '../limits.ts';
 import type { KernelState, TableState } from '../state/state.ts';
+import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import type { Cell, Row } from '../values/value.ts';
 
 // How much a command may add to the heap, for admission control. No outcome or hash depends on it.
@@ -24,7 +25,7 @@ const tableOf = (state: KernelState, named: { readonly tenantId: number; readonl
   state.tables.get(namedKey(named.tenantId, named.table));
 
 /** A high estimate of the heap that the command adds; 0 for deletes, drops, settings and queries. */
-export function heapGrowthBytes(state: KernelState, command: Command): number {
+export function heapGrowthBytes(state: KernelState, command: ClientCommand): number {
   switch (command.type) {
     case 'Insert':
     case 'Upsert':
@@ -53,10 +54,11 @@ export function heapGrowthBytes(state: KernelState, command: Command): number {
   }
 }
 
-function rowGrowthBytes(state: KernelState, command: Insert | Upsert | Update): number {
+function rowGrowthBytes(state: KernelState, command: Insert<Fields> | Upsert<Fields> | Update<Fields>): number {
   const table = tableOf(state, command);
   let bytes = writeBytes + 8 * (table?.columns.length ?? columnsMax);
-  for (const value of Object.values(command.type === 'Update' ? command.set : command.row)) bytes += valueBytes(value);
+  for (const value of Object.values(rowOfFields(command.type === 'Update' ? command.set : command.row)))
+    bytes += valueBytes(value);
   if (table === undefined) return bytes;
   for (const key of table.projections) {
     const projection = state.projections.get(key);
@@ -78,7 +80,7 @@ function valueBytes(value: unknown): number {
  * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency id does, and so
  * does an update to values that are no larger, such as a lock renewal.
  */
-export function keepsSize(state: KernelState, command: Command): boolean {
+export function keepsSize(state: KernelState, command: ClientCommand): boolean {
   if (command.type === 'Query' || !needsRoomForOutcome(command)) return true;
   if (command.idempotencyId !== undefined) {
     const window = state.idempotency.get(tenantKey(windowTenant(command)));
@@ -88,16 +90,16 @@ export function keepsSize(state: KernelState, command: Command): boolean {
   return command.type === 'Update' && updateKeepsSize(state, command);
 }
 
-function updateKeepsSize(state: KernelState, update: Update): boolean {
+function updateKeepsSize(state: KernelState, update: Update<Fields>): boolean {
   const table = tableOf(state, update);
   if (table === undefined) return false;
-  const key = withValues(table, [], update.key);
+  const key = withValues(table, [], rowOfFields(update.key));
   if (table.keyPlaces.some((place) => (key[place] ?? null) === null)) return false;
   const row = table.rows.get(rowKey(table, key));
   // The kernel answers RowNotFound, by which a client learns that it has lost its lock.
   if (row === undefined) return true;
   const before = wholeCells(table, row.cells);
-  return sizeOf(withValues(table, before, update.set)) <= sizeOf(before);
+  return sizeOf(withValues(table, before, rowOfFields(update.set))) <= sizeOf(before);
 }
 
 /** A copy of the cells with the named values set. A value of the wrong type becomes null. */

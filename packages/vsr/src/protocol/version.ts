@@ -20,6 +20,8 @@ export const features = {
   'fresh-positions': 2,
   /** A checkpoint and a compaction remove deleted data from stored replies and files (form 4 of a checkpoint). */
   erasure: 2,
+  /** A request body may be compact, and its reply then a run of outcomes. */
+  'compact-requests': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

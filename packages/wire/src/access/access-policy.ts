@@ -1,5 +1,5 @@
 import { type Caller, type Grant, unreachable } from '@kimberlite/base';
-import { type Command, isRevoked, type KernelState } from '@kimberlite/kernel';
+import { type ClientCommand, isRevoked, type KernelState } from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
 import { decodeQuery, readCommands } from '../client/commands.ts';
 import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
@@ -30,10 +30,10 @@ const allowed: Verdict = { allowed: true, audit: [] };
 const verdictOf = (message: string | null): Verdict => (message === null ? allowed : { allowed: false, message });
 
 const auditedFields = /^(type|tenantId|table|index|projection|tokenId|subject|budgetBytes|quota.*|retain.*)$/;
-const auditEntry = (command: Command): AuditEntry =>
+const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 
-function authorizeCommands(grant: Grant, commands: readonly Command[]): Verdict {
+function authorizeCommands(grant: Grant, commands: readonly ClientCommand[]): Verdict {
   for (const command of commands) {
     const message = commandDenial(grant, command);
     if (message === null) continue;

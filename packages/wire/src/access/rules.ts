@@ -1,5 +1,5 @@
 import { type Grant, type Role, roles } from '@kimberlite/base';
-import type { Command, CommandType, CreateTable } from '@kimberlite/kernel';
+import type { ClientCommand, CommandType, CreateTable } from '@kimberlite/kernel';
 
 // Every authorization rule. Each function returns why the grant is not enough, or null. Whatever has no rule is denied.
 
@@ -28,10 +28,10 @@ export const clusterDenial = (grant: Grant, what: string, role: Role): string | 
   need(grant, what, role, all, all);
 
 type Rule<C> = (grant: Grant, command: C) => string | null;
-type OnTenant = Extract<Command, { readonly tenantId: number }>;
-type OnTable = Extract<Command, { readonly table: string }>;
+type OnTenant = Extract<ClientCommand, { readonly tenantId: number }>;
+type OnTable = Extract<ClientCommand, { readonly table: string }>;
 
-const clusterAdmin: Rule<Command> = (grant, { type }) => clusterDenial(grant, type, 'admin');
+const clusterAdmin: Rule<ClientCommand> = (grant, { type }) => clusterDenial(grant, type, 'admin');
 const tenantAdmin: Rule<OnTenant> = (grant, { type, tenantId }) => need(grant, type, 'admin', tenantId, all);
 const tableAdmin: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'admin', tenantId, table);
 const tableWriter: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'write', tenantId, table);
@@ -43,7 +43,7 @@ const isLockTable = ({ table, columns, primaryKey }: CreateTable): boolean =>
   columns.map(({ name }) => name).join() === 'name,holder' &&
   columns.every((column) => column.type === 'text' && !column.nullable && column.default === undefined);
 
-const commandRules: { readonly [Type in CommandType]: Rule<Extract<Command, { readonly type: Type }>> } = {
+const commandRules: { readonly [Type in CommandType]: Rule<Extract<ClientCommand, { readonly type: Type }>> } = {
   Query: (grant, { query }) => queryDenial(grant, query),
   Insert: tableWriter,
   Update: tableWriter,
@@ -80,14 +80,14 @@ function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null):
   return null;
 }
 
-export function commandDenial(grant: Grant, command: Command): string | null {
-  const rule = commandRules[command.type] as Rule<Command> | undefined;
+export function commandDenial(grant: Grant, command: ClientCommand): string | null {
+  const rule = commandRules[command.type] as Rule<ClientCommand> | undefined;
   return rule === undefined ? `${command.type} has no authorization rule` : rule(grant, command);
 }
 
 const anyWriter: Grant = { role: 'write', tenantId: 'all', tables: null };
 
-export const needsAdmin = (command: Command): boolean => commandDenial(anyWriter, command) !== null;
+export const needsAdmin = (command: ClientCommand): boolean => commandDenial(anyWriter, command) !== null;
 
 const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined;

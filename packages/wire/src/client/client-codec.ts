@@ -9,6 +9,14 @@ import {
   type VersionRange,
 } from '@kimberlite/base';
 import { z } from 'zod';
+import {
+  callFramesVersion,
+  packCallReplies,
+  packCalls,
+  unpackCallReplies,
+  unpackCalls,
+} from '../compact/call-frames.ts';
+import { isCompact } from '../compact/shapes.ts';
 import type { ClientMessage, ServerMessage } from './client-message.ts';
 import { clientFrameSchema, clientGreetingSchema, serverFrameSchema, serverGreetingSchema } from './client-schemas.ts';
 import { frameHeaderBytes, type FrameKind, greetingVersion, type Opened, openFrame, sealFrame } from '../frame.ts';
@@ -150,12 +158,14 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
     openFrame(frame, { kind, crc32: checksum, versions });
   const clientFrame = (messages: readonly ClientMessage[], version = newest): Uint8Array => {
     const spoken = messages.every(isClientGreeting) ? greetingVersion : version;
-    return sealFrame('client', spoken, packFrameBody(gatherQueries(messages)), checksum);
+    const calls = spoken >= callFramesVersion ? packCalls(messages) : null;
+    return sealFrame('client', spoken, calls ?? packFrameBody(gatherQueries(messages)), checksum);
   };
   const serverFrame = (messages: readonly ServerMessage[], version = newest): Uint8Array => {
     const spoken = messages.every(isServerGreeting) ? greetingVersion : version;
     const compatible = spoken === 1 ? messages.map(toVersion1) : messages;
-    return sealFrame('server', spoken, packFrameBody(gatherAnswers(compatible)), checksum);
+    const replies = spoken >= callFramesVersion ? packCallReplies(messages) : null;
+    return sealFrame('server', spoken, replies ?? packFrameBody(gatherAnswers(compatible)), checksum);
   };
   return {
     versions,
@@ -167,6 +177,7 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
       if (version === greetingVersion) return parseWith(clientGreetingSchema, body);
+      if (version >= callFramesVersion && isCompact(body)) return unpackCalls(body);
       return spread(parseWith(clientFrameSchema, body), spreadQueries);
     },
     encodeServerFrame: serverFrame,
@@ -179,6 +190,7 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
       if (version === greetingVersion) return parseWith(serverGreetingSchema, body);
+      if (version >= callFramesVersion && isCompact(body)) return unpackCallReplies(body);
       return spread(parseWith(serverFrameSchema, body), spreadAnswers);
     },
   };

@@ -8,21 +8,34 @@ import {
   type Result,
 } from '@kimberlite/base';
 import {
+  type ClientCommand,
   type Command,
   type CommandInput,
   type KernelError,
   type LoggedCommand,
   type Query,
+  type RowCommand,
+  rowOfFields,
+  type Fields,
   validate,
 } from '@kimberlite/kernel';
+import { queryOfGet, readCompactGet } from '../compact/key-query.ts';
+import { joinCompactBody, msgpackItemBytes, readCompactBody, Unvalidated } from '../compact/request-body.ts';
+import { isCompact } from '../compact/shapes.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// A request's body is a msgpack array of commands. Each command can be packed when it is issued and the
-// packed ones joined when the batch closes, so that the size of a batch is known while it grows.
+// A request's body is a msgpack array of commands, or compact (see compact/request-body.ts). Each command can be packed
+// when it is issued and the packed ones joined when the batch closes, so that the size of a batch is known while it grows.
 
 /** Bytes an array header may take in front of the commands of one request. */
 export const batchOverheadBytes = 3;
+
+/** An upper bound on what a command adds to a body in which any command is compact. */
+export const compactItemBytesMax = (packed: Uint8Array): number => packed.length + msgpackItemBytes;
+
+/** The first protocol version under which a cluster accepts compact calls. */
+export const compactCallsVersion = 2;
 
 /** Encodes one command of a request. Throws on functions, symbols and cycles. */
 export function encodeCommand(command: Command | CommandInput): Uint8Array {
@@ -33,6 +46,7 @@ export function encodeCommand(command: Command | CommandInput): Uint8Array {
 export function joinCommands(packed: readonly Uint8Array[]): Uint8Array {
   const count = packed.length;
   assert(count <= commandsPerRequestMax, 'a request carries no more commands than its bound');
+  if (packed.some(isCompact)) return joinCompactBody(packed);
   const header = count < 16 ? Uint8Array.of(0x90 | count) : Uint8Array.of(0xdc, count >> 8, count & 0xff);
   return concatBytes([header, ...packed]);
 }
@@ -49,20 +63,35 @@ export interface Body<C> {
   readonly heapBytes: number;
 }
 
+/** A command of a request: valid already if it was compact. */
+export type BodyCommand = RowCommand<Fields> | Unvalidated;
+
+/** The command as MessagePack would have delivered it. */
+function asPlain(command: BodyCommand): unknown {
+  if (command instanceof Unvalidated) return command.value;
+  if (command.type === 'Update') return { ...command, key: rowOfFields(command.key), set: rowOfFields(command.set) };
+  if (command.type === 'Delete') return { ...command, key: rowOfFields(command.key) };
+  return { ...command, row: rowOfFields(command.row) };
+}
+
 /**
- * Decodes a request body into unvalidated commands. Byte strings are views of the body; the state copies what it keeps.
+ * Decodes a request body of either form into unvalidated plain commands. Byte strings may be views of the body.
  * Deterministic, and never throws.
  */
 export function decodeCommands(body: Uint8Array): Result<readonly unknown[], WireError> {
-  const decoded = decodeBody(body);
-  return decoded.ok ? ok(decoded.value.commands) : decoded;
+  const decoded = decodeBody(body, true);
+  return decoded.ok ? ok(decoded.value.commands.map(asPlain)) : decoded;
 }
 
-/** Protocol version 1 hashes these messages, and those of `unpackViews`, if such a body reaches the log. */
-function decodeBody(body: Uint8Array): Result<Body<unknown>, WireError> {
+/**
+ * Without `allowsCompact`, a compact body is malformed MessagePack, as it is to a release of protocol version 1. That version
+ * hashes these messages, and those of `unpackViews`, if such a body reaches the log.
+ */
+export function decodeBody(body: Uint8Array, allowsCompact: boolean): Result<Body<BodyCommand>, WireError> {
   if (body.length > requestBodyBytesMax) {
     return wireError('too-large', `a request body of ${body.length} bytes; at most ${requestBodyBytesMax} are allowed`);
   }
+  if (allowsCompact && isCompact(body)) return readCompactBody(body);
   const unpacked = unpackViews(body);
   if (!unpacked.ok) return unpacked;
   const { value, heapBytes } = unpacked.value;
@@ -71,14 +100,18 @@ function decodeBody(body: Uint8Array): Result<Body<unknown>, WireError> {
   if (commands.length > commandsPerRequestMax) {
     return wireError('shape', `a request of ${commands.length} commands; at most ${commandsPerRequestMax} are allowed`);
   }
-  return ok({ commands, heapBytes });
+  return ok({ commands: commands.map((command) => new Unvalidated(command)), heapBytes });
 }
 
 /** Encodes a query body. */
 export const encodeQuery = (query: Query): Uint8Array => pack(query);
 
-/** Decodes a query body without validating it. Never throws. */
-export const decodeQuery = (body: Uint8Array): Result<unknown, WireError> => unpack(body);
+/** Decodes a query body of either form without validating it. Never throws. */
+export function decodeQuery(body: Uint8Array): Result<unknown, WireError> {
+  if (!isCompact(body)) return unpack(body);
+  const get = readCompactGet(body);
+  return get === null ? wireError('shape', 'a compact query is malformed') : ok(queryOfGet(get));
+}
 
 /** Why a request was not admitted: a malformed body, or its first invalid command. */
 export interface AdmissionError {
@@ -90,13 +123,13 @@ export interface AdmissionError {
  * Decodes a request body and validates every command. This is the only validation between a client and the log; an
  * accepted body is replicated unchanged.
  */
-export function readCommands(body: Uint8Array): Result<Body<Command>, AdmissionError> {
-  const decoded = decodeBody(body);
+export function readCommands(body: Uint8Array): Result<Body<ClientCommand>, AdmissionError> {
+  const decoded = decodeBody(body, true);
   if (!decoded.ok) return decoded;
   const { commands, heapBytes } = decoded.value;
-  const valid: Command[] = [];
+  const valid: ClientCommand[] = [];
   for (const command of commands) {
-    const checked = validate(command);
+    const checked = command instanceof Unvalidated ? validate(command.value) : ok(command);
     if (checked.ok) valid.push(checked.value);
     else {
       const { code, message } = checked.error;

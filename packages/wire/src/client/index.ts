@@ -6,5 +6,15 @@ export { type ClientCodec, createClientCodec } from './client-codec.ts';
 export type * from './client-message.ts';
 export { forwardingVersion, replicaUrl } from './client-url.ts';
 export { clusterHealth } from './cluster-health.ts';
-export { batchOverheadBytes, encodeCommand, encodeQuery, joinCommands } from './commands.ts';
+export { encodeCompactCommand, encodeCompactGet } from '../compact/encode-calls.ts';
+export { keyQuery } from '../compact/key-query.ts';
+export { isCompact } from '../compact/shapes.ts';
+export {
+  batchOverheadBytes,
+  compactCallsVersion,
+  compactItemBytesMax,
+  encodeCommand,
+  encodeQuery,
+  joinCommands,
+} from './commands.ts';
 export { decodeOutcomes } from './outcomes.ts';

@@ -7,6 +7,7 @@ import {
   type StoredOutcome,
   withVersion1Wording,
 } from '@kimberlite/kernel';
+import { outcomesOfRun } from '../compact/outcome-run.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
@@ -93,6 +94,8 @@ export function decodeOutcomes(body: Uint8Array): Result<readonly Outcome[], Wir
   const value = unpack(body);
   if (!value.ok) return value;
   if (!Array.isArray(value.value)) return wireError('shape', 'a reply body is not a list of outcomes');
+  const run = outcomesOfRun(value.value);
+  if (run !== null) return ok(run);
   const outcomes: Outcome[] = [];
   for (const item of value.value as readonly unknown[]) {
     const outcome = unpackedOutcome(item);

@@ -1,4 +1,4 @@
-import { ok, type Result } from '@kimberlite/base';
+import { isUtf8, ok, type Result } from '@kimberlite/base';
 import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import { frameHeaderBytes } from '../frame.ts';
 import { msgpackDepthMax } from '../limits.ts';
@@ -200,24 +200,3 @@ const proto = [0x5f, 0x5f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x5f, 0x5f];
 
 const isProto = (bytes: Uint8Array, at: number, length: number): boolean =>
   length === proto.length && proto.every((byte, i) => bytes[at + i] === byte);
-
-/** Strict: overlong forms, surrogates and values past U+10FFFF are not UTF-8. */
-function isUtf8(bytes: Uint8Array, from: number, to: number): boolean {
-  let at = from;
-  while (at < to) {
-    const first = bytes[at] as number;
-    if (first < 0x80) {
-      at++;
-      continue;
-    }
-    const extra = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
-    if (first < 0xc2 || first > 0xf4 || at + extra >= to) return false;
-    const second = bytes[at + 1] as number;
-    const low = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
-    const high = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
-    if (second < low || second > high) return false;
-    for (let i = 2; i <= extra; i++) if (((bytes[at + i] as number) & 0xc0) !== 0x80) return false;
-    at += extra + 1;
-  }
-  return true;
-}

@@ -1,5 +1,5 @@
 import { type Checksum, requestQueueBytesMax } from '@kimberlite/base';
-import type { Command } from '@kimberlite/kernel';
+import type { ClientCommand } from '@kimberlite/kernel';
 import type { Body } from '../client/commands.ts';
 
 /** Bytes of the heap. Only a primary's queue that is full of small rows takes more, and has some of them decoded again. */
@@ -13,7 +13,7 @@ const heapShareMax = 1 / 24;
  * leave first; what is not found is decoded.
  */
 export class AdmittedCommands {
-  private readonly byChecksum = new Map<Checksum, Body<Command>>();
+  private readonly byChecksum = new Map<Checksum, Body<ClientCommand>>();
   private readonly heapBytesMax: number;
   private heapBytes = 0;
 
@@ -21,7 +21,7 @@ export class AdmittedCommands {
     this.heapBytesMax = Math.min(heapBytesMax, heapLimitBytes * heapShareMax);
   }
 
-  keep(checksum: Checksum, admitted: Body<Command>): void {
+  keep(checksum: Checksum, admitted: Body<ClientCommand>): void {
     if (this.byChecksum.has(checksum)) return;
     this.byChecksum.set(checksum, admitted);
     this.heapBytes += admitted.heapBytes;
@@ -31,7 +31,7 @@ export class AdmittedCommands {
     }
   }
 
-  peek(checksum: Checksum): readonly Command[] | undefined {
+  peek(checksum: Checksum): readonly ClientCommand[] | undefined {
     return this.byChecksum.get(checksum)?.commands;
   }
 
@@ -40,7 +40,7 @@ export class AdmittedCommands {
     this.heapBytes = 0;
   }
 
-  take(checksum: Checksum): readonly Command[] | undefined {
+  take(checksum: Checksum): readonly ClientCommand[] | undefined {
     const found = this.byChecksum.get(checksum);
     if (found === undefined) return undefined;
     this.byChecksum.delete(checksum);

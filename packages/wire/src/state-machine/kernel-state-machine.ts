@@ -13,8 +13,8 @@ import {
   Auditor,
   beginRestore,
   branchOf,
+  type ClientCommand,
   type ColumnType,
-  type Command,
   decoder,
   type Effect,
   encodeChunks,
@@ -55,7 +55,17 @@ import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.t
 import { AdmittedCommands } from './admitted-commands.ts';
 import { encodeQueryAnswer } from '../client/answers.ts';
 import { type ChangeFeed, changeFeed } from '../client/changes.ts';
-import { type AdmissionError, decodeCommands, decodeQuery, encodeCommands, readCommands } from '../client/commands.ts';
+import {
+  type AdmissionError,
+  type BodyCommand,
+  decodeBody,
+  decodeQuery,
+  encodeCommands,
+  readCommands,
+} from '../client/commands.ts';
+import { encodeOutcomeRun } from '../compact/outcome-run.ts';
+import { Unvalidated } from '../compact/request-body.ts';
+import { isCompact } from '../compact/shapes.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
@@ -179,7 +189,7 @@ function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError
 function apply(
   state: KernelState,
   request: AppliedRequest,
-  admitted: readonly Command[] | undefined,
+  admitted: readonly ClientCommand[] | undefined,
 ): Applied<KernelState> {
   const run: Run = {
     state,
@@ -192,19 +202,23 @@ function apply(
     deleted: false,
     dueChanged: false,
   };
+  const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', run.version);
   // Admission validates by the newest version, which may not be in force yet.
   const isPremature = admitted !== undefined && run.version === firstVersion && admitted.some(needsVersion2);
-  if (admitted !== undefined && !isPremature) applyAll(run, admitted.map(ok), request);
+  const isUsable = admitted !== undefined && !isPremature && isCompactRequest === isCompact(request.body);
+  if (isUsable) applyAll(run, admitted.map(ok), request);
   else {
-    const commands = decodeCommands(request.body);
+    const commands = decodeBody(request.body, isCompactRequest);
     const read: (value: unknown) => Result<LoggedCommand, KernelError> =
       request.client === systemClient ? readInternal : (value) => validateInVersion(value, run.version);
-    if (commands.ok) applyAll(run, commands.value.map(read), request);
+    const check = (command: BodyCommand) => (command instanceof Unvalidated ? read(command.value) : ok(command));
+    if (commands.ok) applyAll(run, commands.value.commands.map(check), request);
     else rejectInvalid(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
   }
   const { checkpoint, compact, deleted, dueChanged } = run;
-  const stable = hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run)) : undefined;
-  const reply = stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
+  const short = isCompactRequest ? encodeOutcomeRun(run.outcomes) : null;
+  const stable = short === null && hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run)) : undefined;
+  const reply = short ?? stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
   return {
     state: run.state,
     reply,
@@ -282,6 +296,8 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
    * admitted is remembered until it is applied.
    */
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, AdmissionError>;
+  /** Whether a request with this body has to wait for a later protocol version than the one in force. */
+  readonly isPremature: (body: Uint8Array, versionInForce: number) => boolean;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }
@@ -308,6 +324,7 @@ export function createKernelStateMachine({
       admitted.keep(checksum, read.value);
       return ok(undefined);
     },
+    isPremature: (body, versionInForce) => isCompact(body) && !isInForce('compact-requests', versionInForce),
     apply: (state, request) =>
       applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
     restoreReply,

@@ -1,4 +1,4 @@
-import { type Command, type Outcome, withVersion1Wording } from '@kimberlite/kernel';
+import { type ClientCommand, type Outcome, withVersion1Wording } from '@kimberlite/kernel';
 import { encodeOutcomes } from '../client/outcomes.ts';
 
 // While protocol version 1 is in force, every replica rejects a newer command and stores the error of a release that does
@@ -7,11 +7,11 @@ import { encodeOutcomes } from '../client/outcomes.ts';
 const message =
   'token revocation needs protocol version 2, but version 1 is in force; upgrade and start every node, then retry when `kimberlite status --json` shows versionInForce 2';
 
-export const needsVersion2 = (command: Command): boolean =>
+export const needsVersion2 = (command: ClientCommand): boolean =>
   command.type === 'RevokeTokens' || (command.type === 'Query' && command.query.table === '$revocations');
 
 export function explainedReply(
-  commands: readonly Command[],
+  commands: readonly ClientCommand[],
   outcomes: readonly Outcome[],
   isTooMuch: boolean,
 ): Uint8Array {

@@ -46,7 +46,7 @@ function readOutcome(item: unknown): Outcome | null {
   return unpackedOutcome(item);
 }
 
-/** Reads a stored reply of any protocol version. Null if it is damaged. */
+/** Reads a stored reply of any protocol version. Null if it is damaged, or a run of outcomes, which holds no tenant's data. */
 function readOutcomes(stored: Uint8Array): readonly Outcome[] | null {
   const items = unpack(stored[0] === marker ? stored.subarray(1) : stored);
   if (!items.ok || !Array.isArray(items.value)) return null;

@@ -1,0 +1,87 @@
+const floatBits = new DataView(new ArrayBuffer(8));
+
+/**
+ * Reads big-endian fields from untrusted bytes. Never throws: after malformed input `failed` is true and results are
+ * meaningless, so a decoder checks it before it uses them. It avoids a DataView, which costs more to create than a call
+ * costs to read.
+ */
+export class ByteReader {
+  readonly bytes: Uint8Array;
+  at: number;
+  failed = false;
+
+  constructor(bytes: Uint8Array, at: number) {
+    this.bytes = bytes;
+    this.at = at;
+  }
+
+  /** Whether all bytes were read without a failure. */
+  get isComplete(): boolean {
+    return !this.failed && this.at === this.bytes.length;
+  }
+
+  fail(): null {
+    this.failed = true;
+    this.at = this.bytes.length;
+    return null;
+  }
+
+  /** Passes `length` bytes and returns their offset. They end at `at`. */
+  take(length: number): number {
+    const { at } = this;
+    if (length > this.bytes.length - at) this.fail();
+    else this.at = at + length;
+    return at;
+  }
+
+  u8(): number {
+    return this.bytes[this.take(1)] ?? 0;
+  }
+
+  u16(): number {
+    return (this.u8() << 8) | this.u8();
+  }
+
+  i32(): number {
+    const { bytes } = this;
+    const at = this.take(4);
+    if (this.failed) return 0;
+    return (
+      ((bytes[at] as number) << 24) |
+      ((bytes[at + 1] as number) << 16) |
+      ((bytes[at + 2] as number) << 8) |
+      (bytes[at + 3] as number)
+    );
+  }
+
+  u32(): number {
+    return this.i32() >>> 0;
+  }
+
+  /** A safe integer. */
+  i64(): number {
+    const high = this.i32();
+    const low = this.i32();
+    if (high === low >> 31) return low;
+    const value = high * 0x1_0000_0000 + (low >>> 0);
+    if (!Number.isSafeInteger(value)) this.fail();
+    return value;
+  }
+
+  /** A safe integer that is not negative. */
+  natural(): number {
+    const value = this.i64();
+    if (value < 0) this.fail();
+    return value;
+  }
+
+  bigint(): bigint {
+    return (BigInt(this.i32()) << 32n) + BigInt(this.u32());
+  }
+
+  f64(): number {
+    floatBits.setInt32(0, this.i32());
+    floatBits.setInt32(4, this.i32());
+    return floatBits.getFloat64(0);
+  }
+}

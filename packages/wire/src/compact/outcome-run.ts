@@ -1,0 +1,46 @@
+import { commandsPerRequestMax, isNatural } from '@kimberlite/base';
+import type { Outcome } from '@kimberlite/kernel';
+import { packStable } from '../encoding/stable-msgpack.ts';
+
+// The reply to a compact request whose commands all succeeded for the first time, with no result but an Upsert's. It is the
+// MessagePack list [first position, op, timestamp, a result byte per command]. Any other reply is a list of lists.
+
+const noResult = 0;
+const replaced = 1;
+const inserted = 2;
+
+/** Null if the outcomes are not such a run. */
+export function encodeOutcomeRun(outcomes: readonly Outcome[]): Uint8Array | null {
+  const [first] = outcomes;
+  if (first?.ok !== true) return null;
+  const { position, op, timestamp } = first;
+  const results = new Uint8Array(outcomes.length);
+  for (let i = 0; i < outcomes.length; i++) {
+    const outcome = outcomes[i] as Outcome;
+    if (!outcome.ok || outcome.isReplay || outcome.position !== position + i) return null;
+    const { result } = outcome;
+    if (result === undefined) continue;
+    if (!('inserted' in result)) return null;
+    results[i] = result.inserted ? inserted : replaced;
+  }
+  return packStable([position, op, timestamp, results]);
+}
+
+/** The outcomes of an unpacked reply. Null if it is not a well-formed run. */
+export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | null {
+  const [first, op, timestamp, results] = fields;
+  if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;
+  if (!(results instanceof Uint8Array) || results.length > commandsPerRequestMax) return null;
+  const outcomes: Outcome[] = [];
+  for (let i = 0; i < results.length; i++) {
+    const code = results[i] as number;
+    const position = first + i;
+    if (code > inserted) return null;
+    outcomes.push(
+      code === noResult
+        ? { ok: true, position, op, timestamp, isReplay: false }
+        : { ok: true, position, op, timestamp, isReplay: false, result: { inserted: code === inserted } },
+    );
+  }
+  return outcomes;
+}
