@@ -17,6 +17,7 @@ import {
   type MemberAddress,
   type ServerMessage,
 } from '@kimberlite/wire';
+import { isCompact } from '@kimberlite/wire/client';
 import { type WebSocket, WebSocketServer } from 'ws';
 
 const codec = createCodec();
@@ -46,7 +47,11 @@ export class OneNodeServer {
   mute = false;
   /** Set: what is asked for is done, and the answer is lost. */
   losesAnswers = false;
+  /** The protocol version that it negotiates and reports to be in force. */
+  version = 1;
   requests = 0;
+  /** Requests and queries that arrived in compact form. */
+  compactCalls = 0;
   connections = 0;
   /** Another member, told of by its status. */
   other: MemberAddress = { replica: 1 as ReplicaId, endpoint: 'ws://127.0.0.1:1', adminUrl: null };
@@ -108,12 +113,21 @@ export class OneNodeServer {
     const { replica, cluster } = this;
     const members = [{ replica, endpoint: this.endpoint, adminUrl: null }];
     if (message.type === 'hello') {
-      return { type: 'welcome', protocolVersion: 1, cluster, replica, view: 0 as View, primary: replica, members };
+      return {
+        type: 'welcome',
+        protocolVersion: this.version,
+        cluster,
+        replica,
+        view: 0 as View,
+        primary: replica,
+        members,
+      };
     }
     if (message.type === 'status') return this.status(cluster, replica, members);
     if (message.type === 'watch') this.watchedFrom.push(message.after);
     const op = this.op as Op;
     if (message.type === 'query') {
+      if (isCompact(message.query.body)) this.compactCalls++;
       const body = machine.query(this.state, message.query.body);
       const { query } = message.query;
       return {
@@ -132,6 +146,7 @@ export class OneNodeServer {
       return { type: 'reply', reply: { type: 'registered', session: known.session as SessionNumber } };
     }
     this.requests++;
+    if (isCompact(body)) this.compactCalls++;
     const entry = this.sessions.get(client);
     const before = entry?.replies.get(number);
     if (before !== undefined) return before;
@@ -197,7 +212,7 @@ export class OneNodeServer {
       stateHash: '',
       stateHashOp: 0,
       version: '0',
-      versionInForce: 1,
+      versionInForce: this.version,
       versionNewest: 1,
       clockOffsetUs: null,
       diskUsedBytes: 0,

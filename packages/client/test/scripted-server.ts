@@ -36,7 +36,7 @@ const cluster = 'c'.repeat(32) as ClusterId;
 const encodeText = (text: string): Uint8Array => encodeCommand({ type: 'CreateTenant', tenantId: 1, name: text });
 
 /** What a node says of itself when the members of that epoch are at these endpoints, by replica; null: not met yet. */
-export function statusOf(epoch: number, endpoints: readonly (string | null)[]): ServerMessage {
+export function statusOf(epoch: number, endpoints: readonly (string | null)[], versionInForce = 1): ServerMessage {
   const replicas = endpoints.map((_, replica) => replica);
   const row: StatusRow = {
     cluster,
@@ -60,7 +60,7 @@ export function statusOf(epoch: number, endpoints: readonly (string | null)[]): 
     stateHash: '',
     stateHashOp: 0,
     version: '',
-    versionInForce: 1,
+    versionInForce,
     versionNewest: 1,
     clockOffsetUs: null,
     diskUsedBytes: 0,
@@ -80,6 +80,8 @@ export function statusOf(epoch: number, endpoints: readonly (string | null)[]): 
 export class Bench {
   now = 1_000;
   view = 0;
+  /** The version that nodes greet with. */
+  protocolVersion = 1;
   readonly session;
   readonly settled = new Map<number, CallResult>();
   /** Open or dialled connections, by number. */
@@ -168,6 +170,7 @@ export class Bench {
 
   /** Lets the dial to an endpoint succeed and its replica greet. */
   greet(endpoint: string, view = this.view, connection = this.link(endpoint)): void {
+    const { protocolVersion } = this;
     this.view = Math.max(this.view, view);
     const link = this.links.get(connection);
     if (link !== undefined) link.open = true;
@@ -176,7 +179,7 @@ export class Bench {
     const primary = (view % 3) as ReplicaId;
     const members = this.members.map((name, r) => ({ replica: r as ReplicaId, endpoint: name, adminUrl: null }));
     this.tell(connection, [
-      { type: 'welcome', protocolVersion: 1, cluster, replica, view: view as View, primary, members },
+      { type: 'welcome', protocolVersion, cluster, replica, view: view as View, primary, members },
     ]);
   }
   tell(connection: number, messages: readonly ServerMessage[]): void {
@@ -185,8 +188,8 @@ export class Bench {
   reply(connection: number, reply: unknown): void {
     this.tell(connection, [{ type: 'reply', reply: reply as Reply }]);
   }
-  tellStatus(connection: number): void {
-    this.tell(connection, [statusOf(0, this.members)]);
+  tellStatus(connection: number, versionInForce = 1): void {
+    this.tell(connection, [statusOf(0, this.members, versionInForce)]);
   }
   cut(endpoint: string): void {
     const connection = this.link(endpoint);

@@ -9,7 +9,10 @@ const isMembers = (value: unknown): value is Members => typeof value === 'object
 const membersOf = (list: unknown): readonly Members[] => (Array.isArray(list) ? list.filter(isMembers) : []);
 
 /** A guard that is there and says nothing, as of a `$version` that was not selected, would let the write go over any row. */
-const isUnsaid = (given: Members, name: string): boolean => name in given && given[name] === undefined;
+const isUnsaid = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
+  guard === 'ifVersion'
+    ? 'ifVersion' in given && given['ifVersion'] === undefined
+    : 'version' in given && given['version'] === undefined;
 
 /** Microseconds: 1973. Milliseconds of today are far below it, and would take the row away at once. */
 const expiresAtMin = 100_000_000_000_000;
@@ -32,6 +35,34 @@ function mistakeInParts({ if: conditions, commands }: Members): string | null {
     if (mistake !== null) return mistake;
   }
   return null;
+}
+
+/**
+ * Of all writes together. Others are refused: `idempotencyId` or `version`, left out without a word, would let a retry take
+ * effect twice, or a write go over somebody else's.
+ */
+const writeOptions: readonly string[] = ['ifVersion', 'idempotencyKey', 'ttlMs', 'expiresAt', 'timeoutMs', 'signal'];
+
+/** Tables put these into the command. Where it has no place for one, a guard would guard nothing, and nobody would know. */
+const rowOptions: readonly string[] = ['ifVersion', 'ttlMs', 'expiresAt'];
+
+/** Finds an option that the call would ignore. Null: none. */
+export function checkWriteOptions(options: object, command: object): CallFailure | null {
+  for (const name of Object.keys(options)) {
+    if (writeOptions.includes(name)) continue;
+    return invalidOption(`${name}: is not a write option; valid options are ${writeOptions.join(', ')}`);
+  }
+  const { ifVersion, ttlMs, expiresAt } = options as Members;
+  if (ifVersion === undefined && ttlMs === undefined && expiresAt === undefined) return null;
+  const leftOut = rowOptions.find((name) => isLeftOut(name, options, command));
+  if (leftOut === undefined) return null;
+  const rule = 'is not an option of this call; with exec or a transaction, set it on a command that supports it';
+  return invalidOption(`${leftOut}: ${rule}`);
+}
+
+function isLeftOut(name: string, options: object, command: object): boolean {
+  const given: unknown = Reflect.get(options, name);
+  return given !== undefined && given !== Reflect.get(command, name);
 }
 
 /** Of a command, the parts of a transaction, or the options it was called with. Null: none. */

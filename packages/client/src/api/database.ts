@@ -1,34 +1,25 @@
-import { isNatural } from '@kimberlite/base';
-import type { ChangeFilter, Command, CommandInput, Query, QueryInput, Quotas, Row, Value } from '@kimberlite/kernel';
+import type { ChangeFilter, CommandInput, Query, QueryInput, Quotas, Row } from '@kimberlite/kernel';
 import {
   encodeCommand,
+  encodeCompactCommand,
   encodeQuery,
-  type TypedAnswer,
   validate,
   validateQuery,
   type WatchedChange,
 } from '@kimberlite/wire/client';
 import { beginWatch } from '../watch/begin-watch.ts';
 import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';
-import { checkCommand } from './command-guards.ts';
+import { checkCommand, checkWriteOptions } from './command-guards.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
-import type { CallResult, Level } from '../session/session-types.ts';
+import type { CallResult } from '../session/session-types.ts';
 import { awaitTimestamp } from './await-timestamp.ts';
 import { type ClusterStatus, statusWith } from '../status/status.ts';
 import { type RowChange, Watch, type WatchOptions } from '../watch/watch.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
+import { registerKeyReads } from './key-reads.ts';
+import { answerOf, levelOf, withBigints } from './read-results.ts';
 import { Tenant } from './tenant.ts';
-
-/** Throws on anything else: the cluster hangs up on what it cannot read, and all calls would wait for that. */
-function levelOf(consistency: unknown = 'linearizable'): Level {
-  if (consistency === 'linearizable' || consistency === 'local') return { type: consistency };
-  if (typeof consistency === 'object' && consistency !== null && 'atLeast' in consistency) {
-    if (isNatural(consistency.atLeast)) return { type: 'at-least', position: consistency.atLeast };
-  }
-  const rule = "must be 'linearizable', 'local', or { atLeast: position } with a non-negative integer position";
-  throw new KimberliteError(invalidOption(`consistency: ${rule}`));
-}
 
 /**
  * A client of a cluster, returned by `connect`. It reconnects and follows failovers automatically.
@@ -43,6 +34,7 @@ export class Database {
   constructor(driver: Driver, ints: 'auto' | 'bigint') {
     this.driver = driver;
     this.ints = ints;
+    registerKeyReads(this, driver, ints);
   }
 
   /**
@@ -56,11 +48,20 @@ export class Database {
    * use {@link Tenant.transaction} for atomic changes.
    */
   exec(commands: readonly CommandInput[], options?: CallOptions): Promise<readonly ExecResult[]>;
-  async exec(
+  exec(
     commands: CommandInput | readonly CommandInput[],
     options: WriteOptions = {},
   ): Promise<WriteResult | readonly ExecResult[]> {
-    if (!isList(commands)) return writeResult(await this.submit(commands, options));
+    if (isList(commands)) return this.execAll(commands, options);
+    // Not an async function, which would add a suspended frame to every pending write.
+    try {
+      return this.submit(commands, options).then(writeResult);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  private async execAll(commands: readonly CommandInput[], options: WriteOptions): Promise<readonly ExecResult[]> {
     if (options.idempotencyKey !== undefined) {
       // All would have the same, and only the first would take effect.
       const rule = 'applies to a single command; in a list, give each command its own idempotencyId';
@@ -90,9 +91,7 @@ export class Database {
     const packed = encodeQuery(valid.value);
     const isOfTime = valid.value.at !== undefined && 'timestamp' in valid.value.at;
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
-    const result = orThrow(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
-    if (result.type !== 'answer') throw new TypeError('internal error: expected a query result');
-    const { answer, staleForUs } = result;
+    const { answer, staleForUs } = answerOf(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
     const { cursor, position, timestamp, plan } = answer;
     const rows = this.ints === 'bigint' ? answer.rows.map((row) => withBigints(row, answer.types)) : answer.rows;
     const found: { -readonly [K in keyof QueryResult]: QueryResult[K] } = { rows, position, timestamp };
@@ -162,27 +161,18 @@ export class Database {
   }
 
   private submit(input: CommandInput, options: WriteOptions): Promise<CallResult> {
-    const { idempotencyKey } = options;
-    const unknown = Object.keys(options).find((name) => !writeOptions.includes(name));
-    if (unknown !== undefined) {
-      const rule = `is not a write option; valid options are ${writeOptions.join(', ')}`;
-      return Promise.resolve({ type: 'failure', failure: invalidOption(`${unknown}: ${rule}`) });
-    }
-    const leftOut = rowOptions.find((name) => isLeftOut(name, options, input));
-    if (leftOut !== undefined) {
-      const failure = invalidOption(
-        `${leftOut}: is not an option of this call; with exec or a transaction, set it on a command that supports it`,
-      );
-      return Promise.resolve({ type: 'failure', failure });
-    }
-    const mistake = checkCommand(options) ?? checkCommand(input);
+    const mistake = checkWriteOptions(options, input) ?? checkCommand(options) ?? checkCommand(input);
     if (mistake !== null) return Promise.resolve({ type: 'failure', failure: mistake });
-    const valid = validate(idempotencyKey === undefined ? input : { ...input, idempotencyId: idempotencyKey });
-    if (!valid.ok) return Promise.resolve({ type: 'failure', failure: rejection(valid.error) });
-    const command: Command = valid.value;
-    const sent = this.driver.command(encodeCommand(command), options);
-    const isKeyed = 'idempotencyId' in command && command.idempotencyId !== undefined;
-    return isKeyed ? sent.then(again) : sent;
+    const { idempotencyKey } = options;
+    const command = idempotencyKey === undefined ? input : withId(input, idempotencyKey);
+    let packed = this.driver.acceptsCompact ? encodeCompactCommand(command) : null;
+    if (packed === null) {
+      const valid = validate(command);
+      if (!valid.ok) return Promise.resolve({ type: 'failure', failure: rejection(valid.error) });
+      packed = encodeCommand(valid.value);
+    }
+    const sent = this.driver.command(packed, options);
+    return 'idempotencyId' in command && command.idempotencyId !== undefined ? sent.then(again) : sent;
   }
 }
 
@@ -190,20 +180,6 @@ export class Database {
 const beginMs = 30_000;
 /** Half of what a write has by default, for those that wait for the beginning of a watch. */
 const barrierMs = 15_000;
-
-/**
- * Of all writes together. Others are refused: `idempotencyId` or `version`, left out without a word, would let a retry take
- * effect twice, or a write go over somebody else's.
- */
-const writeOptions: readonly string[] = ['ifVersion', 'idempotencyKey', 'ttlMs', 'expiresAt', 'timeoutMs', 'signal'];
-
-/** Tables put these into the command. Where it has no place for one, a guard would guard nothing, and nobody would know. */
-const rowOptions: readonly string[] = ['ifVersion', 'ttlMs', 'expiresAt'];
-
-function isLeftOut(name: string, options: object, input: object): boolean {
-  const given: unknown = Reflect.get(options, name);
-  return given !== undefined && given !== Reflect.get(input, name);
-}
 
 /** With a key the same command may be sent again when nobody knows what became of it; not by a client that is closed, or with a signal that has fired. */
 function again(result: CallResult): CallResult {
@@ -214,6 +190,10 @@ function again(result: CallResult): CallResult {
   return { type: 'failure', failure: { ...result.failure, retryable: true } };
 }
 
+/** The id comes first in the literal, because adding a member after a spread is slow on Node 20. */
+const withId = (command: CommandInput, idempotencyId: string): object =>
+  Object.assign({ idempotencyId, ...command }, { idempotencyId });
+
 const isList = (value: CommandInput | readonly CommandInput[]): value is readonly CommandInput[] =>
   Array.isArray(value);
 
@@ -221,16 +201,7 @@ function writeResult(result: CallResult): WriteResult {
   const settled = orThrow(result);
   if (settled.type !== 'outcome') throw new TypeError('internal error: expected a command outcome');
   const { position, timestamp, op, isReplay, result: value } = settled.outcome;
-  return { position, timestamp, op, isReplay, ...(value === undefined ? {} : { result: value }) };
-}
-
-/** Every int column as bigint, however small the number. */
-function withBigints(row: Row, types: TypedAnswer['types']): Row {
-  const changed: Record<string, Value> = { ...row };
-  for (const name of Object.keys(row)) {
-    const value = row[name];
-    // It is a position: a number wherever it is given back.
-    if (name !== '$version' && types[name] === 'int' && typeof value === 'number') changed[name] = BigInt(value);
-  }
-  return changed;
+  return value === undefined
+    ? { position, timestamp, op, isReplay }
+    : { position, timestamp, op, isReplay, result: value };
 }

@@ -1,6 +1,5 @@
-import type { Expiring, Row, Value } from '@kimberlite/kernel';
-import { invalidOption } from '../transport/driver.ts';
-import { KimberliteError } from '../session/failure.ts';
+import type { CommandInput, Expiring, Row } from '@kimberlite/kernel';
+import { readByKey } from './key-reads.ts';
 import type { Columns, Default, Found, Only, RowInput } from './typed-rows.ts';
 import type { TableWatchOptions, Watch } from '../watch/watch.ts';
 import type {
@@ -37,7 +36,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * const { position } = await patients.insert({ id: 1, name: 'Ada' });
    */
   insert(row: New, options?: InsertOptions): Promise<WriteResult> {
-    return this.database.exec({ type: 'Insert', ...this.names(), row: asRow(row), ...expiry(options) }, options);
+    const { tenantId, name: table } = this;
+    return this.database.exec(withExpiry({ type: 'Insert', tenantId, table, row: asRow(row) }, options), options);
   }
 
   /**
@@ -49,8 +49,14 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * await patients.update({ id: 1 }, { ward: 2 }, { ifVersion: position });
    */
   update(key: Columns<R>, set: Columns<R>, options?: RowWriteOptions): Promise<WriteResult> {
-    const change = { key: asRow(key), set: asRow(set), ...version(options), ...expiry(options) };
-    return this.database.exec({ type: 'Update', ...this.names(), ...change }, options);
+    const command = {
+      type: 'Update',
+      tenantId: this.tenantId,
+      table: this.name,
+      key: asRow(key),
+      set: asRow(set),
+    } as const;
+    return this.database.exec(withExpiry(withVersion(command, options), options), options);
   }
 
   /**
@@ -58,8 +64,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * @throws `PreconditionFailed` if `ifVersion` does not match.
    */
   upsert(row: New, options?: RowWriteOptions): Promise<WriteResult> {
-    const change = { row: asRow(row), ...version(options), ...expiry(options) };
-    return this.database.exec({ type: 'Upsert', ...this.names(), ...change }, options);
+    const command = { type: 'Upsert', tenantId: this.tenantId, table: this.name, row: asRow(row) } as const;
+    return this.database.exec(withExpiry(withVersion(command, options), options), options);
   }
 
   /**
@@ -67,7 +73,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
    */
   delete(key: Columns<R>, options?: WriteOptions & { readonly ifVersion?: number }): Promise<WriteResult> {
-    return this.database.exec({ type: 'Delete', ...this.names(), key: asRow(key), ...version(options) }, options);
+    const command = { type: 'Delete', tenantId: this.tenantId, table: this.name, key: asRow(key) } as const;
+    return this.database.exec(withVersion(command, options), options);
   }
 
   /**
@@ -76,23 +83,11 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * @example
    * const ada = await patients.get({ id: 1 }, { select: ['name', '$version'] });
    */
-  async get<const Options extends GetOptions = Default>(
+  get<const Options extends GetOptions = Default>(
     key: Columns<R>,
     options?: Options & Only<Options, GetOptions>,
   ): Promise<Found<R, Options> | null> {
-    // By nothing any row would be found: the wrong one, where it is the only one.
-    if (typeof key !== 'object' || key === null || Object.keys(key).length === 0) {
-      throw new KimberliteError(invalidOption('key: must name the columns of the primary key, such as { id: 1 }'));
-    }
-    const where = Object.fromEntries(Object.entries(key).map(([column, value]) => [column, { eq: value as Value }]));
-    const { tenantId, name: table } = this;
-    // A second row shows that this is no whole key: which of the rows was meant?
-    const byKey = { tenantId, table, where, limit: 2 };
-    const select = options?.select;
-    const { rows } = await this.database.query(select === undefined ? byKey : { ...byKey, select }, options);
-    if (rows.length < 2) return (rows[0] ?? null) as Found<R, Options> | null;
-    const rule = `matches several rows of "${table}"; give every column of the primary key, or use query`;
-    throw new KimberliteError(invalidOption(`key: ${rule}`));
+    return readByKey(this.database, this, key, options) as Promise<Found<R, Options> | null>;
   }
 
   /**
@@ -137,10 +132,15 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
 /** What is in it is checked when it is sent. */
 const asRow = (row: object): Row => row as Row;
 
-const version = (options: { readonly ifVersion?: number } = {}): { ifVersion?: number } =>
-  options.ifVersion === undefined ? {} : { ifVersion: options.ifVersion };
+// These add to a new command in place, because spreading costs more than encoding the command.
 
-const expiry = ({ expiresAt, ttlMs }: Expiring = {}): Expiring => ({
-  ...(expiresAt !== undefined && { expiresAt }),
-  ...(ttlMs !== undefined && { ttlMs }),
-});
+function withVersion<C extends CommandInput>(command: C, options: { readonly ifVersion?: number } | undefined): C {
+  const ifVersion = options?.ifVersion;
+  return ifVersion === undefined ? command : Object.assign(command, { ifVersion });
+}
+
+function withExpiry<C extends CommandInput>(command: C, options: Expiring | undefined): C {
+  if (options?.expiresAt !== undefined) Object.assign(command, { expiresAt: options.expiresAt });
+  if (options?.ttlMs !== undefined) Object.assign(command, { ttlMs: options.ttlMs });
+  return command;
+}

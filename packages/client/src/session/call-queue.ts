@@ -1,5 +1,7 @@
 import { assert, commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
-import { batchOverheadBytes } from '@kimberlite/wire/client';
+import { batchOverheadBytes, compactItemBytesMax, isCompact } from '@kimberlite/wire/client';
+import type { Request } from './request.ts';
+import type { QueryInFlight } from './requests-in-flight.ts';
 import type { CallId, Level } from './session-types.ts';
 
 /** One call of the SDK: a command or a query, until it is settled. */
@@ -11,14 +13,14 @@ export interface Call {
   readonly deadlineMs: number;
   /** No command behind it is sent before it is answered. */
   readonly isBarrier: boolean;
-  /** In the queue, and not on its way. */
-  isQueued: boolean;
+  /** The request or query that carries it; null while it is in the queue. */
+  at: Request | QueryInFlight | null;
   settled: boolean;
 }
 
 const sweepMin = 1024;
 
-const waits = (call: Call): boolean => call.isQueued && !call.settled;
+const waits = (call: Call): boolean => call.at === null && !call.settled;
 
 /** Calls in the order of their issue. Those settled while they waited are passed over, and those taken before their turn. */
 export class CallQueue {
@@ -53,12 +55,16 @@ export class CallQueue {
   batch(): readonly Call[] {
     const calls: Call[] = [];
     let bytes = batchOverheadBytes;
+    let compactBytes = batchOverheadBytes;
+    let hasCompact = false;
     for (let at = this.at; at < this.items.length && calls.length < commandsPerRequestMax; at++) {
       const call = this.items[at];
       if (call === undefined || call.type === 'query') break;
       if (!waits(call)) continue;
       bytes += call.packed.length;
-      if (bytes > requestBodyBytesMax) break;
+      compactBytes += compactItemBytesMax(call.packed);
+      hasCompact ||= isCompact(call.packed);
+      if ((hasCompact ? compactBytes : bytes) > requestBodyBytesMax) break;
       calls.push(call);
     }
     assert(calls.length > 0, 'every command fits into a request of its own');

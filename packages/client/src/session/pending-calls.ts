@@ -7,7 +7,7 @@ import type { Request } from './request.ts';
 import type { QueryInFlight } from './requests-in-flight.ts';
 import type { CallId, CallResult, SessionInput, SessionOutput } from './session-types.ts';
 
-type Place = Request | QueryInFlight | null;
+const linearizable = { type: 'linearizable' } as const;
 
 /**
  * Every call that is not settled: where it is, when it is due, and how much all of them are. Each is settled
@@ -19,7 +19,7 @@ export class PendingCalls {
   queuedQueries = 0;
   /** Of them, those that any replica may answer. */
   queuedWeak = 0;
-  private readonly live = new Map<CallId, { readonly call: Call; at: Place }>();
+  private readonly live = new Map<CallId, Call>();
   private bytes = 0;
   private nextDeadlineMs = Number.POSITIVE_INFINITY;
   private readonly emit: (output: SessionOutput) => void;
@@ -34,7 +34,7 @@ export class PendingCalls {
   ids(): readonly CallId[] {
     return [...this.live.keys()];
   }
-  find(id: CallId): { readonly call: Call; readonly at: Place } | undefined {
+  find(id: CallId): Call | undefined {
     return this.live.get(id);
   }
 
@@ -45,11 +45,11 @@ export class PendingCalls {
     if (problem !== null) {
       return this.emit({ type: 'settled', call: input.call, result: { type: 'failure', failure: problem } });
     }
-    const level = input.type === 'query' ? input.level : ({ type: 'linearizable' } as const);
+    const level = input.type === 'query' ? input.level : linearizable;
     const isBarrier = input.type === 'query' && input.isBarrier === true;
     const { call: id, type, packed } = input;
-    const call: Call = { id, type, packed, level, deadlineMs, isBarrier, isQueued: true, settled: false };
-    this.live.set(call.id, { call, at: null });
+    const call: Call = { id, type, packed, level, deadlineMs, isBarrier, at: null, settled: false };
+    this.live.set(call.id, call);
     this.bytes += call.packed.length;
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
     this.count(call, 1);
@@ -65,10 +65,9 @@ export class PendingCalls {
   settle(call: Call, result: CallResult): void {
     if (call.settled) return;
     call.settled = true;
-    const entry = this.live.get(call.id);
-    assert(entry !== undefined, 'a call that is not settled is pending');
-    if (entry.at === null) this.count(call, -1);
-    this.live.delete(call.id);
+    const wasPending = this.live.delete(call.id);
+    assert(wasPending, 'a call that is not settled is pending');
+    if (call.at === null) this.count(call, -1);
     this.bytes -= call.packed.length;
     this.emit({ type: 'settled', call: call.id, result });
   }
@@ -79,10 +78,8 @@ export class PendingCalls {
 
   /** A call that waited goes out in this request or query. */
   place(call: Call, at: Request | QueryInFlight): void {
-    const entry = this.live.get(call.id);
-    assert(entry !== undefined && entry.at === null, 'only a queued call is sent');
-    entry.at = at;
-    call.isQueued = false;
+    assert(!call.settled && call.at === null, 'only a queued call is sent');
+    call.at = at;
     this.count(call, -1);
   }
 
@@ -90,10 +87,7 @@ export class PendingCalls {
   requeue(calls: readonly Call[]): void {
     const waiting = calls.filter((call) => !call.settled).sort((a, b) => a.id - b.id);
     for (const call of waiting) {
-      const entry = this.live.get(call.id);
-      assert(entry !== undefined, 'a call that is not settled is pending');
-      entry.at = null;
-      call.isQueued = true;
+      call.at = null;
       this.count(call, 1);
     }
     this.queue.unshift(waiting);
@@ -104,8 +98,8 @@ export class PendingCalls {
     if (nowMs < this.nextDeadlineMs) return [];
     const late: CallId[] = [];
     this.nextDeadlineMs = Number.POSITIVE_INFINITY;
-    for (const { call, at } of this.live.values()) {
-      if (call.deadlineMs <= nowMs && (sent || at === null)) late.push(call.id);
+    for (const call of this.live.values()) {
+      if (call.deadlineMs <= nowMs && (sent || call.at === null)) late.push(call.id);
       else this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
     }
     return late;

@@ -43,15 +43,20 @@ export interface SessionOptions {
 
 /** An event for {@link ClientSession.step}. */
 export type SessionInput =
-  /** One command, packed by `encodeCommand`. */
-  | { readonly type: 'command'; readonly call: CallId; readonly packed: Uint8Array; readonly timeoutMs?: number }
-  /** A query, packed by `encodeQuery`. */
+  /** One command, packed by `encodeCommand`, or by `encodeCompactCommand` if the session accepts that. */
+  | {
+      readonly type: 'command';
+      readonly call: CallId;
+      readonly packed: Uint8Array;
+      readonly timeoutMs?: number | undefined;
+    }
+  /** A query, packed by `encodeQuery`, or by `encodeCompactGet` if the session accepts that. */
   | {
       readonly type: 'query';
       readonly call: CallId;
       readonly packed: Uint8Array;
       readonly level: Level;
-      readonly timeoutMs?: number;
+      readonly timeoutMs?: number | undefined;
       /** Holds back later commands until this query is answered, so that it cannot see them even if it is resent. */
       readonly isBarrier?: boolean;
     }
@@ -118,6 +123,8 @@ export interface ClientSession {
   readonly step: (input: SessionInput, nowMs: number) => readonly SessionOutput[];
   /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
   readonly tickInMs: () => number | null;
+  /** Returns whether the cluster is known to accept calls in compact form. Once true, it stays true. */
+  readonly acceptsCompact: () => boolean;
   /** Returns a snapshot of the session. */
   readonly look: () => SessionView;
 }

@@ -21,6 +21,7 @@ import type {
   SessionOutput,
   SessionView,
 } from './session-types.ts';
+import { VersionInForce } from './version-in-force.ts';
 
 type Reply = Extract<ServerMessage, { type: 'reply' }>['reply'];
 
@@ -53,6 +54,10 @@ class Session implements ClientSession {
   private readonly flight: RequestsInFlight;
   private readonly sender: Sender;
   private readonly refusals: Refusals;
+  private readonly version = new VersionInForce();
+  private readonly emit = (output: SessionOutput): void => {
+    this.outputs.push(output);
+  };
   private welcomed = false;
   /** Time since the active connection last replied, not counting stalls of this process. */
   private listenedMs = 0;
@@ -73,9 +78,7 @@ class Session implements ClientSession {
       options.forwarding,
       options.requiresTls,
     );
-    const emit = (output: SessionOutput): void => {
-      this.outputs.push(output);
-    };
+    const { emit } = this;
     this.flight = new RequestsInFlight(this.timing, options.hasher);
     this.links = new Connections(options, this.policy, this.timing, this.flight, emit);
     this.calls = new PendingCalls(emit);
@@ -87,7 +90,7 @@ class Session implements ClientSession {
   step(input: SessionInput, nowMs: number): readonly SessionOutput[] {
     if (this.closed) return this.refuseClosed(input);
     this.take(input, nowMs);
-    this.sender.flush((output) => this.outputs.push(output));
+    this.sender.flush(this.emit);
     if (this.outputs.length === 0) return empty;
     const outputs = this.outputs;
     this.outputs = [];
@@ -99,6 +102,10 @@ class Session implements ClientSession {
     if (this.calls.size > 0 || this.links.scout !== null || !this.welcomed) return tickMs;
     if (this.links.toPrimary() === null) return idleTickMs;
     return this.links.lacksMembers() || this.links.seeksShortcut() ? restTickMs : null;
+  }
+
+  acceptsCompact(): boolean {
+    return this.version.acceptsCompact;
   }
 
   look(): SessionView {
@@ -120,6 +127,7 @@ class Session implements ClientSession {
     switch (input.type) {
       case 'command':
       case 'query':
+        this.version.noteCall();
         return this.calls.take(input, nowMs + (input.timeoutMs ?? this.timing.callTimeoutMs));
       case 'abort':
         return this.giveUp(input.call, 'Aborted', 'The caller aborted the call.');
@@ -152,9 +160,9 @@ class Session implements ClientSession {
 
   /** The caller will not wait any longer; what may be said depends on what was sent and what became of it. */
   private giveUp(id: CallId, code: ClientErrorCode, why: string): void {
-    const entry = this.calls.find(id);
-    if (entry === undefined) return;
-    const { call, at } = entry;
+    const call = this.calls.find(id);
+    if (call === undefined) return;
+    const { at } = call;
     if (at !== null && 'query' in at) this.flight.queries.delete(at.query);
     const certain = at === null || 'query' in at || certainlyNotAdmitted(at);
     const text = certain ? why : `${why} The command was sent and may still take effect.`;
@@ -168,7 +176,7 @@ class Session implements ClientSession {
   private expire(nowMs: number, sent: boolean): void {
     for (const id of this.calls.late(nowMs, sent)) {
       // Reads go on without room on a disk.
-      const isFull = this.refusals.isDiskFull(nowMs) && this.calls.find(id)?.call.type === 'command';
+      const isFull = this.refusals.isDiskFull(nowMs) && this.calls.find(id)?.type === 'command';
       const why = isFull ? diskFullText : `The call timed out: ${this.situation()}.`;
       this.giveUp(id, this.refusals.lateCode(isFull), why);
     }
@@ -206,6 +214,7 @@ class Session implements ClientSession {
       this.refusals.startOver();
     }
     this.sender.loseLate(nowMs);
+    if (this.version.takeTurnToAsk(this.links.active?.version ?? 0, nowMs)) this.links.askStatus(nowMs);
     if (!this.refusals.isPaused(nowMs) && !this.links.isDraining()) this.sender.pump(nowMs);
   }
 
@@ -267,6 +276,12 @@ class Session implements ClientSession {
           if (this.links.drop(link, why, nowMs)) this.sender.loseWire();
           return;
         }
+        // A node that was rolled back would reject compact calls as invalid, although another node can serve them.
+        if (message.protocolVersion < this.version.known) {
+          const why = `wrong-version: the node supports protocol ${message.protocolVersion}, but ${this.version.known} is in force`;
+          if (this.links.drop(link, why, nowMs)) this.sender.loseWire();
+          return;
+        }
         this.links.welcomed(link, message, nowMs);
         if (!this.welcomed) this.outputs.push({ type: 'welcomed' });
         this.welcomed = true;
@@ -289,6 +304,7 @@ class Session implements ClientSession {
       }
       case 'status':
         this.links.toldStatus(link, nowMs);
+        if (message.row.cluster === this.links.cluster) this.version.learn(message.row.versionInForce);
         return this.policy.told(message.row.epoch, message.row.members);
       // Watches have connections of their own (see `watch-session.ts`).
       case 'changes':

@@ -14,6 +14,7 @@ import type {
   SessionOutput,
   SessionView,
 } from '../session/session-types.ts';
+import { type AbortLink, AbortWatch } from './abort-watch.ts';
 import type { Platform } from './socket.ts';
 import { randomClientId } from '../random-client-id.ts';
 import { Sockets } from './sockets.ts';
@@ -36,8 +37,11 @@ export interface CallOptions {
 
 type Settled = Exclude<CallResult, { type: 'failure' }>;
 
+type CallInput = Extract<SessionInput, { type: 'command' | 'query' }>;
+
 interface Waiter {
   readonly settle: (result: CallResult) => void;
+  readonly abortLink: AbortLink | null;
 }
 
 export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
@@ -58,43 +62,6 @@ export const invalidOption = (message: string): CallFailure => ({
   retryable: false,
   outcome: 'not-applied',
 });
-
-interface Watched {
-  readonly calls: Set<number>;
-  readonly listener: () => void;
-}
-
-/** One listener a signal, however many calls share it: a signal with many listeners looks like a leak, and is slow. */
-class AbortWatch {
-  private readonly watched = new Map<AbortSignal, Watched>();
-  private readonly abort: (call: number) => void;
-
-  constructor(abort: (call: number) => void) {
-    this.abort = abort;
-  }
-
-  watch(signal: AbortSignal, call: number): void {
-    const known = this.watched.get(signal);
-    if (known !== undefined) {
-      known.calls.add(call);
-      return;
-    }
-    const calls = new Set([call]);
-    const listener = (): void => {
-      // A copy: settling a call takes it out of the set.
-      for (const aborted of [...calls]) this.abort(aborted);
-    };
-    signal.addEventListener('abort', listener, { once: true });
-    this.watched.set(signal, { calls, listener });
-  }
-
-  forget(signal: AbortSignal, call: number): void {
-    const known = this.watched.get(signal);
-    if (known === undefined || !known.calls.delete(call) || known.calls.size > 0) return;
-    signal.removeEventListener('abort', known.listener);
-    this.watched.delete(signal);
-  }
-}
 
 /** The shell around a session: sockets, timers and promises, and no decisions. */
 export class Driver {
@@ -202,13 +169,18 @@ export class Driver {
     });
   }
 
-  command(packed: Uint8Array, options: CallOptions): Promise<CallResult> {
-    return this.call(options, (call) => ({ type: 'command', call, packed, ...timeoutOf(options) }));
+  /** Whether calls may be encoded in compact form. */
+  get acceptsCompact(): boolean {
+    return this.session.acceptsCompact();
+  }
+
+  command(packed: Uint8Array, { signal, timeoutMs }: CallOptions): Promise<CallResult> {
+    return this.call({ type: 'command', call: this.nextCall++, packed, timeoutMs }, signal);
   }
 
   /** `isBarrier`: commands behind it wait for its answer. */
-  query(packed: Uint8Array, level: Level, options: CallOptions, isBarrier = false): Promise<CallResult> {
-    return this.call(options, (call) => ({ type: 'query', call, packed, level, isBarrier, ...timeoutOf(options) }));
+  query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
+    return this.call({ type: 'query', call: this.nextCall++, packed, level, isBarrier, timeoutMs }, signal);
   }
 
   /** Settles what is pending, closes the sockets, and leaves nothing that keeps the process alive. */
@@ -224,8 +196,7 @@ export class Driver {
     await Promise.all([this.sockets.closed(), this.watching?.close()]);
   }
 
-  private call(options: CallOptions, input: (call: number) => SessionInput): Promise<CallResult> {
-    const { signal } = options;
+  private call(input: CallInput, signal: AbortSignal | undefined): Promise<CallResult> {
     if (!isSignal(signal)) {
       return Promise.resolve({ type: 'failure', failure: invalidOption(`signal: ${signalRule}`) });
     }
@@ -233,21 +204,13 @@ export class Driver {
       const aborted = failure('Aborted', 'not-applied', 'The signal was aborted before the call.');
       return Promise.resolve({ type: 'failure', failure: aborted });
     }
-    if (options.timeoutMs !== undefined && !isDuration(options.timeoutMs)) {
+    if (input.timeoutMs !== undefined && !isDuration(input.timeoutMs)) {
       return Promise.resolve({ type: 'failure', failure: invalidOption(`timeoutMs: ${durationRule}`) });
     }
-    return new Promise((resolve) => {
-      const call = this.nextCall++;
-      if (signal === undefined) this.waiters.set(call, { settle: resolve });
-      else {
-        this.aborts.watch(signal, call);
-        const settle = (result: CallResult): void => {
-          this.aborts.forget(signal, call);
-          resolve(result);
-        };
-        this.waiters.set(call, { settle });
-      }
-      this.input(input(call));
+    return new Promise((settle) => {
+      const abortLink = signal === undefined ? null : this.aborts.watch(signal, input.call);
+      this.waiters.set(input.call, { settle, abortLink });
+      this.input(input);
       this.scheduleFlush();
     });
   }
@@ -271,6 +234,7 @@ export class Driver {
       case 'settled': {
         const waiter = this.waiters.get(output.call);
         this.waiters.delete(output.call);
+        if (waiter?.abortLink) this.aborts.forget(waiter.abortLink);
         waiter?.settle(output.result);
         return;
       }
@@ -286,9 +250,6 @@ export class Driver {
     }
   }
 }
-
-const timeoutOf = ({ timeoutMs }: CallOptions): { timeoutMs?: number } =>
-  timeoutMs === undefined ? {} : { timeoutMs };
 
 /** The success, or a throw. */
 export function orThrow(result: CallResult): Settled {

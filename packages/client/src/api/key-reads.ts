@@ -1,0 +1,54 @@
+import type { Row } from '@kimberlite/kernel';
+import { encodeCompactGet, keyQuery } from '@kimberlite/wire/client';
+import { KimberliteError } from '../session/failure.ts';
+import { type Driver, invalidOption } from '../transport/driver.ts';
+import type { GetOptions } from './call-types.ts';
+import type { Database } from './database.ts';
+import { answerOf, levelOf, withBigints } from './read-results.ts';
+
+// `Table.get`. The compact form needs the driver, which is not part of a database's public interface.
+
+interface Internals {
+  readonly driver: Driver;
+  readonly ints: 'auto' | 'bigint';
+}
+
+const internals = new WeakMap<Database, Internals>();
+
+export function registerKeyReads(database: Database, driver: Driver, ints: Internals['ints']): void {
+  internals.set(database, { driver, ints });
+}
+
+function onlyRow(rows: readonly Row[], table: string): Row | null {
+  if (rows.length < 2) return rows[0] ?? null;
+  const rule = `matches several rows of "${table}"; give every column of the primary key, or use query`;
+  throw new KimberliteError(invalidOption(`key: ${rule}`));
+}
+
+export function readByKey(
+  database: Database,
+  { tenantId, name: table }: { readonly tenantId: number; readonly name: string },
+  key: unknown,
+  options: GetOptions = {},
+): Promise<Row | null> {
+  // Not an async function, which would add a suspended frame to every pending read.
+  try {
+    // An empty key would match any row: the wrong one, if the table has only one.
+    if (typeof key !== 'object' || key === null || Object.keys(key).length === 0) {
+      throw new KimberliteError(invalidOption('key: must name the columns of the primary key, such as { id: 1 }'));
+    }
+    const { select } = options;
+    const own = internals.get(database);
+    const packed = own?.driver.acceptsCompact === true ? encodeCompactGet(tenantId, table, key, select) : null;
+    if (own === undefined || packed === null) {
+      return database.query(keyQuery(tenantId, table, key, select), options).then(({ rows }) => onlyRow(rows, table));
+    }
+    return own.driver.query(packed, levelOf(options.consistency), options).then((result) => {
+      const { rows, types } = answerOf(result).answer;
+      const row = onlyRow(rows, table);
+      return row !== null && own.ints === 'bigint' ? withBigints(row, types) : row;
+    });
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}

@@ -1,0 +1,39 @@
+import { isNatural } from '@kimberlite/base';
+import type { Row, Value } from '@kimberlite/kernel';
+import type { TypedAnswer } from '@kimberlite/wire/client';
+import { KimberliteError } from '../session/failure.ts';
+import type { CallResult, Level } from '../session/session-types.ts';
+import { invalidOption, orThrow } from '../transport/driver.ts';
+
+// Converts between a read's public options and results and those of the session.
+
+const linearizable: Level = { type: 'linearizable' };
+
+/** Throws on anything else: the cluster hangs up on what it cannot read, and all calls would wait for that. */
+export function levelOf(consistency: unknown = 'linearizable'): Level {
+  if (consistency === 'linearizable') return linearizable;
+  if (consistency === 'local') return { type: consistency };
+  if (typeof consistency === 'object' && consistency !== null && 'atLeast' in consistency) {
+    if (isNatural(consistency.atLeast)) return { type: 'at-least', position: consistency.atLeast };
+  }
+  const rule = "must be 'linearizable', 'local', or { atLeast: position } with a non-negative integer position";
+  throw new KimberliteError(invalidOption(`consistency: ${rule}`));
+}
+
+/** Throws if the query failed. */
+export function answerOf(result: CallResult): Extract<CallResult, { type: 'answer' }> {
+  const settled = orThrow(result);
+  if (settled.type !== 'answer') throw new TypeError('internal error: expected a query result');
+  return settled;
+}
+
+/** Every int column as bigint, however small the number. */
+export function withBigints(row: Row, types: TypedAnswer['types']): Row {
+  const changed: Record<string, Value> = { ...row };
+  for (const name of Object.keys(row)) {
+    const value = row[name];
+    // It is a position: a number wherever it is given back.
+    if (name !== '$version' && types[name] === 'int' && typeof value === 'number') changed[name] = BigInt(value);
+  }
+  return changed;
+}

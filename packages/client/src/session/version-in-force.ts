@@ -1,0 +1,42 @@
+import { backoffMs, protocolVersionOldest } from '@kimberlite/base';
+import { compactCallsVersion } from '@kimberlite/wire/client';
+
+/** Calls after which a status request is worth its cost. A client that makes fewer never asks. */
+const callsBeforeAsking = 8;
+/** The pause after the first request. It doubles up to about a minute while a cluster is partly upgraded. */
+const askAgainMs = 1_000;
+const askDoublingsMax = 6;
+
+/**
+ * What a client knows of the cluster's protocol version. A connection's negotiated version does not tell: other replicas
+ * may be older. The version in force never falls, so a status row from any replica gives a lower bound.
+ */
+export class VersionInForce {
+  known: number = protocolVersionOldest;
+  private calls = 0;
+  private callsWhenAsked = 0;
+  private asked = 0;
+  private nextAskMs = 0;
+
+  get acceptsCompact(): boolean {
+    return this.known >= compactCallsVersion;
+  }
+
+  noteCall(): void {
+    this.calls++;
+  }
+
+  learn(version: number): void {
+    // Later versions change nothing that this client sends.
+    this.known = Math.max(this.known, Math.min(version, compactCallsVersion));
+  }
+
+  /** Whether to request the status now, on a connection of this version. True counts as a request. */
+  takeTurnToAsk(negotiated: number, nowMs: number): boolean {
+    if (this.acceptsCompact || negotiated < compactCallsVersion) return false;
+    if (this.calls - this.callsWhenAsked < callsBeforeAsking || nowMs < this.nextAskMs) return false;
+    this.callsWhenAsked = this.calls;
+    this.nextAskMs = nowMs + backoffMs(askAgainMs, this.asked++, { doublingsMax: askDoublingsMax });
+    return true;
+  }
+}

@@ -1,0 +1,58 @@
+/** A call's link in the list of the calls that share its signal. A list costs far less per call than a set. */
+export interface AbortLink {
+  readonly call: number;
+  readonly watched: Watched;
+  previous: AbortLink | null;
+  next: AbortLink | null;
+}
+
+interface Watched {
+  readonly signal: AbortSignal;
+  readonly listener: () => void;
+  newest: AbortLink | null;
+}
+
+/** One listener a signal, however many calls share it: a signal with many listeners looks like a leak, and is slow. */
+export class AbortWatch {
+  private readonly watched = new Map<AbortSignal, Watched>();
+  private readonly abort: (call: number) => void;
+
+  constructor(abort: (call: number) => void) {
+    this.abort = abort;
+  }
+
+  watch(signal: AbortSignal, call: number): AbortLink {
+    const watched = this.watched.get(signal) ?? this.listen(signal);
+    const link = { call, watched, previous: watched.newest, next: null };
+    if (watched.newest !== null) watched.newest.next = link;
+    watched.newest = link;
+    return link;
+  }
+
+  /** Call it once for each link. */
+  forget(link: AbortLink): void {
+    const { watched, previous, next } = link;
+    if (previous !== null) previous.next = next;
+    if (next === null) watched.newest = previous;
+    else next.previous = previous;
+    // A dead link in the old generation would keep its neighbours alive until the next full collection.
+    link.previous = null;
+    link.next = null;
+    if (watched.newest !== null) return;
+    watched.signal.removeEventListener('abort', watched.listener);
+    this.watched.delete(watched.signal);
+  }
+
+  private listen(signal: AbortSignal): Watched {
+    const listener = (): void => {
+      // Collected first, because aborting a call unlinks it.
+      const calls: number[] = [];
+      for (let link = watched.newest; link !== null; link = link.previous) calls.push(link.call);
+      for (const call of calls.reverse()) this.abort(call);
+    };
+    const watched: Watched = { signal, listener, newest: null };
+    signal.addEventListener('abort', listener, { once: true });
+    this.watched.set(signal, watched);
+    return watched;
+  }
+}
