@@ -65,7 +65,10 @@ export interface SegmentRecord {
   readonly prepare: Uint8Array;
 }
 
-/** Calls `visit` for each record in a write to a segment that claims to be at this very place. */
+/**
+ * Calls `visit` for each record in a write to a segment that claims to be at this very place. The records hold copies,
+ * because the log reuses `bytes` once the write has completed.
+ */
 export function eachRecord(
   file: string,
   offset: number,
@@ -85,8 +88,8 @@ export function eachRecord(
         op: u64(bytes, at + 32),
         segment: file,
         offset: offset + at,
-        id: bytes.subarray(at + 40, at + 56),
-        prepare: bytes.subarray(at + frameBytes, end),
+        id: bytes.slice(at + 40, at + 56),
+        prepare: bytes.slice(at + frameBytes, end),
       });
     }
     at += alignToBlock(frameBytes + lengthBytes);
