@@ -3,6 +3,7 @@ import { batchOverheadBytes } from '@kimberlite/wire/client';
 import { type Call, CallQueue } from './call-queue.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { pendingBytesMax, pendingCallsMax } from './limits.ts';
+import { NumberMap } from './number-map.ts';
 import type { Request } from './request.ts';
 import type { QueryInFlight } from './requests-in-flight.ts';
 import type { CallId, CallResult, SessionInput, SessionOutput } from './session-types.ts';
@@ -19,7 +20,7 @@ export class PendingCalls {
   queuedQueries = 0;
   /** Of them, those that any replica may answer. */
   queuedWeak = 0;
-  private readonly live = new Map<CallId, Call>();
+  private readonly live = new NumberMap<Call>();
   private bytes = 0;
   private nextDeadlineMs = Number.POSITIVE_INFINITY;
   private readonly emit: (output: SessionOutput) => void;
@@ -32,7 +33,7 @@ export class PendingCalls {
     return this.live.size;
   }
   ids(): readonly CallId[] {
-    return [...this.live.keys()];
+    return this.live.values().map(({ id }) => id);
   }
   find(id: CallId): Call | undefined {
     return this.live.get(id);
@@ -49,7 +50,7 @@ export class PendingCalls {
     const isBarrier = input.type === 'query' && input.isBarrier === true;
     const { call: id, type, packed } = input;
     const call: Call = { id, type, packed, level, deadlineMs, isBarrier, at: null, settled: false };
-    this.live.set(call.id, call);
+    this.live.add(call.id, call);
     this.bytes += call.packed.length;
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
     this.count(call, 1);
@@ -65,8 +66,8 @@ export class PendingCalls {
   settle(call: Call, result: CallResult): void {
     if (call.settled) return;
     call.settled = true;
-    const wasPending = this.live.delete(call.id);
-    assert(wasPending, 'a call that is not settled is pending');
+    const pending = this.live.take(call.id);
+    assert(pending === call, 'a call that is not settled is pending');
     if (call.at === null) this.count(call, -1);
     this.bytes -= call.packed.length;
     this.emit({ type: 'settled', call: call.id, result });

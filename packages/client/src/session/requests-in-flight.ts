@@ -1,6 +1,7 @@
 import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
 import type { Call } from './call-queue.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax } from './limits.ts';
+import { NumberMap } from './number-map.ts';
 import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
 
 /** A query that was taken from the queue. */
@@ -20,8 +21,8 @@ export const noRequest = requestNumber(0);
 
 /** Requests and queries with a number, in ascending order, and what of them is on the present connection. */
 export class RequestsInFlight {
-  readonly requests = new Map<number, Request>();
-  readonly queries = new Map<number, QueryInFlight>();
+  readonly requests = new NumberMap<Request>();
+  readonly queries = new NumberMap<QueryInFlight>();
   /** Something is on no wire: the next pump sends it again, in order. */
   resendWanted = false;
   private readonly timing: ClientTiming;
@@ -45,8 +46,7 @@ export class RequestsInFlight {
 
   /** The lowest number whose outcome is still wanted. */
   floor(): RequestNumber {
-    for (const number of this.requests.keys()) return requestNumber(number);
-    return requestNumber(this.nextNumber);
+    return this.requests.first()?.number ?? requestNumber(this.nextNumber);
   }
 
   hasRoom(requestsMax: number): boolean {
@@ -69,7 +69,7 @@ export class RequestsInFlight {
 
   addRequest(calls: readonly Call[]): Request {
     const request = makeRequest(requestNumber(this.nextNumber++), calls, this.hasher);
-    this.requests.set(request.number, request);
+    this.requests.add(request.number, request);
     this.bytes += request.body.length;
     return request;
   }
@@ -80,7 +80,7 @@ export class RequestsInFlight {
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.nextQuery++;
     const query = { query: number, call, after, onWire: false, attempts: 0, sentMs: 0, arrivedMs: 0 };
-    this.queries.set(number, query);
+    this.queries.add(number, query);
     // Those that are over are left out here too: a client that never writes asks nowhere else.
     if (call.isBarrier) this.barriers = [...this.barriers.filter((earlier) => this.queries.has(earlier)), number];
     return query;
@@ -88,7 +88,7 @@ export class RequestsInFlight {
 
   forget(request: Request): void {
     assert(this.requests.get(request.number) === request, 'a request is forgotten once');
-    this.requests.delete(request.number);
+    this.requests.take(request.number);
     this.bytes -= request.body.length;
   }
 
@@ -110,14 +110,14 @@ export class RequestsInFlight {
 
   private hasCallsAfter({ number }: Request): boolean {
     return (
-      [...this.requests.values()].some((later) => later.number > number && later.calls.some((call) => !call.settled)) ||
-      [...this.queries.values()].some(({ after }) => after >= number)
+      this.requests.values().some((later) => later.number > number && later.calls.some((call) => !call.settled)) ||
+      this.queries.values().some(({ after }) => after >= number)
     );
   }
 
   /** Numbers at the low end that nobody waits for: the floor passes them, and the primary with it. */
   advance(): void {
-    for (const request of this.requests.values()) {
+    for (let request = this.requests.first(); request !== undefined; request = this.requests.first()) {
       if (request.calls.some((call) => !call.settled)) return;
       if (request.fillsGap && this.hasCallsAfter(request)) return;
       this.forget(request);
@@ -211,7 +211,7 @@ export class RequestsInFlight {
 
   /** Everything on no wire, in the order of issue: queries between the requests they belong between. */
   unsent(): readonly (Request | QueryInFlight)[] {
-    const queries = [...this.queries.values()].filter((query) => !query.onWire);
+    const queries = this.queries.values().filter((query) => !query.onWire);
     const unsent: (Request | QueryInFlight)[] = [];
     let at = 0;
     const queriesBelow = (number: number): void => {

@@ -163,7 +163,7 @@ class Session implements ClientSession {
     const call = this.calls.find(id);
     if (call === undefined) return;
     const { at } = call;
-    if (at !== null && 'query' in at) this.flight.queries.delete(at.query);
+    if (at !== null && 'query' in at) this.flight.queries.take(at.query);
     const certain = at === null || 'query' in at || certainlyNotAdmitted(at);
     const text = certain ? why : `${why} The command was sent and may still take effect.`;
     this.calls.fail(call, failure(code, certain ? 'not-applied' : 'unknown', text));
@@ -374,9 +374,8 @@ class Session implements ClientSession {
   }
 
   private onAnswer(reply: Extract<Reply, { type: 'answer' }>): void {
-    const query = this.flight.queries.get(reply.query);
+    const query = this.flight.queries.take(reply.query);
     if (query === undefined) return;
-    this.flight.queries.delete(reply.query);
     this.refusals.wentWell();
     const answer = decodeQueryAnswer(reply.body);
     if (!answer.ok) {
@@ -446,11 +445,11 @@ class Session implements ClientSession {
     if (query === undefined) return;
     query.onWire = false;
     if (refusal.reason === 'denied') {
-      this.flight.queries.delete(number);
+      this.flight.queries.take(number);
       return this.calls.fail(query.call, permissionDenied(refusal.message));
     }
     if (refusal.reason === 'invalid') {
-      this.flight.queries.delete(number);
+      this.flight.queries.take(number);
       const message = refusal.message ?? 'the replica rejected the query as invalid';
       return this.calls.fail(query.call, { code: 'InvalidCommand', message, retryable: false, outcome: 'not-applied' });
     }

@@ -4,6 +4,7 @@ import type { Access } from '../access/access.ts';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type { ClientTiming } from '../session/limits.ts';
+import { NumberMap } from '../session/number-map.ts';
 import { createClientSession } from '../session/session.ts';
 import type {
   CallResult,
@@ -69,7 +70,7 @@ export class Driver {
   private readonly platform: Platform;
   private readonly session: ClientSession;
   private readonly sockets: Sockets;
-  private readonly waiters = new Map<number, Waiter>();
+  private readonly waiters = new NumberMap<Waiter>();
   private readonly aborts = new AbortWatch((call) => {
     this.input({ type: 'abort', call });
     this.scheduleFlush();
@@ -209,7 +210,7 @@ export class Driver {
     }
     return new Promise((settle) => {
       const abortLink = signal === undefined ? null : this.aborts.watch(signal, input.call);
-      this.waiters.set(input.call, { settle, abortLink });
+      this.waiters.add(input.call, { settle, abortLink });
       this.input(input);
       this.scheduleFlush();
     });
@@ -232,8 +233,7 @@ export class Driver {
   private execute(output: SessionOutput): void {
     switch (output.type) {
       case 'settled': {
-        const waiter = this.waiters.get(output.call);
-        this.waiters.delete(output.call);
+        const waiter = this.waiters.take(output.call);
         if (waiter?.abortLink) this.aborts.forget(waiter.abortLink);
         waiter?.settle(output.result);
         return;
