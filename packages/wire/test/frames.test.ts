@@ -54,6 +54,15 @@ describe('round trips', () => {
     );
   });
 
+  it('a quiet heartbeat, which version 1 sends as a plain one', () => {
+    const heartbeats = peerMessage.filter((message) => message.type === 'heartbeat');
+    for (const heartbeat of fc.sample(heartbeats, 20)) {
+      const quiet = { ...heartbeat, isQuiet: true } as const;
+      expect(plain.decodePeerMessage(codec.encodePeerMessage(quiet, 0, 2))).toEqual({ ok: true, value: quiet });
+      expect(codec.encodePeerMessage(quiet, 0, 1)).toEqual(codec.encodePeerMessage(heartbeat, 0, 1));
+    }
+  });
+
   it('peer hellos, client and server messages', () => {
     fc.assert(
       fc.property(peerHello, fc.array(clientMessage), fc.array(serverMessage), (hello, asked, told) => {

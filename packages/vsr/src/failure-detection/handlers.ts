@@ -20,6 +20,7 @@ import { voteToLeave } from '../view-change/votes.ts';
 import { noteBackupContact, watchWaiting } from './abdication.ts';
 import { heartbeatTimeoutMs, noteHeartbeatGap, setHeartbeatTimeout } from './heartbeat-timeout.ts';
 import { sendHeartbeat } from './heartbeat.ts';
+import { heartbeatIntervalMs } from './idle.ts';
 import { heardSince, hearsOthers } from './reachability.ts';
 import { handOverIfDiskLags, probeIfDiskFull } from './slow-disk.ts';
 
@@ -38,6 +39,18 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
     noteHeartbeatGap(r);
     setHeartbeatTimeout(r, heartbeatTimeoutMs(r));
   }
+  if (m.isQuiet !== true) answerHeartbeat(r, m);
+  noteReports(r, m.from, m.report === null ? [] : [m.report], []);
+  noteStable(r, m.stable);
+  r.checkpointing.primaryTrimmed = m.trimmed;
+  commitByMessage(r, m.commit);
+  if (r.applied >= m.commit) r.detector.caughtUpUs = r.now;
+  watchForTrimmedLog(r);
+  if (m.commit > r.head) askForStartView(r, m.view);
+  else startRepair(r);
+}
+
+function answerHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
   send(r, m.from, {
     type: 'heartbeat-ok',
     from: r.self,
@@ -51,14 +64,6 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
     report: r.audit.report,
     newest: r.versions.range.newest,
   });
-  noteReports(r, m.from, m.report === null ? [] : [m.report], []);
-  noteStable(r, m.stable);
-  r.checkpointing.primaryTrimmed = m.trimmed;
-  commitByMessage(r, m.commit);
-  if (r.applied >= m.commit) r.detector.caughtUpUs = r.now;
-  watchForTrimmedLog(r);
-  if (m.commit > r.head) askForStartView(r, m.view);
-  else startRepair(r);
 }
 
 /** Whether this replica can send acks. The primary refuses a membership change that would depend on one that cannot. */
@@ -80,7 +85,7 @@ export function onHeartbeatOk<S>(r: Replica<S>, m: HeartbeatOkMessage): void {
 
 export function onHeartbeatTimer<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r)) return;
-  setTimer(r, 'heartbeat', r.timing.heartbeatMs);
+  setTimer(r, 'heartbeat', heartbeatIntervalMs(r));
   if (r.divergence.quarantine !== null) return voteToLeave(r);
   forfeitIfStuck(r);
   if (isNormalPrimary(r)) {

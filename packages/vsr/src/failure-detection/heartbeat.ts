@@ -2,8 +2,10 @@ import { op as toOp, view as toView } from '@kimberlite/base';
 import { clockVerdict } from '../clock/agreement.ts';
 import { hasPeers } from '../core/role.ts';
 import { broadcast } from '../core/send.ts';
+import type { HeartbeatMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 import { noteHeartbeat } from '../retransmission/policy.ts';
+import { needsNoAnswer } from './idle.ts';
 
 export function sendHeartbeat<S>(r: Replica<S>): void {
   if (r.detector.silent || !hasPeers(r) || clockVerdict(r).type === 'outvoted') return;
@@ -11,7 +13,7 @@ export function sendHeartbeat<S>(r: Replica<S>): void {
   if (r.divergence.quarantine !== null) return;
   r.detector.heartbeatNumber++;
   noteHeartbeat(r);
-  broadcast(r, {
+  const heartbeat: HeartbeatMessage = {
     type: 'heartbeat',
     from: r.self,
     view: toView(r.view),
@@ -21,5 +23,6 @@ export function sendHeartbeat<S>(r: Replica<S>): void {
     report: r.audit.report,
     stable: r.checkpointing.stable,
     trimmed: toOp(r.checkpointing.trimmed),
-  });
+  };
+  broadcast(r, needsNoAnswer(r) ? { isQuiet: true, ...heartbeat } : heartbeat);
 }

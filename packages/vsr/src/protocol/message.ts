@@ -60,6 +60,8 @@ export interface HeartbeatMessage extends Envelope {
   readonly stable: CheckpointMark | null;
   /** The primary's log starts after this op. */
   readonly trimmed: Op;
+  /** Present if the primary needs no answer. Since protocol version 2. */
+  readonly isQuiet?: true;
 }
 
 export interface HeartbeatOkMessage extends Envelope {

@@ -22,6 +22,8 @@ export const features = {
   erasure: 2,
   /** A request body may be compact, and its reply then a run of outcomes. */
   'compact-requests': 2,
+  /** An idle primary sends heartbeats less often, and most of them need no answer. */
+  'quiet-heartbeats': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -145,6 +145,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
       writer.u64(message.view).u64(message.number).u64(message.commit).u64(message.round).u64(message.trimmed);
       encodeReport(writer, message.report);
       encodeCheckpointMark(writer, message.stable);
+      if (version >= 2 && message.isQuiet === true) writer.u8(1);
       return [];
     case 'heartbeat-ok':
       writer.u64(message.view).u64(message.number).u64(message.round).u64(message.commit).u64(message.applied);
@@ -375,7 +376,10 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
       const [view, number, commit, round] = [reader.view(), fields.u64(), reader.op(), fields.u64()];
       const trimmed = reader.op();
       const report = reader.report();
-      return { type, from, view, number, commit, round, trimmed, report, stable: reader.checkpointMark() };
+      const heartbeat = { type, from, view, number, commit, round, trimmed, report, stable: reader.checkpointMark() };
+      if (fields.remaining === 0) return heartbeat;
+      if (fields.u8() !== 1) reader.fail('the flag of a quiet heartbeat is not 1');
+      return { isQuiet: true, ...heartbeat };
     }
     case 'heartbeat-ok': {
       const [view, number, round] = [reader.view(), fields.u64(), fields.u64()];
