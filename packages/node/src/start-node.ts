@@ -294,7 +294,10 @@ class Node {
       budget: new SocketBudget('peer', this.descriptors.sockets.peer, this.journal),
       forwarded: (upgrade) => this.clients.acceptForwarded(upgrade),
       random,
-      receive: (from, frame) => this.host.receivePeer(from, frame),
+      receive: (from, frame) => {
+        this.host.receivePeer(from, frame);
+        this.timers.fireBackground();
+      },
       disagreed: (message) => {
         if (this.fatal === null) this.identity.refuseToFound(message);
       },

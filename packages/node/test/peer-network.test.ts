@@ -6,6 +6,7 @@ import { WebSocket } from 'ws';
 import type { Address } from '../src/network/address.ts';
 import { PeerNetwork } from '../src/network/peer/peer-network.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
+import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal, sample } from './records.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';
@@ -194,6 +195,22 @@ describe('two replicas that belong together', () => {
     );
     wire.mend();
     await eventually('connected again', () => connected(two, 0) && connected(zero, 2), 15_000);
+  });
+
+  it('send no pings while frames flow both ways', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    closing.push(() => vi.useRealTimers());
+    const [zero, two] = await pair();
+    await eventually('connected', () => connected(zero, 2) && connected(two, 0));
+    const ping = vi.spyOn(WebSocket.prototype, 'ping');
+    closing.push(() => ping.mockRestore());
+    zero.network.send(replicaId(2), bytes('there'));
+    two.network.send(replicaId(0), bytes('back'));
+    await eventually('both arrived', () => zero.received.length + two.received.length === 2);
+    vi.advanceTimersByTime(livenessTickMs);
+    expect(ping).toHaveBeenCalledTimes(0);
+    vi.advanceTimersByTime(livenessTickMs);
+    expect(ping).toHaveBeenCalledTimes(2);
   });
 
   it('stay connected while more of a large frame comes, however long that takes', async () => {

@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
 import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
-import { NodeTimers } from '../src/platform/timers.ts';
+import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../src/network/truncate-utf8.ts';
 import { eventually } from './eventually.ts';
 
@@ -137,6 +137,22 @@ describe('timers', () => {
     expect(fired).toEqual([]);
     vi.advanceTimersByTime(2);
     expect(fired).toEqual(['heartbeat-timeout']);
+  });
+
+  it('run background work with the next other work, or alone after a short wait', () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const fired: string[] = [];
+    const timers = new NodeTimers((name) => fired.push(name));
+    timers.set('ping', 500);
+    timers.set('audit', 1000);
+    timers.set('heartbeat', 540);
+    vi.advanceTimersByTime(539);
+    expect(fired).toEqual([]);
+    vi.advanceTimersByTime(2);
+    expect(fired).toEqual(['heartbeat', 'ping']);
+    vi.advanceTimersByTime(460 + backgroundSlackMs);
+    expect(fired).toEqual(['heartbeat', 'ping', 'audit']);
   });
 
   it('what was read after a pause counts before the timeout it belies', async () => {

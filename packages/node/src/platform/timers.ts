@@ -1,8 +1,15 @@
 import type { HostTimer, Timers } from '@kimberlite/host';
 
+/** Timers of background work. They wait a little for the process to wake anyway, which costs more than most of the work. */
+const backgroundTimers: readonly HostTimer[] = ['ping', 'audit', 'scrub'];
+/** How long they may wait: longer than the interval between an idle primary's heartbeats. */
+export const backgroundSlackMs = 75;
+/** Shorter delays pace work that is under way, and get no slack. */
+const backgroundDelayMsMin = 250;
+
 interface Armed {
   timeout: NodeJS.Timeout | undefined;
-  /** When the platform's timeout expires. It is earlier than `dueMs` if the timer was postponed. */
+  /** When the platform's timeout expires. It is earlier than `dueMs` if the timer was postponed since. */
   wakeMs: number;
   dueMs: number;
 }
@@ -15,6 +22,8 @@ export class NodeTimers implements Timers {
   private readonly armed = new Map<HostTimer, Armed>();
   private readonly fired: (timer: HostTimer) => void;
   private closed = false;
+  /** No background timer is due before this time. */
+  private backgroundDueMs = Number.POSITIVE_INFINITY;
 
   constructor(fired: (timer: HostTimer) => void) {
     this.fired = fired;
@@ -33,8 +42,11 @@ export class NodeTimers implements Timers {
     clearTimeout(before?.timeout);
     const armed: Armed = { timeout: undefined, wakeMs: dueMs, dueMs };
     this.armed.set(timer, armed);
+    const isBackground = delayMs >= backgroundDelayMsMin && backgroundTimers.includes(timer);
+    if (isBackground) this.backgroundDueMs = Math.min(this.backgroundDueMs, dueMs);
     // The platform has no timeout below a millisecond: work that goes on in the next turn would mostly wait.
-    if (delayMs > 0) armed.timeout = setTimeout(this.wake, delayMs, timer, armed);
+    if (delayMs > 0)
+      armed.timeout = setTimeout(this.wake, delayMs + (isBackground ? backgroundSlackMs : 0), timer, armed);
     else setImmediate(this.fire, timer, armed);
   };
 
@@ -54,9 +66,18 @@ export class NodeTimers implements Timers {
     if (this.armed.get(timer) !== armed) return;
     this.armed.delete(timer);
     this.fired(timer);
+    this.fireBackground();
   };
 
-  /** Fires a due timer without waiting for the sockets. Only for timers that send, never for timeouts. */
+  /** Fires the background timers that are due. Call it when the process is awake for other work. */
+  fireBackground(): void {
+    if (performance.now() < this.backgroundDueMs) return;
+    for (const timer of backgroundTimers) this.fireIfDue(timer);
+    const dueMs = backgroundTimers.map((timer) => this.armed.get(timer)?.dueMs ?? Number.POSITIVE_INFINITY);
+    this.backgroundDueMs = Math.min(...dueMs);
+  }
+
+  /** Fires a due timer without waiting for the sockets. Never use it for a timeout. */
   fireIfDue(timer: HostTimer): void {
     const handle = this.armed.get(timer);
     if (handle === undefined || performance.now() < handle.dueMs) return;

@@ -98,8 +98,9 @@ export class StorageWatch {
 
   /** Checks the directory and each file once. */
   async check(listener: StorageListener): Promise<void> {
-    let loss = await this.checkDirectory();
-    for (const [name, file] of [...this.files]) loss ??= await this.checkFile(name, file, listener);
+    // All at once, so that the process wakes once. The directory comes last: its loss explains that of the files.
+    const losses = await Promise.all([...this.files].map(([name, file]) => this.checkFile(name, file, listener)));
+    const loss = (await this.checkDirectory()) ?? losses.find((each) => each !== null) ?? null;
     if (loss === null || this.stopped) return;
     this.stop();
     this.loss = loss;

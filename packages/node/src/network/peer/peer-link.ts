@@ -47,6 +47,8 @@ export class PeerLink {
   private readonly deadline: NodeJS.Timeout;
   private liveness: NodeJS.Timeout | undefined;
   private silentTicks = 0;
+  /** Whether a frame was sent since the last tick. */
+  private hasSent = false;
   private refusal: PeerRefusal | null = null;
   private lastError = '';
   private over = false;
@@ -109,6 +111,7 @@ export class PeerLink {
     const waiting = this.socket.bufferedAmount;
     if (waiting > 0 && waiting + frame.length > this.queueBytesMax) return false;
     this.write(frame);
+    this.hasSent = true;
     return true;
   }
 
@@ -167,8 +170,10 @@ export class PeerLink {
       this.lastError = `no reply to ${this.silentTicks} pings`;
       return this.socket.terminate();
     }
+    // While frames flow both ways, neither side needs another sign of life.
+    if (this.silentTicks > 0 || !this.hasSent) this.socket.ping();
     this.silentTicks += 1;
-    this.socket.ping();
+    this.hasSent = false;
   }
 
   private end(code: number, reason: string): void {
