@@ -19,6 +19,8 @@ export interface Quotas {
   readonly quotaTables?: number;
   /** Maximum commands applied per second of cluster time. Each command in a transaction counts. */
   readonly quotaCommandsPerSecond?: number;
+  /** Maximum idempotency ids remembered, each for up to a day. Needs protocol version 2. @default 1000000 */
+  readonly idempotencyWindow?: number;
 }
 
 export interface CreateTenant extends Idempotent, Quotas {
@@ -36,6 +38,8 @@ export interface SetQuota extends Idempotent {
   readonly quotaRows?: number | null;
   readonly quotaTables?: number | null;
   readonly quotaCommandsPerSecond?: number | null;
+  /** Null selects the default. */
+  readonly idempotencyWindow?: number | null;
 }
 
 export interface DeleteTenant extends Idempotent {
@@ -214,8 +218,8 @@ export interface SetBudget extends Idempotent {
 }
 
 /**
- * Limits a tenant's change log, used by watches and audits, by size and age. A null `retainBytes` selects the default
- * of 16 MiB. A null `retainSeconds` sets no age limit.
+ * Limits a tenant's change log, used by watches and audits, by size and age. Null sets no limit, but if both are
+ * null, the log keeps 16 MiB. History uses only the part of the budget that rows leave free.
  */
 export interface SetRetention extends Idempotent {
   readonly type: 'SetRetention';

@@ -16,7 +16,7 @@ export interface WriteToLog {
   readonly table: string;
   /** `expire` means that the row expired. `drop` means that the table was dropped with all its rows. */
   readonly change: 'insert' | 'update' | 'delete' | 'expire' | 'drop';
-  /** The row's key in state. */
+  /** The row's key in state. It and the rows are getters, which a spread does not copy. */
   readonly key: string;
   /** The table's columns, which say how to read the cells of `before` and `after` (see `showRow`). */
   readonly columns: readonly Column[];

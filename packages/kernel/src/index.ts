@@ -34,11 +34,12 @@ export * from './limits.ts';
 export type * from './outcome.ts';
 export { answerColumns } from './query/group-by.ts';
 export type { QueryState } from './query/prepare-query.ts';
+export { findPackedRow, type PackedRowRead } from './query/point-read.ts';
 export { query } from './query/query.ts';
 export type * from './query/query-types.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
-export { branchOf, type KernelState, initialState, spentIn } from './state/state.ts';
+export { branchOf, type KernelState, initialState, reclaimableBytes, spentIn } from './state/state.ts';
 export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject.ts';
 export {
   isStoredRejection,
@@ -53,4 +54,5 @@ export { commandTypes, validate, validateInVersion } from './validation/validate
 export { validateQuery } from './validation/validate-query.ts';
 export { isName } from './validation/validate-value.ts';
 export { isRecord } from './values/canonical-json.ts';
+export type { RowView } from './values/row-view.ts';
 export type * from './values/value.ts';

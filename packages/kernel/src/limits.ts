@@ -55,8 +55,16 @@ export const queryReplyBytesMax = 1_048_576;
 export const expiredRowsMax = 512;
 /** Maximum time to live, in milliseconds: 100 years. */
 export const ttlMsMax = 3_155_760_000_000;
-/** Outcomes remembered per tenant for idempotency. */
-export const idempotencyWindowMax = 16_384;
+/** Outcomes remembered per tenant under protocol version 1, and for the cluster's own commands. A full budget leaves this many. */
+export const idempotencyWindowMin = 16_384;
+/** The fixed window of protocol version 1. */
+export const idempotencyWindowMax = idempotencyWindowMin;
+/** Outcomes remembered per tenant from protocol version 2, unless its `idempotencyWindow` says otherwise. */
+export const idempotencyWindowDefault = 1_000_000;
+/** Maximum ids evicted in one op to free budget. Bounds how long that blocks the event loop. */
+export const reclaimedIdsPerOp = 16_384;
+/** Minimum bytes reclaimed at once, so that the search for the largest holder is rare. */
+export const reclaimSliceBytes = 65_536;
 /** Age, by op timestamps, past which an outcome is forgotten: a day. */
 export const idempotencyAgeMaxUs = 86_400_000_000;
 /** Maximum expired outcomes evicted per command. More than one, so that an old window shrinks. */
@@ -79,19 +87,30 @@ export const budgetBytesDefault = 1_073_741_824;
 export const quotaMarkShare = 0.9;
 /** Minimum seconds between two rate-quota alerts for a tenant. */
 export const rateTellSeconds = 60;
-/** Bytes counted for a row beyond its encoding: tree slot, objects and array on the heap. */
-export const rowOverheadBytes = 96;
-/** Bytes counted for an index entry beyond its key. */
-export const indexEntryOverheadBytes = 48;
+/**
+ * Bytes counted for a row beyond its encoding, and for an index entry beyond its key, by protocol version. Version 2 counts
+ * a record's slot, lengths and hash, and its share of the page.
+ */
+export const overheads = { 1: { rowBytes: 96, entryBytes: 48 }, 2: { rowBytes: 40, entryBytes: 24 } } as const;
+/** The overheads of protocol version 1. */
+export const { rowBytes: rowOverheadBytes, entryBytes: indexEntryOverheadBytes } = overheads[1];
+/** The protocol version whose rules count a state's bytes and limit its history and idempotency windows. */
+export type Accounting = keyof typeof overheads;
+/** Bytes counted for an outcome of protocol version 2 beyond its value and id: two records and their slots. */
+export const outcomeOverheadBytes = 80;
+/** Bytes counted for each distinct value of a projection's `min` or `max`, beyond its key. */
+export const distinctValueOverheadBytes = 48;
 /** Bytes counted for a projection group beyond its key. `valuesOverheadBytes` is added per aggregate. */
 export const groupOverheadBytes = 256;
 export const valuesOverheadBytes = 160;
-/** Bytes counted for a tenant, table, index or remembered outcome beyond its encoding. */
+/** Bytes counted for a tenant, table, index or version 1 outcome beyond its encoding. */
 export const entityOverheadBytes = 512;
 /** Target bytes per chunk of encoded state; the last record may exceed it. Bounds the work per event-loop iteration. */
 export const chunkBytes = 32_768;
 /** Maximum tables visited per chunk. Bounds the work when many tables are empty. */
 export const tablesPerChunkMax = 4_096;
+/** Earlier writes that one slice of encoding undoes, besides those since the last slice: about a millisecond. */
+export const catchUpRecordsMin = 1_024;
 /** Entries, and bytes, that the memory audit checks per slice: about half a millisecond. */
 export const auditSliceEntries = 512;
 export const auditSliceBytes = 65_536;
@@ -100,13 +119,17 @@ const packedGrowthMax = 9;
 /** Maximum bytes of one record of an encoded state. Bounds the decoder's buffer. */
 export const recordBytesMax = 16_777_216;
 
-/** Bytes counted for a change in a change log, beyond those of its rows. */
+/** Bytes that protocol version 1 counts for a change, beyond those of its rows. */
 export const changeOverheadBytes = 192;
-/** Counted bytes per change-log chunk, the unit of trimming. */
+/** Bytes that protocol version 2 counts for a chunk of changes, beyond its content. */
+export const chunkOverheadBytes = 768;
+/** Maximum chunks trimmed at once from protocol version 2. Bounds the work after a retention is lowered. */
+export const trimmedChunksMax = 1_024;
+/** Bytes per change-log chunk, the unit of trimming, as protocol version 1 counts them. */
 export const changeChunkBytes = 65_536;
 /** Bytes of changes that are kept for a tenant until SetRetention says otherwise. */
 export const changeBytesPerTenantDefault = 16_777_216;
-/** Bytes of changes across all tenants, outside the budget. Above it, tenants over their share retain less. */
+/** Bytes of changes across all tenants, that do not count against the budget. */
 export const changeBytesMax = 67_108_864;
 /** Maximum changes, and row bytes, examined for one watch batch: well under a millisecond. */
 export const changesExaminedMax = 1_024;

@@ -1,4 +1,4 @@
-import { idempotencyAgeMaxUs, idempotencyWindowMax, type Outcome } from '@kimberlite/kernel';
+import { idempotencyAgeMaxUs, idempotencyWindowMin, type Outcome } from '@kimberlite/kernel';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 
@@ -56,7 +56,7 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
       windows.set(window, known);
     }
     for (const [old] of known) {
-      if (known.size < idempotencyWindowMax) break;
+      if (known.size < idempotencyWindowMin) break;
       known.delete(old);
     }
     known.set(id, remembered);

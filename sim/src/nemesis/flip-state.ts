@@ -1,5 +1,5 @@
-import { unreachable } from '@kimberlite/base';
-import { applyBatch, changesOf, type KernelState, outcomesOf } from '@kimberlite/kernel';
+import { bytesEqual, unreachable } from '@kimberlite/base';
+import { applyBatch, changesOf, type KernelState, outcomesOf, type RowView } from '@kimberlite/kernel';
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
 import type { Flip } from './memory-flips.ts';
 import { simTenant } from '../workloads/workload.ts';
@@ -39,6 +39,16 @@ function nth<V>(
 
 const flipOneBit = (text: string): string => String.fromCharCode(text.charCodeAt(0) ^ 1) + text.slice(1);
 
+function flipByte(bytes: Uint8Array, at: number): void {
+  bytes[at] = (bytes[at] as number) ^ 1;
+}
+
+/** Offsets in a stored outcome, and in a stored row's version and a text cell. */
+const commandHashOffset = 9;
+const versionLowByte = 7;
+const textOffset = 5;
+const hashBytes = 16;
+
 type Gone = NonNullable<Flip['isGone']>;
 
 /** Changes one value, and says how to see that it is gone. Null: there is nothing of that kind. */
@@ -66,7 +76,7 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
       const remembered = window === null ? [] : [...outcomesOf(window)];
       const outcome = remembered[pick % Math.max(1, remembered.length)];
       if (outcome === undefined) return null;
-      change(outcome, { commandHash: flipOneBit(outcome.commandHash) });
+      flipByte(outcome.memory.bytes, outcome.from + commandHashOffset);
       return 'in-another-state';
     }
     case 'bytes-in-use':
@@ -93,22 +103,26 @@ function flipRow(state: KernelState, part: 'row' | 'row-version' | 'row-hash', p
   const table = nth(state.tables, pick);
   const row = table === null ? null : nth(table.rows, pick);
   if (table === null || row === null) return null;
-  const value = row.cells[1];
-  if (part === 'row-hash') change(row, { b: row.b ^ 1 });
-  else if (part === 'row-version') change(row, { version: row.version ^ 1 });
-  else if (typeof value === 'string' && value !== '') change(row.cells, { 1: flipOneBit(value) });
+  const value = row.cell(1);
+  if (part === 'row-hash') flipByte(row.memory.bytes, row.to);
+  else if (part === 'row-version') flipByte(row.memory.bytes, row.from + versionLowByte);
+  else if (typeof value === 'string' && value !== '') flipByte(row.memory.bytes, row.locate(1) + textOffset);
   else return null;
+  const bytesOf = ({ memory, from, to }: RowView): Uint8Array =>
+    memory.bytes.subarray(from, part === 'row-hash' ? to + hashBytes : to);
+  const damaged = bytesOf(row).slice();
+  const isDamaged = (other: RowView | null): boolean => other !== null && bytesEqual(bytesOf(other), damaged);
   return ({ state: now }) => {
     const rows = now.tables.get(table.key)?.rows;
-    for (const at = rows?.ascend(); at?.key !== undefined; at.next()) if (at.value === row) return false;
-    return !isInChanges(now, row);
+    for (const at = rows?.ascend(); at?.key !== undefined; at.next()) if (isDamaged(at.value)) return false;
+    return part === 'row-hash' || !isInChanges(now, isDamaged);
   };
 }
 
-/** Written over, a row stays in the log of changes for as long as that reaches back. */
-function isInChanges({ changes }: KernelState, row: object): boolean {
+/** An overwritten row is copied to the change log, without its hash, and stays there until the log is trimmed. */
+function isInChanges({ changes }: KernelState, isDamaged: (row: RowView | null) => boolean): boolean {
   for (const at = changes.ascend(); at.key !== undefined; at.next()) {
-    for (const { before, after } of changesOf(at.value)) if (before === row || after === row) return true;
+    for (const { before } of changesOf(at.value)) if (isDamaged(before)) return true;
   }
   return false;
 }

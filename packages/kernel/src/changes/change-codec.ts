@@ -1,58 +1,74 @@
 import { isHex128, isNatural } from '@kimberlite/base';
-import { isRecord } from '../values/canonical-json.ts';
-import { appendChange, type ChangeLog, changeOf, emptyChangeLog } from './change-log.ts';
 import { readColumns } from '../codec/decode-columns.ts';
-import { Digest } from '../state/digest.ts';
-import type { WriteToLog } from '../effect.ts';
-import { columnsHash, columnsPlain, makeRow, rowSeed } from '../state/entry-digest.ts';
-import { intKey } from '../values/key.ts';
-import type { Plain } from '../codec/packed.ts';
+import { type PackedReader, type PackedWriter, type Plain, tags } from '../codec/packed.ts';
+import { keyBytesMax } from '../limits.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import { columnsHash, columnsPlain, rowSeed } from '../state/entry-digest.ts';
+import { RowRecord } from '../state/row-record.ts';
 import { isName } from '../validation/validate-value.ts';
-import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { intKey, intOfKey } from '../values/key.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Column } from '../values/value.ts';
+import type { ChangeView } from './change-chunk.ts';
+import { appendChange, type ChangeLog, emptyChangeLog } from './change-log.ts';
 
-// A change as plain data, to be read where its table is long gone: each brings its columns along. They are said once a log,
-// by the first change that has them, and are a number from then on.
-//   [op, timestamp, session, number | { table, columns }, key, before, after], a row being null, [version, ...cells] or, if it expires,
-//   [-version, expiresAt, ...cells]
+// A change in an encoded state is the packed list [op, timestamp, session, shape, key, before, after].
+// - The shape is `{ table, columns }` in the first change of a log that has it, and its number in later ones. A change can
+//   therefore be read after its table is gone.
+// - A row is null, [version, ...cells] or, if it expires, [-version, expiresAt, ...cells].
+
+const changeItems = 7;
 
 interface Shape {
   readonly table: string;
   readonly columns: readonly Column[];
 }
 
-/** What tells shapes apart. Equal ones may be different objects on another replica. */
+/** Identifies a shape. Equal ones may be different objects on another replica. */
 function shapeName({ table, columns }: Shape): string {
   const { a, b, c, d, bytes } = columnsHash(columns);
   return [a, b, c, d, bytes, table].join();
 }
 
-function rowPlain(row: StoredRow | null): Plain {
-  if (row === null) return null;
-  const { version, cells, expiresAt } = row;
-  return expiresAt === undefined ? [version, ...cells] : [-version, expiresAt, ...cells];
+function writeRow(writer: PackedWriter, row: RowView | null): void {
+  if (row === null) return writer.cell(null);
+  const { version, expiresAt } = row;
+  writer.u8(tags.list);
+  writer.u32(row.cellCount + (expiresAt === undefined ? 1 : 2));
+  writer.cell(expiresAt === undefined ? version : -version);
+  if (expiresAt !== undefined) writer.cell(expiresAt);
+  writer.range(row.memory.data, row.cellsAt, row.to);
 }
 
-/** Gives the entries of one log in order: for each change, its key behind that of the log, and what it says. */
-export class ChangePlains {
+/** Encodes the changes of one log, in order. */
+export class ChangeWriter {
   private readonly numbers = new Map<string, number>();
-  /** The same by identity, which spares making the name again. */
+  /** The same by identity, which saves building the name again. */
   private readonly known = new Map<readonly Column[], { readonly table: string; readonly number: number }>();
   private position = 0;
   private place = 0;
 
-  /** Behind the log's own key: position, then the place among the changes of that position. */
-  key({ position }: WriteToLog): string {
+  /** The part of a change's key after the log's: its position, then its place among the changes of that position. */
+  key({ position }: ChangeView): string {
     this.place = position === this.position ? this.place + 1 : 0;
     this.position = position;
     return intKey(position) + intKey(this.place);
   }
 
-  value(change: WriteToLog): Plain {
-    const { op, timestamp, session, key, before, after } = change;
-    return [op, timestamp, session, this.shape(change), key, rowPlain(before), rowPlain(after)];
+  value(writer: PackedWriter, change: ChangeView): void {
+    writer.u8(tags.list);
+    writer.u32(changeItems);
+    writer.cell(change.op);
+    writer.cell(change.timestamp);
+    writer.cell(change.session);
+    writer.plain(this.shape(change));
+    writer.cell(change.key);
+    writeRow(writer, change.before);
+    writeRow(writer, change.after);
   }
 
-  private shape({ table, columns }: WriteToLog): Plain {
+  private shape({ table, columns }: ChangeView): Plain {
     const known = this.known.get(columns);
     if (known?.table === table) return known.number;
     const name = shapeName({ table, columns });
@@ -65,22 +81,17 @@ export class ChangePlains {
   }
 }
 
-const isList = (value: Plain | undefined): value is readonly Plain[] => Array.isArray(value);
-const isCell = (value: Plain): value is Cell =>
-  typeof value !== 'object' || value === null || value instanceof Uint8Array;
-const isByteString = (value: Plain | undefined): value is string =>
+const isKey = (value: Plain): value is string =>
   // biome-ignore lint/suspicious/noControlCharactersInRegex: a key is any bytes
-  typeof value === 'string' && /^[\u0000-\u00ff]*$/.test(value);
+  typeof value === 'string' && value.length <= keyBytesMax && /^[\u0000-\u00ff]*$/.test(value);
 
-function readLanes(hex: string): Lanes {
-  const lane = (at: number): number => Number.parseInt(hex.slice(at, at + 8), 16);
-  return new Digest(lane(24), lane(16), lane(8), lane(0));
-}
+const beforeRecord = new RowRecord();
+const afterRecord = new RowRecord();
 
-/** Reads the entries of one log back, in order. Total. */
+/** Decodes the changes of one log, in order. Never throws. */
 export class ChangeReader {
   readonly log: ChangeLog;
-  private readonly shapes: Shape[] = [];
+  private readonly shapes: (Shape & { readonly seed: Digest })[] = [];
   private readonly names = new Set<string>();
   private position = 0;
   private place = 0;
@@ -89,7 +100,7 @@ export class ChangeReader {
     this.log = log;
   }
 
-  /** The entry in front of the changes, as `changeLogPlain` has it. */
+  /** Reads the entry before the changes, as `changeLogPlain` wrote it. */
   static begin(tenantId: number, value: Plain, edit: ChangeLog['edit']): ChangeReader | undefined {
     if (!isRecord(value) || Object.keys(value).length !== 4) return undefined;
     const { floor, link, retainBytes = false, retainSeconds = false } = value as Readonly<Record<string, Plain>>;
@@ -97,59 +108,48 @@ export class ChangeReader {
     if (!(retainBytes === null || isNatural(retainBytes))) return undefined;
     if (!(retainSeconds === null || isNatural(retainSeconds))) return undefined;
     const log = emptyChangeLog(tenantId, floor, edit);
-    const floorLink = readLanes(link);
+    const floorLink = Digest.fromHex(link);
     Object.assign(log, { retainBytes, retainSeconds, floorLink });
     log.link.add(floorLink);
     return new ChangeReader(log);
   }
 
-  /** `key`: behind that of the log. False: it is not what can come next. */
-  read(key: string, value: Plain): boolean {
-    if (!isList(value) || value.length !== 7) return false;
-    const [op, timestamp, session, given, rowKey, before, after] = value;
-    if (!isNatural(op) || !isNatural(timestamp) || !isNatural(session) || !isByteString(rowKey)) return false;
-    const position = this.positionOf(key);
-    const shape = this.readShape(given as Plain);
+  /** Reads one change. `place` is the part of its key after the log's. Returns false if it cannot come next. */
+  read(place: string, reader: PackedReader): boolean {
+    if (reader.u8() !== tags.list || reader.u32() !== changeItems) return false;
+    const op = reader.cell();
+    const timestamp = reader.cell();
+    const session = reader.cell();
+    const shape = this.readShape(reader.plain());
+    const key = reader.cell();
+    if (!isNatural(op) || !isNatural(timestamp) || !isNatural(session) || !isKey(key)) return false;
+    const position = this.positionOf(place);
     if (position === undefined || position <= this.log.floor || shape === undefined) return false;
-    const { table, columns } = shape;
-    const { tenantId } = this.log;
-    const seed = rowSeed(tenantId, table);
-    const rows = [before, after].map((row) => readRow(seed, rowKey, row as Plain));
-    const [from, to] = rows;
-    if (from === undefined || to === undefined) return false;
-    const change = changeOf(from, to, session);
-    const when = { position, op, timestamp, session };
-    appendChange(this.log, {
-      type: 'WriteToLog',
-      ...when,
-      tenantId,
-      table,
-      change,
-      key: rowKey,
-      columns,
-      before: from,
-      after: to,
-    });
+    const before = readRow(beforeRecord, shape.seed, key, reader);
+    const after = readRow(afterRecord, shape.seed, key, reader);
+    if (before === undefined || after === undefined || reader.failed) return false;
+    const beforeHash = before === null ? zeroDigest : beforeRecord.hash;
+    const afterHash = after === null ? zeroDigest : afterRecord.hash;
+    const change = { key, before, after, beforeHash, afterHash };
+    appendChange(this.log, { position, op, timestamp, session }, shape.table, shape.columns, change);
     return true;
   }
 
-  /** Undefined: it does not follow the one before. */
   private positionOf(key: string): number | undefined {
-    let position = 0;
-    for (let i = 0; i < 8; i++) position = position * 256 + (key.charCodeAt(i) - (i === 0 ? 128 : 0));
+    const position = intOfKey(key);
     this.place = position === this.position ? this.place + 1 : 0;
     const isNext = isNatural(position) && position >= this.position && key === intKey(position) + intKey(this.place);
     this.position = position;
     return isNext ? position : undefined;
   }
 
-  private readShape(value: Plain): Shape | undefined {
+  private readShape(value: Plain): (Shape & { readonly seed: Digest }) | undefined {
     if (typeof value === 'number') return this.shapes[value];
     if (!isRecord(value) || Object.keys(value).length !== 2) return undefined;
     const { table, columns } = value as Readonly<Record<string, Plain>>;
     const read = readColumns(columns);
     if (!isName(table) || read === undefined) return undefined;
-    const shape = { table, columns: read };
+    const shape = { table, columns: read, seed: rowSeed(this.log.tenantId, table) };
     const name = shapeName(shape);
     if (this.names.has(name)) return undefined;
     this.names.add(name);
@@ -158,16 +158,19 @@ export class ChangeReader {
   }
 }
 
-/** Undefined: no row can look like that. */
-function readRow(seed: Digest, key: string, value: Plain): StoredRow | null | undefined {
-  if (value === null) return null;
-  if (!isList(value)) return undefined;
-  const [first, ...rest] = value;
-  const expires = typeof first === 'number' && first < 0;
-  const version = expires ? -first : first;
-  const [expiresAt] = rest;
-  const cells = expires ? rest.slice(1) : rest;
-  if (!isNatural(version) || !cells.every(isCell)) return undefined;
-  if (!expires) return makeRow(seed, key, version, cells);
-  return isNatural(expiresAt) ? makeRow(seed, key, version, cells, expiresAt) : undefined;
+/** Undefined if the row is malformed. */
+function readRow(record: RowRecord, seed: Digest, key: string, reader: PackedReader): RowView | null | undefined {
+  const tag = reader.u8();
+  if (tag !== tags.list) return tag === tags.null ? null : undefined;
+  const items = reader.u32();
+  const first = reader.cell();
+  if (typeof first !== 'number' || !isNatural(Math.abs(first))) return undefined;
+  const expiresAt = first < 0 ? reader.cell() : undefined;
+  const cells = items - (first < 0 ? 2 : 1);
+  if (cells < 0 || !(expiresAt === undefined || isNatural(expiresAt))) return undefined;
+  const cellsAt = reader.at;
+  for (let i = 0; i < cells && !reader.failed; i++) if (!reader.pass('text') && !reader.pass('bytes')) reader.cell();
+  if (reader.failed) return undefined;
+  record.begin(Math.abs(first), expiresAt).range(reader.data, cellsAt, reader.at);
+  return record.seal(seed, key);
 }

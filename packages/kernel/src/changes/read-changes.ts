@@ -2,8 +2,7 @@ import { err, ok, type Result } from '@kimberlite/base';
 import { columnLayout } from '../state/make-table.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { showRow } from '../values/cell.ts';
-import { type ChangeLog, changesAfter } from './change-log.ts';
-import { wholeCells } from '../values/columns.ts';
+import { type ChangeLog, changesOf } from './change-log.ts';
 import type { WriteToLog } from '../effect.ts';
 import { columnsHash } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
@@ -16,6 +15,7 @@ import { invalidCommand } from '../rejections/reject.ts';
 import type { KernelState } from '../state/state.ts';
 import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
+import type { ChangeView } from './change-chunk.ts';
 
 /** Selects the changes of a tenant that a watch receives. */
 export interface ChangeFilter {
@@ -121,7 +121,7 @@ export class ChangeReading {
     let bytes = 0;
     let skipped = 0;
     let last = 0;
-    for (const change of changesAfter(log, from.through)) {
+    for (const change of changesOf(log, from.through)) {
       if (skipped < from.taken) {
         skipped += 1;
         last = change.position;
@@ -134,7 +134,7 @@ export class ChangeReading {
       last = change.position;
       place = { through: place.through, taken: place.taken + 1 };
       examined += 1;
-      bytes += (change.before?.bytes ?? 0) + (change.after?.bytes ?? 0);
+      bytes += (change.before?.countedBytes(1) ?? 0) + (change.after?.countedBytes(1) ?? 0);
       if (!this.isWanted(change)) continue;
       bytes += columnsBytes(change, changes.at(-1));
       changes.push(shown(change));
@@ -168,8 +168,8 @@ export class ChangeReading {
     if (known !== undefined) return known;
     const layout = columnLayout(columns, [0]);
     const compiled = compileWhere({ tenantId: this.filter.tenantId, name, ...layout }, where);
-    const matcher = compiled.ok ? new Matcher(compiled.value, columns) : null;
-    const test = matcher && ((row: StoredRow) => matcher.matches({ ...row, cells: wholeCells(layout, row.cells) }));
+    const matcher = compiled.ok ? new Matcher(compiled.value, layout) : null;
+    const test = matcher && ((row: StoredRow) => matcher.matches(row));
     this.tests.set(columns, test);
     return test;
   }
@@ -184,7 +184,7 @@ function shown({ position, timestamp, session, table, change, columns, before, a
  * Bytes that a change is told with beyond those of its rows: what its columns are, where the one before it has others, and
  * the defaults of columns that its row is older than. Those may be far longer than the row, and each such row is told with them.
  */
-function columnsBytes({ before, columns }: WriteToLog, last: Change | undefined): number {
-  const isOlder = before !== null && before.cells.length < columns.length;
+function columnsBytes({ before, columns }: ChangeView, last: Change | undefined): number {
+  const isOlder = before !== null && before.cellCount < columns.length;
   return isOlder || last?.columns !== columns ? columnsHash(columns).bytes : 0;
 }

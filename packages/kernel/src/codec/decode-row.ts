@@ -3,19 +3,18 @@ import { addToIndex } from '../commands/apply-index.ts';
 import { canonicalJson, isJsonValue, parseCanonicalJson } from '../values/canonical-json.ts';
 import { toCell } from '../values/cell.ts';
 import { includes } from '../derived/background-build.ts';
-import { makePackedRow, makeRow } from '../state/entry-digest.ts';
 import { moveExpiry } from '../state/expiry.ts';
 import { rowKey } from '../derived/index-entry.ts';
-import { IndexRuns } from '../derived/index-runs.ts';
 import { tenantKey } from '../values/key.ts';
-import { PackedReader } from './packed.ts';
+import type { PackedReader } from './packed.ts';
 import { changeGroup } from '../derived/projection.ts';
 import type { Cell, Column } from '../values/value.ts';
-import type { IndexState } from '../state/state.ts';
+import type { IndexState, TableState } from '../state/state.ts';
 import { type PartialState, type CurrentTable, malformed } from './partial-state.ts';
+import { keyBytesMax } from '../limits.ts';
+import { RowRecord } from '../state/row-record.ts';
 
-/** Of the row that is read, as far as keys need them. */
-const keyCells: Cell[] = [];
+const record = new RowRecord();
 
 /** Whether a stored cell is what its column's type would have made of it. */
 function isCanonicalCell(column: Column, cell: Cell): boolean {
@@ -56,40 +55,28 @@ function enterTable(into: PartialState, key: string): CurrentTable | undefined {
     indexes.every((index) => index !== undefined),
     'indexes were read before rows',
   );
-  const inKeys = table.inKey.map((is, place) => is || indexes.some((index) => index.places.includes(place)));
   const projections = table.projections.map((each) => into.projections.get(each));
   assert(
     projections.every((projection) => projection !== undefined),
     'projections were read before rows',
   );
-  // A unique index has to say at once which row contradicts it.
-  const runs = indexes.map((index) => (index.unique ? undefined : new IndexRuns(index)));
-  for (const each of runs) if (each !== undefined) into.unsettled.push(each);
-  into.current = { table, tenant, indexes, runs, inKeys, projections };
+  into.current = { table, tenant, indexes, projections };
   into.lastKey = undefined;
   return into.current;
 }
 
 /**
- * Reads the cells of a row up to `end`, as its table's columns have them; undefined where they cannot be. A row has
+ * Checks the cells of a row, up to `end`, against its table's columns. A row has
  * fewer cells than there are columns when some were added since, which are not in the primary key and have a default.
  */
-function readCells({ table, inKeys }: CurrentTable, reader: PackedReader, end: number): readonly Cell[] | undefined {
-  const { columns, defaults, inKey } = table;
+function checkCells({ columns, defaults, inKey }: TableState, reader: PackedReader, end: number): boolean {
   let i = 0;
   for (; i < columns.length && reader.at !== end; i++) {
     const column = columns[i] as Column;
-    if (inKeys[i] !== true && reader.pass(column.type)) {
-      keyCells[i] = null;
-      continue;
-    }
-    const cell = reader.cell();
-    if (reader.failed || !isCanonicalCell(column, cell)) return undefined;
-    keyCells[i] = cell;
+    if (!reader.pass(column.type) && !isCanonicalCell(column, reader.cell())) return false;
   }
-  if (i < columns.length && (inKey.includes(true, i) || defaults.includes(undefined, i))) return undefined;
-  if (keyCells.length !== i) keyCells.length = i;
-  return keyCells;
+  if (i < columns.length && (inKey.includes(true, i) || defaults.includes(undefined, i))) return false;
+  return !reader.failed && reader.at === end;
 }
 
 /**
@@ -103,39 +90,33 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
   const current = inTable ? into.current : enterTable(into, reader.byteString());
   if (current === undefined) return 'belongs to no table, or is out of order';
   if (inTable) reader.at += keyLength;
-  const { table, tenant, indexes, runs, projections } = current;
+  const { table, tenant, indexes, projections } = current;
   const keyEnd = reader.at;
   const end = reader.u32() + reader.at;
   const first = reader.i64();
   const version = Math.abs(first);
   const expiresAt = first < 0 ? reader.i64() : undefined;
   const cellsAt = reader.at;
-  const cells = readCells(current, reader, end);
-  if (cells === undefined || reader.failed || reader.at !== end || version < 1 || version > into.position)
-    return malformed;
+  if (!checkCells(table, reader, end) || version < 1 || version > into.position) return malformed;
   if (expiresAt !== undefined && expiresAt < 0) return malformed;
-  const own = rowKey(table, cells);
+  record.begin(version, expiresAt).range(reader.data, cellsAt, end);
+  const own = rowKey(table, record.view());
   const ownAt = keyAt + table.key.length;
-  if (ownAt + own.length !== keyEnd || !reader.matches(ownAt, own)) return malformed;
+  if (own.length > keyBytesMax || ownAt + own.length !== keyEnd || !reader.matches(ownAt, own)) return malformed;
   if (into.lastKey !== undefined && own <= into.lastKey) return 'is out of order';
   into.lastKey = own;
-  const row =
-    expiresAt === undefined
-      ? makePackedRow(table.seed, version, { reader, keyAt: ownAt, cellsAt, end })
-      : makeRow(table.seed, own, version, reader.cells(cellsAt, end), expiresAt);
-  table.rows = table.rows.append(own, row, into.edit);
-  table.rowBytes += row.bytes;
-  table.digest.add(row);
-  into.digest.add(row);
-  moveExpiry(into, table, own, { from: undefined, to: expiresAt });
-  let { bytes } = row;
+  const row = record.seal(table.seed, own);
+  let bytes = row.countedBytes(into.accounting);
+  table.rows = table.rows.put(own, record.writer.data, record.at, into.edit);
+  table.rowBytes += bytes;
+  table.digest.add(record.hash);
+  into.digest.add(record.hash);
+  moveExpiry(into, table, own, undefined, expiresAt);
   for (let i = 0; i < indexes.length; i++) {
     const index = indexes[i] as IndexState;
     if (!includes(index, own, version)) continue;
     const before = index.entryBytes;
-    const later = runs[i];
-    const failure =
-      later === undefined ? addToIndex(table, index, own, cells, into.edit) : later.add(table, own, cells);
+    const failure = addToIndex(into, table, index, own, row);
     if (failure !== undefined) return `conflicts with index "${index.name}": ${failure.message}`;
     bytes += index.entryBytes - before;
   }

@@ -17,12 +17,11 @@ import {
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
-import { digestOutcome, hashedOutcome } from '../state/idempotency.ts';
-import { addOutcome, emptyWindow, findOutcome } from '../state/idempotency-window.ts';
-import { namedKey, tenantKey } from '../values/key.ts';
-import { OrderedMap } from '../collections/ordered-map.ts';
+import { countWindow } from '../state/idempotency.ts';
+import { addOutcome, emptyWindow } from '../state/idempotency-window.ts';
+import { intOfKey, namedKey, tenantKey, utf8Key } from '../values/key.ts';
 import type { Outcome } from '../outcome.ts';
-import { PackedReader, type Plain } from './packed.ts';
+import { type PackedReader, type Plain, tags } from './packed.ts';
 import { readRestored } from '../restore/restore.ts';
 import { readRevocation } from '../state/revocations.ts';
 import { type IndexState, makeTenant, type Rate } from '../state/state.ts';
@@ -31,6 +30,11 @@ import { checkTitle, isName } from '../validation/validate-value.ts';
 import type { Column } from '../values/value.ts';
 import { type PartialState, malformed } from './partial-state.ts';
 import { readRow } from './decode-row.ts';
+import { historyBytes } from '../changes/change-log.ts';
+import { idempotencyIdBytesMax } from '../limits.ts';
+import { emptyEntries } from '../pages/entry-map.ts';
+import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';
+import { emptyRows } from '../state/row-record.ts';
 
 // The inverse of `encode`, record by record. The bytes come from a disk or another replica: everything is checked,
 // nothing throws, and what is accepted encodes to the same bytes again. A record costs what it is itself: whatever the
@@ -66,23 +70,17 @@ function admit(into: PartialState, which: Part, key: string, value: Plain, tenan
 }
 
 function readHeader(into: PartialState, key: string, value: Plain): boolean {
-  const names = ['position', 'op', 'timestamp', 'budgetBytes'];
-  const header = members(value, names) ?? members(value, [...names, 'restored']);
+  const given = ['accounting', 'restored'].filter((name) => isRecord(value) && Object.hasOwn(value, name));
+  const header = members(value, ['position', 'op', 'timestamp', 'budgetBytes', ...given]);
   if (header === undefined || key !== '') return false;
   const { position, op, timestamp, budgetBytes } = header;
   if (!isWhole(position) || !isWhole(op) || !isWhole(timestamp)) return false;
-  if (!isWhole(budgetBytes)) return false;
+  const accounting = given.includes('accounting') ? 2 : 1;
+  if (!isWhole(budgetBytes) || (accounting > 1 && header['accounting'] !== accounting)) return false;
   const restored = Object.hasOwn(header, 'restored') ? readRestored(header['restored'], position) : null;
   if (restored === undefined) return false;
-  Object.assign(into, { position, op, timestamp, budgetBytes, restored });
+  Object.assign(into, { position, op, timestamp, budgetBytes, accounting, restored });
   return true;
-}
-
-/** The tenant id an 8-byte key stands for. */
-function tenantOfKey(key: string): number {
-  let value = key.charCodeAt(0) - 128;
-  for (let i = 1; i < 8; i++) value = value * 256 + key.charCodeAt(i);
-  return value;
 }
 
 function readRate(value: Plain | undefined): Rate | undefined {
@@ -99,18 +97,23 @@ const readQuota = (value: Plain | undefined): number | null | undefined =>
 function readTenant(into: PartialState, key: string, value: Plain): boolean {
   if (!isRecord(value)) return false;
   // Written only where they are set.
-  const given = ['quotaRows', 'quotaTables', 'rate'].filter((name) => Object.hasOwn(value, name));
+  const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate'].filter((name) => Object.hasOwn(value, name));
   const tenant = members(value, ['name', 'quotaBytes', 'created', ...given]);
   if (tenant === undefined || key.length !== 8) return false;
   const { name, quotaBytes, created } = tenant;
-  const tenantId = tenantOfKey(key);
+  const tenantId = intOfKey(key);
   if (!isWhole(tenantId) || tenantId === 0 || !checkTitle(name, '').ok || typeof name !== 'string') return false;
   if (!isWhole(created) || !(quotaBytes === null || isWhole(quotaBytes))) return false;
   const quotaRows = readQuota(tenant['quotaRows']);
   const quotaTables = readQuota(tenant['quotaTables']);
+  const idempotencyWindow = readQuota(tenant['idempotencyWindow']);
+  if (idempotencyWindow === undefined || idempotencyWindow === 0) return false;
   const rate = given.includes('rate') ? readRate(tenant['rate']) : null;
   if (quotaRows === undefined || quotaTables === undefined || rate === undefined) return false;
-  const read = makeTenant({ tenantId, name, quotaBytes, quotaRows, quotaTables, rate, created }, into.edit);
+  const read = makeTenant(
+    { tenantId, name, quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate, created },
+    into.edit,
+  );
   into.tenants = into.tenants.set(key, read, into.edit);
   admit(into, part.tenant, key, tenantPlain(read), 0);
   return true;
@@ -138,7 +141,7 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   if (keyPlaces === undefined) return false;
   const keyNames = keyPlaces.map((place) => (columns[place] as Column).name);
   if (!checkPrimaryKey(columns, keyNames).ok) return false;
-  const read = makeTable({ tenantId, name, columns, keyPlaces, created });
+  const read = makeTable({ tenantId, name, columns, keyPlaces, created }, emptyRows());
   read.edit = into.edit;
   into.tables = into.tables.set(key, read, into.edit);
   tenant.tables += 1;
@@ -172,7 +175,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
     created,
     filled: progress.filled ?? null,
     problem: progress.problem ?? null,
-    entries: OrderedMap.empty(),
+    entries: emptyEntries(),
     entryBytes: 0,
   };
   into.indexes = into.indexes.set(key, read, into.edit);
@@ -194,51 +197,67 @@ function readNewProjection(into: PartialState, key: string, value: Plain): boole
   return true;
 }
 
-function readOutcome(into: PartialState, key: string, value: Plain): boolean {
+function readVersion1Outcome(tenantId: number, position: number, value: Plain): OutcomeView | undefined {
   const parts = members(value, ['idempotencyId', 'timestamp', 'commandHash', 'outcome']);
-  if (parts === undefined || key.length !== 16) return false;
+  if (parts === undefined) return undefined;
   const { idempotencyId, timestamp, commandHash, outcome } = parts;
-  const tenantId = tenantOfKey(key);
-  const position = tenantOfKey(key.slice(8));
-  if (!isWhole(tenantId) || !isWhole(position) || position > into.position) return false;
-  if (typeof idempotencyId !== 'string' || !isHex128(commandHash) || !isWhole(timestamp)) return false;
-  if (timestamp > into.timestamp || !isRecord(outcome) || typeof outcome['ok'] !== 'boolean') return false;
-  if (tenantId !== 0 && into.tenants.get(tenantKey(tenantId)) === undefined) return false;
+  if (typeof idempotencyId !== 'string' || !isHex128(commandHash) || !isWhole(timestamp)) return undefined;
+  const idKey = utf8Key(idempotencyId);
+  if (idKey.length > idempotencyIdBytesMax || !isRecord(outcome) || typeof outcome['ok'] !== 'boolean')
+    return undefined;
+  // Only the kernel writes outcomes, and only their `ok` field is read without a check.
+  const stored = outcome as unknown as Outcome;
+  return buildOutcome(
+    tenantId,
+    { idKey, position, timestamp, commandHash: Digest.fromHex(commandHash), outcome: stored },
+    true,
+  );
+}
+
+function readOutcome(into: PartialState, key: string, reader: PackedReader, end: number): boolean {
+  const tenantId = intOfKey(key);
+  const position = intOfKey(key.slice(8));
+  if (key.length !== 16 || !isWhole(tenantId) || !isWhole(position) || position < 1 || position > into.position)
+    return false;
   const windowKey = tenantKey(tenantId);
+  if (tenantId !== 0 && !into.tenants.has(windowKey)) return false;
+  const from = reader.at;
+  const isCompact = into.accounting > 1 && reader.u8() === tags.bytes && reader.u32() + reader.at === end;
+  if (!isCompact) reader.at = from;
+  const outcome = isCompact
+    ? decodeOutcome(tenantId, position, reader, end)
+    : readVersion1Outcome(tenantId, position, reader.plain());
+  if (outcome === undefined || outcome.timestamp > into.timestamp) return false;
   const window = into.idempotency.get(windowKey) ?? emptyWindow(tenantId, into.edit);
-  if (position <= window.newest || findOutcome(window, idempotencyId) !== undefined) return false;
-  // An outcome only ever comes from this kernel; that its `ok` is a boolean is all that is read without care.
-  const told = { idempotencyId, position, timestamp, commandHash, outcome: outcome as unknown as Outcome };
-  const remembered = hashedOutcome(told, digestOutcome(one, tenantId, told), one);
-  addOutcome(window, remembered);
-  into.digest.add(one);
-  into.usedBytes += remembered.bytes;
-  into.idempotency = into.idempotency.set(windowKey, window, into.edit);
+  const { idKey } = outcome;
+  if (window.ids.has(idKey)) return false;
+  if (window.ids.size === 0) into.idempotency = into.idempotency.set(windowKey, window, into.edit);
+  countWindow(into, window, -1);
+  addOutcome(window, outcome, idKey, into.edit);
+  countWindow(into, window, 1);
   return true;
 }
 
-/** The beginning of a change log, or the next of its changes. */
-function readChanges(into: PartialState, key: string, value: Plain): boolean {
-  const logKey = key.slice(0, 8);
-  const tenantId = tenantOfKey(logKey);
-  if (key.length === 8) {
-    const reading = into.tenants.has(logKey) ? ChangeReader.begin(tenantId, value, into.edit) : undefined;
-    if (reading === undefined || reading.log.floor > into.position) return false;
-    into.reading = reading;
-    into.changes = into.changes.set(key, reading.log, into.edit);
-    digestEntity(one, part.changes, key, changeLogPlain(reading.log));
-    into.digest.add(one);
-    into.digest.add(reading.log.link);
-    return true;
-  }
-  const { reading } = into;
-  if (reading === undefined || reading.log.tenantId !== tenantId) return false;
+function readChangeLog(into: PartialState, key: string, value: Plain): boolean {
+  const reading = into.tenants.has(key) ? ChangeReader.begin(intOfKey(key), value, into.edit) : undefined;
+  if (reading === undefined || reading.log.floor > into.position) return false;
+  into.reading = reading;
+  into.changes = into.changes.set(key, reading.log, into.edit);
+  digestEntity(one, part.changes, key, changeLogPlain(reading.log));
+  into.digest.add(one);
+  into.digest.add(reading.log.link);
+  return true;
+}
+
+function readChange(into: PartialState, key: string, reader: PackedReader): boolean {
+  const { reading, accounting } = into;
+  if (reading === undefined || reading.log.tenantId !== intOfKey(key)) return false;
   const { log } = reading;
-  const { usedBytes } = log;
+  into.changeBytes -= historyBytes(log, accounting);
   into.digest.subtract(log.link);
-  const isRead = reading.read(key.slice(8), value);
+  const isRead = reading.read(key.slice(8), reader);
   into.digest.add(log.link);
-  into.changeBytes += log.usedBytes - usedBytes;
+  into.changeBytes += historyBytes(log, accounting);
   return isRead;
 }
 
@@ -254,10 +273,8 @@ function readEntity(into: PartialState, which: number, key: string, value: Plain
       return readIndex(into, key, value);
     case part.projection:
       return readNewProjection(into, key, value);
-    case part.outcome:
-      return readOutcome(into, key, value);
     case part.changes:
-      return readChanges(into, key, value);
+      return readChangeLog(into, key, value);
     case part.revocation:
       return readRevocation(into, key, value);
     default:
@@ -271,7 +288,10 @@ function readKeyed(into: PartialState, which: number, reader: PackedReader): str
   const end = reader.u32() + reader.at;
   if (into.lastKey !== undefined && key <= into.lastKey) return 'is out of order';
   into.lastKey = key;
-  const read = readEntity(into, which, key, reader.plain());
+  let read: boolean;
+  if (which === part.outcome) read = readOutcome(into, key, reader, end);
+  else if (which === part.changes && key.length !== 8) read = readChange(into, key, reader);
+  else read = readEntity(into, which, key, reader.plain());
   into.entries += entriesOfEntity;
   return read && !reader.failed && reader.at === end ? undefined : malformed;
 }

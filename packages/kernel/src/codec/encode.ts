@@ -1,15 +1,16 @@
 import { assert } from '@kimberlite/base';
-import { ChangePlains } from '../changes/change-codec.ts';
-import { type ChangeLog, changesOf, linkChange } from '../changes/change-log.ts';
+import type { ChangeView } from '../changes/change-chunk.ts';
+import { ChangeWriter } from '../changes/change-codec.ts';
+import { type ChangeLog, changesOf, relinkChange } from '../changes/change-log.ts';
+import { catchUpRecordsMin, chunkBytes, recordBytesMax, tablesPerChunkMax } from '../limits.ts';
+import type { ByteMap } from '../pages/byte-map.ts';
+import { keyAt, keyLengthAt, keyOffset, type Memory, valueEnd } from '../pages/record.ts';
 import { Digest } from '../state/digest.ts';
-import type { WriteToLog } from '../effect.ts';
 import {
   changeLogPlain,
   digestEntity,
-  digestRow,
   headerPlain,
   indexPlain,
-  makeRow,
   outcomePlain,
   type Part,
   part,
@@ -18,30 +19,52 @@ import {
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
-import { outcomesOf } from '../state/idempotency-window.ts';
-import { intKey, tenantKey } from '../values/key.ts';
-import { chunkBytes, recordBytesMax, tablesPerChunkMax } from '../limits.ts';
-import { PackedWriter, type Plain } from './packed.ts';
+import { digestOutcome, OutcomeView } from '../state/outcome-record.ts';
 import { revocationPlain } from '../state/revocations.ts';
 import type { KernelState, TableState } from '../state/state.ts';
-import { writeStoredRow } from '../values/stored-row.ts';
-import type { StoredRow } from '../values/value.ts';
+import { tenantKey } from '../values/key.ts';
+import { PackedWriter, type Plain, tags } from './packed.ts';
 
 // The encoded state is a sequence of records (part, key, value), ascending by part and key, each
-//   u8 part · u32 length + key · u32 length + value (packed, see packed.ts; rows: see `writeRowValue`).
-// Nothing derived and nothing internal is in it: no index entries, no counts, no tree shapes. So equal states
-// give equal bytes, whatever led to them.
+//   u8 part · u32 length + key · u32 length + value (packed, see packed.ts; for rows, see values/row-view.ts).
+// It holds nothing derived or internal: no index entries, counts or page boundaries. Equal states therefore give equal bytes.
 
-/** Receives the entries of a state in the order of the encoding. True: it has enough for now. */
+/** Takes the record at `at`. Like every method of a visitor, it returns true to pause. */
+type VisitRecord = (memory: Memory, at: number) => boolean;
+
+/** Receives the entries of a state in the order of the encoding. */
 interface EntryVisitor {
   entity(which: Part, key: string, value: Plain): boolean;
-  row(table: TableState, key: string, row: StoredRow): boolean;
-  /** Where a change log begins, behind the entry that says so. */
-  changeLog(log: ChangeLog): void;
-  change(log: ChangeLog, change: WriteToLog): boolean;
+  rows(table: TableState): VisitRecord;
+  outcome(tenantId: number, outcome: OutcomeView): boolean;
+  changes(log: ChangeLog): (change: ChangeView) => boolean;
 }
 
-/** Shows all entries to the visitor, and yields where it has enough for now or nothing has come for a while. */
+/** Visits records from `from` on. Returns the key to resume from after a pause, or null at the end. */
+function visitSlice(map: ByteMap<unknown>, from: string, take: VisitRecord): string | null {
+  for (const cursor = map.records().seek(from, true); cursor.memory !== null; cursor.next()) {
+    if (take(cursor.memory, cursor.at)) return `${keyAt(cursor.memory.data, cursor.at)}\u0000`;
+  }
+  return null;
+}
+
+/**
+ * Newer states may be written during any pause. Each slice first undoes those writes, and a bounded part of any backlog, so
+ * the visit always advances and never stalls the caller.
+ */
+function* visitRecords(map: ByteMap<unknown>, take: VisitRecord): Generator<undefined, undefined> {
+  let from: string | null = map.size === 0 ? null : '';
+  let seenWrites = map.loggedWrites;
+  while (from !== null) {
+    const isReady = map.catchUp(map.loggedWrites - seenWrites + catchUpRecordsMin);
+    seenWrites = map.loggedWrites;
+    if (isReady) from = visitSlice(map, from, take);
+    if (from !== null) yield;
+  }
+  return undefined;
+}
+
+/** Shows all entries to the visitor, and yields where it asks for a pause or nothing has come for a while. */
 function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined, undefined> {
   if (visitor.entity(part.header, '', headerPlain(state))) yield;
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
@@ -58,23 +81,19 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
   }
   let passed = 0;
   for (const table = state.tables.ascend(); table.key !== undefined; table.next()) {
-    for (const at = table.value.rows.ascend(); at.key !== undefined; at.next()) {
-      if (visitor.row(table.value, at.key, at.value)) yield;
-    }
+    yield* visitRecords(table.value.rows, visitor.rows(table.value));
     passed += 1;
     // Tables without rows write nothing, and there may be a million of them.
     if (passed % tablesPerChunkMax === 0) yield;
   }
   for (const window = state.idempotency.ascend(); window.key !== undefined; window.next()) {
-    for (const remembered of outcomesOf(window.value)) {
-      const key = window.key + intKey(remembered.position);
-      if (visitor.entity(part.outcome, key, outcomePlain(remembered))) yield;
-    }
+    const { tenantId, outcomes } = window.value;
+    yield* visitRecords(outcomes, (memory, at) => visitor.outcome(tenantId, new OutcomeView(memory, at)));
   }
   for (const log = state.changes.ascend(); log.key !== undefined; log.next()) {
     if (visitor.entity(part.changes, log.key, changeLogPlain(log.value))) yield;
-    visitor.changeLog(log.value);
-    for (const change of changesOf(log.value)) if (visitor.change(log.value, change)) yield;
+    const take = visitor.changes(log.value);
+    for (const change of changesOf(log.value)) if (take(change)) yield;
   }
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
     if (visitor.entity(part.revocation, at.key, revocationPlain(at.value))) yield;
@@ -82,49 +101,70 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
   return undefined;
 }
 
+/** Writes entries until it has a chunk. */
+class Encoder implements EntryVisitor {
+  readonly chunk = new PackedWriter(chunkBytes + 8_192);
+  private start = 0;
+
+  entity(which: Part, key: string, plain: Plain): boolean {
+    const value = this.begin(which, key);
+    this.chunk.plain(plain);
+    return this.end(value);
+  }
+
+  rows({ key }: TableState): VisitRecord {
+    const { chunk } = this;
+    return ({ data }, at) => {
+      chunk.u8(part.row);
+      chunk.u32(key.length + keyLengthAt(data, at));
+      chunk.codeUnits(key);
+      chunk.range(data, at + keyOffset, valueEnd(data, at));
+      return chunk.length >= chunkBytes;
+    };
+  }
+
+  outcome(tenantId: number, outcome: OutcomeView): boolean {
+    const key = tenantKey(tenantId) + outcome.positionKey;
+    if (outcome.isVersion1) return this.entity(part.outcome, key, outcomePlain(outcome));
+    const value = this.begin(part.outcome, key);
+    this.chunk.u8(tags.bytes);
+    this.chunk.u32(outcome.to - outcome.from);
+    this.chunk.range(outcome.memory.data, outcome.from, outcome.to);
+    return this.end(value);
+  }
+
+  changes({ tenantId }: ChangeLog): (change: ChangeView) => boolean {
+    const writer = new ChangeWriter();
+    const logKey = tenantKey(tenantId);
+    return (change) => {
+      const value = this.begin(part.changes, logKey + writer.key(change));
+      writer.value(this.chunk, change);
+      return this.end(value);
+    };
+  }
+
+  private begin(which: Part, key: string): number {
+    this.start = this.chunk.length;
+    this.chunk.u8(which);
+    this.chunk.byteString(key);
+    return this.chunk.beginLength();
+  }
+
+  private end(value: number): boolean {
+    this.chunk.endLength(value);
+    assert(this.chunk.length - this.start <= recordBytesMax, 'no record is larger than a decoder takes');
+    return this.chunk.length >= chunkBytes;
+  }
+}
+
 /**
- * Lazily encodes the state as canonical chunks for `decode`. The state is immutable, so later commands can run while a
- * checkpoint is written. A chunk has at most `chunkBytes` plus one record, and may be short or empty.
+ * Lazily encodes the state as canonical chunks for `decode`. Later commands can run while a checkpoint is written. A chunk
+ * has at most `chunkBytes` plus one record, and may be short or empty.
  */
 export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefined> {
-  const chunk = new PackedWriter(chunkBytes + 8_192);
-  /** Writes the part and the key, which may come in two pieces, and begins the value. */
-  const begin = (which: Part, first: string, rest: string): number => {
-    chunk.u8(which);
-    chunk.u32(first.length + rest.length);
-    chunk.codeUnits(first);
-    chunk.codeUnits(rest);
-    return chunk.beginLength();
-  };
-  const end = (start: number, value: number): boolean => {
-    chunk.endLength(value);
-    assert(chunk.length - start <= recordBytesMax, 'no record is larger than a decoder takes');
-    return chunk.length >= chunkBytes;
-  };
-  let plains = new ChangePlains();
-  const slices = visit(state, {
-    entity: (which, key, plain) => {
-      const start = chunk.length;
-      const value = begin(which, key, '');
-      chunk.plain(plain);
-      return end(start, value);
-    },
-    row: (table, key, row) => {
-      const start = chunk.length;
-      const value = begin(part.row, table.key, key);
-      writeStoredRow(chunk, row);
-      return end(start, value);
-    },
-    changeLog: () => {
-      plains = new ChangePlains();
-    },
-    change: (log, change) => {
-      const start = chunk.length;
-      const value = begin(part.changes, tenantKey(log.tenantId), plains.key(change));
-      chunk.plain(plains.value(change));
-      return end(start, value);
-    },
-  });
+  const encoder = new Encoder();
+  const { chunk } = encoder;
+  const slices = visit(state, encoder);
   while (slices.next().done !== true) {
     yield chunk.take();
     chunk.reset();
@@ -152,42 +192,37 @@ export function stateHash(state: KernelState): string {
   return sum.hex();
 }
 
-/** A change with the hashes of its rows made anew. */
-function rehashed(change: WriteToLog): WriteToLog {
-  const { tenantId, table, key, before, after } = change;
-  const seed = rowSeed(tenantId, table);
-  const again = (row: StoredRow | null): StoredRow | null =>
-    row && makeRow(seed, key, row.version, row.cells, row.expiresAt);
-  return { ...change, before: again(before), after: again(after) };
-}
-
 /** Computes `stateHash` from scratch, at the cost of a full encoding. For tests and `verify`. */
 export function recomputeStateHash(state: KernelState): string {
   const sum = new Digest();
   const one = new Digest();
-  const link = new Digest();
+  const add = (hash: Digest): false => {
+    sum.add(hash);
+    return false;
+  };
   const everything = visit(state, {
     entity: (which, key, plain) => {
       digestEntity(one, which, key, plain);
-      sum.add(one);
-      return false;
+      return add(one);
     },
-    row: (table, key, row) => {
-      digestRow(one, rowSeed(table.tenantId, table.name), key, row);
-      sum.add(one);
-      return false;
+    rows: ({ tenantId, name }) => {
+      const seed = rowSeed(tenantId, name);
+      return ({ data }, at) => add(one.hash(seed, data, at + keyOffset, valueEnd(data, at)));
     },
-    changeLog: (log) => {
-      link.subtract(link);
-      link.add(log.floorLink);
-      sum.add(link);
+    outcome: (tenantId, outcome) => {
+      digestOutcome(one, tenantId, outcome);
+      return add(one);
     },
-    // The newest link stands for all of them.
-    change: (_log, change) => {
-      sum.subtract(link);
-      linkChange(link, rehashed(change));
-      sum.add(link);
-      return false;
+    changes: ({ floorLink }) => {
+      const link = new Digest();
+      link.add(floorLink);
+      add(link);
+      // The newest link stands for all of them.
+      return (change) => {
+        sum.subtract(link);
+        relinkChange(link, change);
+        return add(link);
+      };
     },
   });
   while (everything.next().done !== true) continue;

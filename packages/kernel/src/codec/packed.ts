@@ -1,9 +1,8 @@
 import { assert, type DecodeText, decodeUtf8, encodeUtf8Into, err, ok, type Result } from '@kimberlite/base';
-import { Digest, hashInto, hashSlackBytes } from '../state/digest.ts';
+import { type Digest, hashSlackBytes } from '../state/digest.ts';
 import { commandDepthMax } from '../limits.ts';
-import { copyBytes } from '../values/copy-bytes.ts';
-import { internText } from '../values/intern-text.ts';
 import type { Cell, ColumnType, Lanes } from '../values/value.ts';
+import { byteStringAt, copyRange } from '../pages/record.ts';
 
 // Packed form: one canonical byte string for every piece of plain data. It is what rows, schemas and
 // remembered outcomes are encoded, hashed and counted as. A tag byte, then:
@@ -12,18 +11,51 @@ import type { Cell, ColumnType, Lanes } from '../values/value.ts';
 //   9 record, u32 count + (key as text without tag, value), keys ascending by UTF-16 unit
 // All numbers are big-endian.
 
+export const tags = {
+  null: 0,
+  false: 1,
+  true: 2,
+  safeInt: 3,
+  largeInt: 4,
+  float: 5,
+  text: 6,
+  bytes: 7,
+  list: 8,
+  record: 9,
+} as const;
+
+/** The safe integer stored as i64 at `at`. */
+export const int64At = (data: DataView, at: number): number =>
+  data.getInt32(at) * 0x1_0000_0000 + data.getUint32(at + 4);
+
+/** The offset after the valid packed cell at `at`. */
+export function cellEnd(data: DataView, at: number): number {
+  const tag = data.getUint8(at);
+  return tag <= tags.true ? at + 1 : tag <= tags.float ? at + 9 : at + 5 + data.getInt32(at + 1);
+}
+
+/** A value that holds its packed form, or most of it. */
+export abstract class SelfPacking {
+  abstract packInto(writer: PackedWriter): void;
+}
+
 /** Plain data that has a packed form. Undefined members of records are left out. */
-export type Plain = Cell | readonly Plain[] | PlainRecord | Prepacked;
+export type Plain = Cell | readonly Plain[] | PlainRecord | SelfPacking;
 export interface PlainRecord {
   readonly [key: string]: Plain | undefined;
 }
 
 /** Plain data that was packed before: what is packed again and again costs its bytes alone. */
-export class Prepacked {
+export class Prepacked extends SelfPacking {
   readonly packed: Uint8Array;
 
   constructor(value: Plain) {
+    super();
     this.packed = pack(value);
+  }
+
+  packInto(writer: PackedWriter): void {
+    writer.raw(this.packed);
   }
 
   value(): Plain {
@@ -33,46 +65,57 @@ export class Prepacked {
   }
 }
 
-/** Bytes that are copied one by one sooner than all at once. */
-const loopBytesMax = 192;
-
 /** A growing byte buffer, reused between uses; always with room for the hash's padding. */
 export class PackedWriter {
-  private buffer: Uint8Array;
-  private data: DataView;
+  bytes: Uint8Array;
+  data: DataView;
+  /** Counts resets, which invalidate views of what was written. */
+  stamp = 0;
   length = 0;
 
   constructor(capacity = 4096) {
-    this.buffer = new Uint8Array(capacity);
-    this.data = new DataView(this.buffer.buffer);
+    this.bytes = new Uint8Array(capacity);
+    this.data = new DataView(this.bytes.buffer);
   }
 
   reset(): this {
     this.length = 0;
+    this.stamp += 1;
     return this;
   }
 
   private room(bytes: number): void {
-    if (this.length + bytes + hashSlackBytes <= this.buffer.length) return;
-    const grown = new Uint8Array(Math.max(this.buffer.length * 2, this.length + bytes + 64));
-    grown.set(this.buffer.subarray(0, this.length));
-    this.buffer = grown;
+    if (this.length + bytes + hashSlackBytes <= this.bytes.length) return;
+    const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + bytes + 64));
+    grown.set(this.bytes.subarray(0, this.length));
+    this.bytes = grown;
     this.data = new DataView(grown.buffer);
   }
 
   /** A copy of what was written. */
   take(): Uint8Array {
-    return this.buffer.slice(0, this.length);
+    return this.bytes.slice(0, this.length);
   }
 
-  hash(out: Digest, seed: Digest): void {
-    this.room(0);
-    hashInto(out, seed, this.data, 0, this.length);
+  hash(out: Digest, seed: Lanes, from = 0): void {
+    out.hash(seed, this.data, from, this.length);
+  }
+
+  /** Leaves space that the caller fills later. */
+  skip(bytes: number): void {
+    this.room(bytes);
+    this.length += bytes;
+  }
+
+  u16(value: number): void {
+    this.room(2);
+    this.data.setUint16(this.length, value);
+    this.length += 2;
   }
 
   u8(value: number): void {
     this.room(1);
-    this.buffer[this.length++] = value;
+    this.bytes[this.length++] = value;
   }
 
   u32(value: number): void {
@@ -104,18 +147,14 @@ export class PackedWriter {
 
   raw(bytes: Uint8Array): void {
     this.room(bytes.length);
-    this.buffer.set(bytes, this.length);
+    this.bytes.set(bytes, this.length);
     this.length += bytes.length;
   }
 
-  /** Some of the bytes. A view of a few of them costs more than the loop. */
-  rawOf(bytes: Uint8Array, from: number, to: number): void {
-    if (to - from > loopBytesMax) return this.raw(bytes.subarray(from, to));
+  range(source: DataView, from: number, to: number): void {
     this.room(to - from);
-    const { buffer } = this;
-    let at = this.length;
-    for (let i = from; i < to; i++) buffer[at++] = bytes[i] as number;
-    this.length = at;
+    copyRange(this.data, this.length, source, from, to - from);
+    this.length += to - from;
   }
 
   /** A byte string: one byte a code unit, with its length in front. */
@@ -138,16 +177,16 @@ export class PackedWriter {
   /** One byte a code unit. */
   codeUnits(text: string): void {
     this.room(text.length);
-    const { buffer } = this;
+    const { bytes } = this;
     let at = this.length;
-    for (let i = 0; i < text.length; i++) buffer[at++] = text.charCodeAt(i);
+    for (let i = 0; i < text.length; i++) bytes[at++] = text.charCodeAt(i);
     this.length = at;
   }
 
   text(text: string): void {
     this.room(text.length * 3 + 4);
     const start = this.length + 4;
-    const end = encodeUtf8Into(text, this.buffer, start);
+    const end = encodeUtf8Into(text, this.bytes, start);
     this.data.setUint32(this.length, end - start);
     this.length = end;
   }
@@ -206,7 +245,7 @@ export class PackedWriter {
       for (const item of value) this.plain(item, depth + 1);
       return;
     }
-    if (value instanceof Prepacked) this.raw(value.packed);
+    if (value instanceof SelfPacking) value.packInto(this);
     else this.record(value, depth);
   }
 
@@ -253,7 +292,7 @@ export function pack(value: Plain): Uint8Array {
 /** Reads the packed form. Never throws: `failed` turns true on anything malformed, and reads then give null. */
 export class PackedReader {
   private readonly bytes: Uint8Array;
-  private readonly data: DataView;
+  readonly data: DataView;
   private readonly decodeText: DecodeText;
   at = 0;
   failed = false;
@@ -261,8 +300,7 @@ export class PackedReader {
   constructor(bytes: Uint8Array, decodeText: DecodeText = decodeUtf8) {
     this.bytes = bytes;
     this.decodeText = decodeText;
-    // To the end of the buffer: a hash reads a little more than it hashes.
-    this.data = new DataView(bytes.buffer, bytes.byteOffset);
+    this.data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   get done(): boolean {
@@ -293,25 +331,20 @@ export class PackedReader {
   i64(): number {
     const at = this.need(8);
     if (at < 0) return 0;
-    const value = this.data.getInt32(at) * 0x1_0000_0000 + this.data.getUint32(at + 4);
+    const value = int64At(this.data, at);
     if (!Number.isSafeInteger(value)) this.failed = true;
     return value;
   }
 
   raw(length: number): Uint8Array {
     const at = this.need(length);
-    return at < 0 ? new Uint8Array(0) : copyBytes(this.bytes.subarray(at, at + length));
+    return at < 0 ? new Uint8Array(0) : new Uint8Array(this.bytes.subarray(at, at + length));
   }
 
   byteString(): string {
     const length = this.u32();
     const at = this.need(length);
-    if (at < 0) return '';
-    let text = '';
-    for (let i = at; i < at + length; i += 4096) {
-      text += String.fromCharCode(...this.bytes.subarray(i, Math.min(i + 4096, at + length)));
-    }
-    return text;
+    return at < 0 ? '' : byteStringAt(this.data, at, at + length);
   }
 
   /** Whether the bytes at `at` are these code units. */
@@ -321,41 +354,22 @@ export class PackedReader {
     return true;
   }
 
-  /** The u32 at a place that was read before. */
-  u32At(at: number): number {
-    return this.data.getUint32(at);
-  }
-
-  /** The cells between two places, which were read before. */
-  cells(from: number, to: number): readonly Cell[] {
-    const cells: Cell[] = [];
-    this.at = from;
-    while (this.at < to && !this.failed) cells.push(this.cell());
-    assert(!this.failed && this.at === to, 'what was read once can be read again');
-    // A list that grew has room for more; its copy has not.
-    return cells.slice();
-  }
-
-  /** Writes the bytes between two places as they are. */
-  copyTo(writer: PackedWriter, from: number, to: number): void {
-    assert(from <= to && to <= this.bytes.length, 'the copied range is within the input');
-    writer.rawOf(this.bytes, from, to);
-  }
-
-  /** Hashes the bytes between two places, behind which there have to be `hashSlackBytes` more. */
-  hash(out: Digest, seed: Digest, from: number, to: number): void {
-    hashInto(out, seed, this.data, from, to);
-  }
-
   /** Goes past a cell of text or bytes without making it. False: it is neither, and nothing was read. */
   pass(type: ColumnType): boolean {
     const tag = this.bytes[this.at];
     if (!(tag === 6 && type === 'text') && !(tag === 7 && type === 'bytes')) return false;
     this.at += 1;
     const length = this.u32();
-    const at = this.need(length);
-    if (tag === 6 && at >= 0 && !this.isText(at, at + length)) this.failed = true;
+    if (tag === 6) this.passText(length);
+    else this.need(length);
     return true;
+  }
+
+  /** Goes past this many bytes of UTF-8. Returns false, and fails, if they are not. */
+  passText(length: number): boolean {
+    const at = this.need(length);
+    if (at >= 0 && !this.isText(at, at + length)) this.failed = true;
+    return !this.failed;
   }
 
   private isText(from: number, to: number): boolean {
@@ -417,7 +431,7 @@ export class PackedReader {
         return Number.isFinite(value) && !Number.isSafeInteger(value) ? value : this.fail();
       }
       case 6:
-        return internText(this.text());
+        return this.text();
       case 7:
         return this.raw(this.u32());
       default:
@@ -453,5 +467,3 @@ export function unpack(bytes: Uint8Array): Result<Plain, string> {
 
 /** One writer for hashing: apply is synchronous, and nobody keeps it across a call. */
 export const scratch = new PackedWriter(65_536);
-
-export const zeroDigest: Readonly<Digest> = Object.freeze(new Digest());

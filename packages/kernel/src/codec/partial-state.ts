@@ -4,7 +4,6 @@ import type { ChangeLog } from '../changes/change-log.ts';
 import type { Unfinished } from '../derived/background-build.ts';
 import { Digest } from '../state/digest.ts';
 import type { IdempotencyWindow } from '../state/idempotency-window.ts';
-import type { IndexRuns } from '../derived/index-runs.ts';
 import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { type IndexState, initialState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
@@ -16,10 +15,6 @@ export interface CurrentTable {
   readonly table: TableState;
   readonly tenant: TenantState;
   readonly indexes: readonly IndexState[];
-  /** Of those that take their entries later; undefined: at once. */
-  readonly runs: readonly (IndexRuns | undefined)[];
-  /** True for each place whose cell is in a key. Texts and bytes of the others stay packed. */
-  readonly inKeys: readonly boolean[];
   readonly projections: readonly ProjectionState[];
 }
 
@@ -31,7 +26,9 @@ export interface PartialState {
   timestamp: number;
   budgetBytes: number;
   restored: KernelState['restored'];
+  accounting: KernelState['accounting'];
   usedBytes: number;
+  spareOutcomeBytes: number;
   tenants: OrderedMap<TenantState>;
   tables: OrderedMap<TableState>;
   indexes: OrderedMap<IndexState>;
@@ -47,8 +44,6 @@ export interface PartialState {
   current: CurrentTable | undefined;
   /** The change log that is being read. */
   reading: ChangeReader | undefined;
-  /** Of the indexes whose entries are still to come into order. */
-  readonly unsettled: IndexRuns[];
   /** Entries made so far, of rows and of whatever is made of them. */
   entries: number;
   /** Part of the record read last, -1 before the first. Records ascend by part, then strictly by key. */
@@ -62,31 +57,18 @@ export const newPartialState = (): PartialState => ({
   current: undefined,
   reading: undefined,
   entries: 0,
-  unsettled: [],
   lastPart: -1,
   lastKey: undefined,
   ...initialState(),
   digest: new Digest(),
 });
 
-/** Finishes indexes, up to so many entries. True: all are whole. */
-export function settle({ unsettled, edit }: PartialState, entriesMax: number): boolean {
-  let left = entriesMax;
-  while (left > 0) {
-    const runs = unsettled[unsettled.length - 1];
-    if (runs === undefined) return true;
-    const merged = runs.merge(edit, left);
-    if (merged < left) unsettled.pop();
-    left -= merged;
-  }
-  return unsettled.length === 0;
-}
-
 /** The state built. Its edit token must not be used afterwards. */
 export function builtState(built: PartialState): KernelState {
-  assert(built.lastPart >= 0 && built.unsettled.length === 0, 'a decoded state has a header and complete indexes');
+  assert(built.lastPart >= 0, 'a decoded state has a header');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
   const { timers, changes, changeBytes, projections, work, digest, restored, revocations } = built;
+  const { accounting, spareOutcomeBytes } = built;
   const { metrics, spent, branch } = initialState();
   return {
     position,
@@ -94,7 +76,9 @@ export function builtState(built: PartialState): KernelState {
     timestamp,
     budgetBytes,
     restored,
+    accounting,
     usedBytes,
+    spareOutcomeBytes,
     tenants,
     tables,
     indexes,

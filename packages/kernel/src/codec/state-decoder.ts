@@ -1,6 +1,5 @@
 import { assert, type DecodeText, decodeUtf8, err, ok, type Result } from '@kimberlite/base';
-import { hashSlackBytes } from '../state/digest.ts';
-import { type PartialState, builtState, newPartialState, settle } from './partial-state.ts';
+import { type PartialState, builtState, newPartialState } from './partial-state.ts';
 import { readRecord } from './decode.ts';
 import { recordBytesMax } from '../limits.ts';
 import { PackedReader } from './packed.ts';
@@ -18,16 +17,13 @@ const lengthsLearned = 3;
 
 /** Decodes the output of `encode` from chunks of any size. Damaged input returns an error and never throws. */
 export interface StateDecoder {
-  /**
-   * Decodes the next bytes, in time proportional to their length. They are copied, which takes a quarter of that time.
-   * With `given`, the state takes ownership instead and the caller must not modify them.
-   */
-  readonly push: (bytes: Uint8Array, given?: boolean) => Result<void, string>;
+  /** Decodes the next bytes, in time proportional to their length. They are not retained. */
+  readonly push: (bytes: Uint8Array) => Result<void, string>;
   /** The number of row, index and projection entries built so far, as a measure of work. */
   readonly entries: () => number;
-  /** After the last `push`, builds up to `entriesMax` derived entries. Returns false if more remain. */
+  /** Always true, because `push` leaves no work. Kept for callers of the released interface. */
   readonly settle: (entriesMax: number) => boolean;
-  /** Ends the input and returns the state, after completing any work left by `settle`. */
+  /** Ends the input and returns the state. */
   readonly finish: () => Result<KernelState, string>;
 }
 
@@ -40,13 +36,6 @@ function recordLength(data: DataView, at: number, available: number): number {
 }
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-
-/** Rows keep what they were read from, so it is nobody else's. */
-function ownCopy(bytes: Uint8Array): Uint8Array {
-  const own = new Uint8Array(bytes.length + hashSlackBytes);
-  own.set(bytes);
-  return own.subarray(0, bytes.length);
-}
 
 class RecordStream {
   private readonly decodeText: DecodeText;
@@ -63,8 +52,8 @@ class RecordStream {
     this.decodeText = decodeText;
   }
 
-  push(bytes: Uint8Array, given: boolean): Result<void, string> {
-    if (this.failure === undefined) this.failure = this.read(given ? bytes : ownCopy(bytes));
+  push(bytes: Uint8Array): Result<void, string> {
+    if (this.failure === undefined) this.failure = this.read(bytes);
     return this.failure === undefined ? ok(undefined) : err(this.failure);
   }
 
@@ -72,16 +61,11 @@ class RecordStream {
     return this.building.entries;
   }
 
-  settle(entriesMax: number): boolean {
-    return this.failure !== undefined || settle(this.building, entriesMax);
-  }
-
   finish(): Result<KernelState, string> {
     if (this.failure !== undefined) return err(this.failure);
     if (this.keptLength > 0) this.failure = `record at byte ${this.offset} is truncated`;
     else if (this.offset === 0) this.failure = 'the encoded state is empty';
     if (this.failure !== undefined) return err(this.failure);
-    settle(this.building, Number.POSITIVE_INFINITY);
     this.failure = 'the decoder has already finished';
     return ok(builtState(this.building));
   }
@@ -94,14 +78,12 @@ class RecordStream {
     }
     const data = viewOf(bytes);
     const reader = new PackedReader(bytes, this.decodeText);
-    const hashedEnd = bytes.buffer.byteLength - bytes.byteOffset - hashSlackBytes;
     while (at < bytes.length) {
       const length = recordLength(data, at, bytes.length - at);
       if (length > recordBytesMax) return this.problem(`exceeds the limit of ${recordBytesMax} bytes`);
       if (length > bytes.length - at) break;
       reader.at = at;
-      const isRoomy = at + length <= hashedEnd;
-      const problem = isRoomy ? this.readOne(reader, length) : this.readApart(bytes.subarray(at, at + length));
+      const problem = this.readOne(reader, length);
       if (problem !== undefined) return problem;
       at += length;
     }
@@ -136,13 +118,8 @@ class RecordStream {
     }
     const whole = this.kept.subarray(0, this.keptLength);
     this.keptLength = 0;
-    this.failure = this.readApart(whole);
+    this.failure = this.readOne(new PackedReader(whole, this.decodeText), whole.length);
     return taken;
-  }
-
-  /** Reads a record in a copy of its own: it has to move, or lies too close to the end of its memory to be hashed there. */
-  private readApart(record: Uint8Array): string | undefined {
-    return this.readOne(new PackedReader(ownCopy(record), this.decodeText), record.length);
   }
 
   private keep(bytes: Uint8Array, at: number, length: number): void {
@@ -162,9 +139,9 @@ class RecordStream {
 export function decoder(decodeText: DecodeText = decodeUtf8): StateDecoder {
   const stream = new RecordStream(decodeText);
   return {
-    push: (bytes, given = false) => stream.push(bytes, given),
+    push: (bytes) => stream.push(bytes),
     entries: () => stream.entries,
-    settle: (entriesMax) => stream.settle(entriesMax),
+    settle: () => true,
     finish: () => stream.finish(),
   };
 }

@@ -34,8 +34,10 @@ export interface Edit {
 }
 
 interface Version {
-  settle(): void;
-  tree(): unknown;
+  /** The next version is complete. */
+  settle?(): void;
+  /** The next version is discarded. */
+  reinstate(): void;
 }
 
 export const newEdit = (branch = 0): Edit => ({ branch, before: [] });
@@ -45,13 +47,13 @@ export const newEdit = (branch = 0): Edit => ({ branch, before: [] });
  * alone to keep: a table that is emptied and then left alone would hold its last rows for ever.
  */
 export function endEdit({ before }: Edit): void {
-  for (const version of before) version.settle();
+  for (const version of before) version.settle?.();
   before.length = 0;
 }
 
 /** Its maps are dropped: those before them take their trees back, or would keep what was tried until somebody looks. */
 export function dropEdit({ before }: Edit): void {
-  for (const version of before) version.tree();
+  for (const version of before) version.reinstate();
   before.length = 0;
 }
 
@@ -116,6 +118,19 @@ export class OrderedMap<V> {
     return assert(false, 'the tree exceeds the maximum depth') as never;
   }
 
+  /** The value of the greatest key that is at most `key`. There must be one. */
+  floor(key: string): V {
+    const head = headOf(key);
+    let node = this.root ?? this.recall();
+    for (let depth = 0; depth < depthMax && !node.leaf; depth++) {
+      node = node.children[childIndex(node, head, key)] as Node<V>;
+    }
+    assert(node.leaf, 'the tree exceeds the maximum depth');
+    const at = lowerBound(node, head, key);
+    if (isAt(node, at, head, key)) return node.values[at] as V;
+    return at > 0 ? (node.values[at - 1] as V) : this.descend(key).value;
+  }
+
   has(key: string): boolean {
     return this.get(key) !== undefined;
   }
@@ -139,27 +154,6 @@ export class OrderedMap<V> {
     return map;
   }
 
-  /** As `set`, of a key above all others. Reads a map back entry by entry with hardly a search. */
-  append(key: string, value: V, edit: Edit): OrderedMap<V> {
-    const map = this.changeable(edit);
-    let node = map.root as Node<V>;
-    for (let depth = 0; depth < depthMax && !node.leaf; depth++) {
-      node = node.children[node.children.length - 1] as Node<V>;
-    }
-    assert(node.leaf, 'the tree exceeds the maximum depth');
-    const { keys, heads, values, owner, keysOwner } = node;
-    assert(keys.length === 0 || (keys[keys.length - 1] as string) < key, 'an appended key is above all others');
-    const isOwn = owner === map.owner && keysOwner === map.owner;
-    if (keys.length < nodeMax && isOwn && map.former === null) {
-      keys.push(key);
-      heads.push(headOf(key));
-      values.push(value);
-      map.count += 1;
-      map.moves += 1;
-    } else map.put(key, value);
-    return map;
-  }
-
   /**
    * The same map for somebody who tries something out, or looks at what was: this one keeps its tree, and stays the one
    * that is cheap to go on from.
@@ -178,6 +172,10 @@ export class OrderedMap<V> {
   /** A cursor on the last key below `before` (`undefined`: the last of all), going down. */
   descend(before?: string): MapCursor<V> {
     return new MapCursor(this, before, false);
+  }
+
+  reinstate(): void {
+    this.tree();
   }
 
   /** The next version keeps no longer what it changes: it is done, or this one has a tree of its own. */

@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { columnNames, wholeCells } from '../values/columns.ts';
+import { columnNames } from '../values/columns.ts';
 import type { CreateIndex, DropIndex } from '../command.ts';
 import {
   fill,
@@ -15,11 +15,11 @@ import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { entryProblem, indexPartsKey } from '../derived/index-entry.ts';
 import { namedKey } from '../values/key.ts';
-import { indexEntryOverheadBytes, indexesPerTableMax } from '../limits.ts';
-import { OrderedMap } from '../collections/ordered-map.ts';
+import { indexesPerTableMax, overheads } from '../limits.ts';
 import * as reject from '../rejections/reject.ts';
 import type { IndexState, TableState } from '../state/state.ts';
-import type { Cell, StoredRow } from '../values/value.ts';
+import type { StoredRow } from '../values/value.ts';
+import { addEntry, emptyEntries } from '../pages/entry-map.ts';
 
 type Failure = KernelError | undefined;
 
@@ -46,18 +46,17 @@ function isPlaces(value: readonly number[] | KernelError): value is readonly num
 
 /** Puts a row into an index. Gives the rejection when it cannot be in it, and then changes nothing. */
 export function addToIndex(
+  { edit, accounting }: Pick<Draft, 'edit' | 'accounting'>,
   table: TableState,
   index: IndexState,
   key: string,
-  stored: readonly Cell[],
-  edit: TableState['edit'],
+  row: StoredRow,
 ): Failure {
-  const cells = wholeCells(table, stored);
-  const parts = indexPartsKey(table, index.places, cells);
-  const problem = entryProblem(table, index, parts, key, cells);
+  const parts = indexPartsKey(table, index.places, row);
+  const problem = entryProblem(table, index, parts, key, row);
   if (problem !== undefined) return problem;
-  index.entries = index.entries.set(parts + key, key, edit);
-  index.entryBytes += parts.length + key.length + indexEntryOverheadBytes;
+  index.entries = addEntry(index.entries, parts + key, key, edit);
+  index.entryBytes += parts.length + key.length + overheads[accounting].entryBytes;
   return undefined;
 }
 
@@ -83,10 +82,10 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
     unique,
     created: draft.position,
     ...newlyDerived,
-    entries: OrderedMap.empty(),
+    entries: emptyEntries(),
     entryBytes: 0,
   };
-  const take = (rowKey: string, row: StoredRow): Failure => addToIndex(table, index, rowKey, row.cells, draft.edit);
+  const take = (rowKey: string, row: StoredRow): Failure => addToIndex(draft, table, index, rowKey, row);
   const failure = fill(table, index, rowsAtOnce(draft, table), take);
   if (failure !== undefined) return failure;
   const bytes = usedBytes(entity, index);
@@ -111,9 +110,9 @@ export function continueIndex(draft: Draft, found: IndexState, rowsMax: number):
   assert(table !== undefined, 'an index has a table');
   continueBuild(draft, index, rowsMax, {
     digest: (out) => usedBytes(out, index),
-    take: (key, row) => addToIndex(table, index, key, row.cells, draft.edit),
+    take: (key, row) => addToIndex(draft, table, index, key, row),
     empty: () => {
-      index.entries = OrderedMap.empty();
+      index.entries = emptyEntries();
       index.entryBytes = 0;
     },
   });

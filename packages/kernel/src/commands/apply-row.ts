@@ -1,351 +1,218 @@
 import { assert, unreachable } from '@kimberlite/base';
-import { recordChange } from '../changes/change-log.ts';
-import { showCell, toCell } from '../values/cell.ts';
-import { columnNames, renewedCells } from '../values/columns.ts';
+import { recordChange } from '../changes/record-change.ts';
 import type { Delete, Insert, RowCommand, Update, Upsert } from '../command.ts';
 import { includes } from '../derived/background-build.ts';
-import type { Draft } from '../state/draft.ts';
-import { makeRow } from '../state/entry-digest.ts';
-import type { KernelError } from '../error.ts';
-import { expiryOf, moveExpiry } from '../state/expiry.ts';
 import { entryProblem, indexEntryKey, indexPartsKey, rowKey } from '../derived/index-entry.ts';
-import { indexEntryOverheadBytes, keyBytesMax, rowBytesMax, rowOverheadBytes } from '../limits.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
-import { type Fields, rowOfFields } from '../values/packed-fields.ts';
+import type { KernelError } from '../error.ts';
+import { keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
+import { addEntry } from '../pages/entry-map.ts';
 import * as reject from '../rejections/reject.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { expiryOf, moveExpiry } from '../state/expiry.ts';
+import { RowRecord } from '../state/row-record.ts';
 import type { TableState } from '../state/state.ts';
-import type { Cell, Column, Row, StoredRow, Value } from '../values/value.ts';
+import type { Fields } from '../values/packed-fields.ts';
+import type { RowView } from '../values/row-view.ts';
+import { buildKey, buildRow, shownKey } from './build-row.ts';
 
-// Insert, Update, Upsert and Delete. Each finds its table, builds the new cells, and hands over to
-// `writeRow` or `removeRow`, which check everything else and only then change anything.
+// Insert, Update, Upsert and Delete. Each finds its table and builds the new row. `writeRow` and `removeRow` then check
+// everything else before they change anything. They change the table's rows last, because that invalidates the old row's view.
 
-/** Reads a column's own member of a row. A name such as `constructor` finds a function on the prototype. */
-function member(row: Row, name: string): Value | undefined {
-  const value: unknown = row[name];
-  return typeof value === 'function' ? undefined : (value as Value | undefined);
-}
-
-/** Either what was asked for or why not; undefined stands for no error. */
 type Failure = KernelError | undefined;
 
-/** Puts the canonical cell of `value` into `cells`, or says why it cannot be. */
-function setCell(table: TableState, cells: (Cell | undefined)[], place: number, value: Value): Failure {
-  const column = table.columns[place] as Column;
-  if (value === null) {
-    if (!column.nullable) return reject.notNullViolation(table, column.name);
-    cells[place] = null;
-    return undefined;
-  }
-  const cell = toCell(column.type, value);
-  if (cell === undefined) return reject.wrongValueType(table, column, value);
-  cells[place] = cell;
-  return undefined;
-}
+/** The new row, and the hash of the old one. */
+const record = new RowRecord();
+const oldHash = new Digest();
 
-function unknownColumn(table: TableState, row: Row): KernelError {
-  const stranger = Object.keys(row).find((name) => !table.places.has(name));
-  assert(stranger !== undefined, 'a row with unmatched fields has an unknown column');
-  return reject.columnNotFound(table, stranger, columnNames(table));
-}
-
-const memberCount = (row: Row): number => Object.keys(row).length;
-
-/** Fills `cells` with the whole row. */
-function fillRow(table: TableState, row: Row, cells: Cell[]): Failure {
-  const { columns, defaults } = table;
-  let found = 0;
-  for (let i = 0; i < columns.length; i++) {
-    const { name } = columns[i] as Column;
-    const value = member(row, name);
-    if (value !== undefined) {
-      found++;
-      const failure = setCell(table, cells, i, value);
-      if (failure !== undefined) return failure;
-      continue;
-    }
-    const fallback = defaults[i];
-    if (fallback === undefined) return reject.notNullViolation(table, name);
-    cells[i] = fallback;
-  }
-  assert(cells.length === columns.length, 'a row has a cell for every column');
-  return memberCount(row) === found ? undefined : unknownColumn(table, row);
-}
-
-/** Fills the primary key's places of `cells`, from a record that names all of them and nothing else. */
-function fillKey(table: TableState, key: Row, cells: Cell[]): Failure {
-  const { keyPlaces } = table;
-  assert(keyPlaces.length > 0, 'a table has a primary key');
-  for (let i = 0; i < table.columns.length; i++) cells[i] = null;
-  for (let i = 0; i < keyPlaces.length; i++) {
-    const place = keyPlaces[i] as number;
-    const { name } = table.columns[place] as Column;
-    const value = member(key, name);
-    if (value === undefined) {
-      return reject.keyColumnMissing(name);
-    }
-    const failure = setCell(table, cells, place, value);
-    if (failure !== undefined) return failure;
-  }
-  if (memberCount(key) === keyPlaces.length) return undefined;
-  const other = Object.keys(key).find((name) => !table.inKey[table.places.get(name) ?? -1]) ?? '';
-  if (!table.places.has(other)) return unknownColumn(table, key);
-  return reject.notKeyColumn(String(other));
-}
-
-/** Why there can be no row with this key. Asked before the key is named in any other rejection, which may be remembered. */
+/** Checked before any other rejection names the key, because rejections may be remembered. */
 function keyProblem(table: TableState, key: string): Failure {
   return key.length > keyBytesMax ? reject.rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
 }
 
-/** The primary key as people see it. */
-export function shownKey(table: TableState, cells: readonly Cell[]): Row {
-  const shown: Record<string, Value> = {};
-  for (const place of table.keyPlaces) {
-    const { name, type } = table.columns[place] as Column;
-    shown[name] = showCell(type, cells[place] as Cell);
-  }
-  return shown;
-}
+/** A row's entry in each index of its table; null where a build has not reached the row. Empty if there is no row. */
+type Entries = readonly (string | null)[];
 
 const noEntries: Entries = [];
 
-/** The entry of a row in each index of its table, null where the index has not come to the row yet. */
-type Entries = readonly (string | null)[];
-
-/** The entries of the new row, or why there can be none. */
-function newEntries(
-  draft: Draft,
-  table: TableState,
-  key: string,
-  cells: readonly Cell[],
-  into: (string | null)[],
-): Failure {
+function newEntries(draft: Draft, table: TableState, key: string, row: RowView): Entries | KernelError {
+  const entries: (string | null)[] = [];
   for (const indexKey of table.indexes) {
     const index = draft.indexOf(indexKey);
     if (!includes(index, key, draft.position)) {
-      into.push(null);
+      entries.push(null);
       continue;
     }
-    const parts = indexPartsKey(table, index.places, cells);
-    const failure = entryProblem(table, index, parts, key, cells);
+    const parts = indexPartsKey(table, index.places, row);
+    const failure = entryProblem(table, index, parts, key, row);
     if (failure !== undefined) return failure;
-    into.push(parts + key);
+    entries.push(parts + key);
   }
-  assert(into.length === table.indexes.length, 'a row has one entry in every index');
-  return undefined;
+  return entries;
 }
 
-function entryBytes(entries: Entries): number {
-  let bytes = 0;
-  for (let i = 0; i < entries.length; i++) {
-    const entry = entries[i] as string | null;
-    if (entry !== null) bytes += entry.length + indexEntryOverheadBytes;
-  }
-  return bytes;
-}
-
-function oldEntries(draft: Draft, table: TableState, key: string, row: StoredRow): Entries {
+function oldEntries(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
+  if (row === null || table.indexes.length === 0) return noEntries;
   return table.indexes.map((indexKey) => {
     const index = draft.indexOf(indexKey);
-    return includes(index, key, row.version) ? indexEntryKey(table, index, key, row.cells) : null;
+    return includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
   });
 }
 
-/** Moves a row's entries; null: the row was not there, or goes away. */
-function moveEntries(draft: Draft, table: TableState, from: Entries | null, to: Entries | null, key: string): void {
+const entryBytes = ({ accounting }: Draft, entry: string | null): number =>
+  entry === null ? 0 : entry.length + overheads[accounting].entryBytes;
+
+function entriesBytes(draft: Draft, entries: Entries): number {
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entryBytes(draft, entries[i] as string | null);
+  return bytes;
+}
+
+function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries, key: string): void {
   for (let i = 0; i < table.indexes.length; i++) {
-    const oldEntry = from?.[i] ?? null;
-    const newEntry = to?.[i] ?? null;
+    const oldEntry = from[i] ?? null;
+    const newEntry = to[i] ?? null;
     if (oldEntry === newEntry) continue;
     const index = draft.ownIndex(draft.indexOf(table.indexes[i] as string));
-    if (oldEntry !== null) {
-      assert(index.entries.get(oldEntry) === key, 'the entry of a stored row is in its index');
-      index.entries = index.entries.delete(oldEntry, draft.edit);
-      index.entryBytes -= oldEntry.length + indexEntryOverheadBytes;
-    }
-    if (newEntry !== null) {
-      index.entries = index.entries.set(newEntry, key, draft.edit);
-      index.entryBytes += newEntry.length + indexEntryOverheadBytes;
-    }
+    if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
+    if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
+    index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
   }
 }
 
-/** Checks and writes a row that was `old` (null: was not there). */
-function writeRow(
-  draft: Draft,
-  table: TableState,
-  key: string,
-  old: StoredRow | null,
-  cells: Cell[],
-  expiresAt: number | undefined,
-): Failure {
-  assert(key.length <= keyBytesMax, 'a key was measured before its row is written');
-  const indexed = table.indexes.length > 0;
-  const entries: (string | null)[] = [];
-  const failure = indexed ? newEntries(draft, table, key, cells, entries) : undefined;
-  if (failure !== undefined) return failure;
+/** Subtracts a stored row's hash from the sums, and returns that hash. */
+function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
+  oldHash.read(old.memory.data, old.to);
+  table.digest.subtract(oldHash);
+  draft.digest.subtract(oldHash);
+  return oldHash;
+}
 
-  const row = makeRow(table.seed, key, draft.position, cells, expiresAt);
-  if (row.bytes - rowOverheadBytes > rowBytesMax) {
-    return reject.rowTooLarge(table, 'row', row.bytes - rowOverheadBytes, rowBytesMax);
-  }
+/** Checks and stores the row in `record`, in place of `old`. */
+function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null): Failure {
+  const row = record.seal(table.seed, key);
+  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
+  if (entries !== noEntries && isError(entries)) return entries;
+  const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
+  if (sizeBytes > rowBytesMax) return reject.rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
   const tooMany = old === null ? draft.rowsProblem(table.tenantId) : undefined;
   if (tooMany !== undefined) return tooMany;
-  const viewed = table.projections.length > 0;
-  const room = viewed ? projectionsGrowth(draft, table, key, row) : 0;
-  if (typeof room !== 'number') return room;
-  const rowGrowth = row.bytes - (old === null ? 0 : old.bytes);
-  const from = old === null || !indexed ? noEntries : oldEntries(draft, table, key, old);
-  const growth = rowGrowth + (indexed ? entryBytes(entries) - entryBytes(from) : 0);
-  const full = draft.growthProblem(table.tenantId, growth + room);
+  const isProjected = table.projections.length > 0;
+  const groupsGrowth = isProjected ? projectionsGrowth(draft, table, key, row) : 0;
+  if (typeof groupsGrowth !== 'number') return groupsGrowth;
+  const rowGrowth = row.countedBytes(draft.accounting) - (old === null ? 0 : old.countedBytes(draft.accounting));
+  const former = oldEntries(draft, table, key, old);
+  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const full = draft.growthProblem(table.tenantId, growth + groupsGrowth);
   if (full !== undefined) return full;
 
   const own = draft.ownTable(table);
-  own.rows = own.rows.set(key, row, draft.edit);
   own.rowBytes += rowGrowth;
-  if (old !== null) {
-    own.digest.subtract(old);
-    draft.digest.subtract(old);
-  }
-  own.digest.add(row);
-  draft.digest.add(row);
-  if (indexed) moveEntries(draft, own, old === null ? null : from, entries, key);
-  if (moveExpiry(draft, own, key, { from: old?.expiresAt, to: expiresAt })) draft.timerMoved = true;
+  const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
+  own.digest.add(record.hash);
+  draft.digest.add(record.hash);
+  moveEntries(draft, own, former, entries, key);
+  if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
-  if (viewed) moveInProjections(draft, own, key, old, row);
-  recordChange(draft, own, key, old, row);
+  if (isProjected) moveInProjections(draft, own, key, old, row);
+  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash });
+  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
   return undefined;
 }
 
-export function removeRow(draft: Draft, table: TableState, key: string, old: StoredRow): void {
+export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): void {
   const own = draft.ownTable(table);
   const entries = oldEntries(draft, own, key, old);
-  own.rows = own.rows.delete(key, draft.edit);
-  own.rowBytes -= old.bytes;
-  own.digest.subtract(old);
-  draft.digest.subtract(old);
-  moveEntries(draft, own, entries, null, key);
-  if (moveExpiry(draft, own, key, { from: old.expiresAt, to: undefined })) draft.timerMoved = true;
-  draft.count(own.tenantId, -old.bytes - entryBytes(entries), -1);
+  const rowBytes = old.countedBytes(draft.accounting);
+  own.rowBytes -= rowBytes;
+  const beforeHash = subtractHash(draft, own, old);
+  moveEntries(draft, own, entries, noEntries, key);
+  if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
+  draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
+  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest });
+  own.rows = own.rows.delete(key, draft.edit);
   assert(own.rowBytes >= 0, 'a table never has negative bytes');
   assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
-  recordChange(draft, own, key, old, null);
 }
 
-function applyInsert(draft: Draft, command: Insert<Fields>): Failure {
-  assert(command.tenantId !== 0, 'tenant ids start at 1');
-  const table = draft.table(command.tenantId, command.table);
-  if (table === undefined) return draft.missingTable(command.tenantId, command.table);
-  const cells = new Array<Cell>(table.columns.length);
-  const failure = fillRow(table, rowOfFields(command.row), cells);
+/** Builds a whole row in `record`, and returns its key. */
+function buildWholeRow(
+  draft: Draft,
+  table: TableState,
+  command: Insert<Fields> | Upsert<Fields>,
+): string | KernelError {
+  record.begin(draft.position, expiryOf(draft, command));
+  const failure = buildRow(record, table, command.row, null);
   if (failure !== undefined) return failure;
-  const key = rowKey(table, cells);
-  const tooLarge = keyProblem(table, key);
-  if (tooLarge !== undefined) return tooLarge;
-  const old = table.rows.get(key);
-  if (old !== undefined) return reject.duplicateKey(table, shownKey(table, cells), old.version);
-  return writeRow(draft, table, key, null, cells, expiryOf(draft, command));
+  const key = rowKey(table, record.view());
+  return keyProblem(table, key) ?? key;
 }
 
-function applyUpsert(draft: Draft, command: Upsert<Fields>): Failure {
-  assert(command.tenantId !== 0, 'tenant ids start at 1');
-  const table = draft.table(command.tenantId, command.table);
-  if (table === undefined) return draft.missingTable(command.tenantId, command.table);
-  const cells = new Array<Cell>(table.columns.length);
-  const failure = fillRow(table, rowOfFields(command.row), cells);
-  if (failure !== undefined) return failure;
-  const key = rowKey(table, cells);
-  const tooLarge = keyProblem(table, key);
-  if (tooLarge !== undefined) return tooLarge;
+function applyInsert(draft: Draft, table: TableState, command: Insert<Fields>): Failure {
+  const key = buildWholeRow(draft, table, command);
+  if (typeof key !== 'string') return key;
   const old = table.rows.get(key);
+  if (old !== undefined) return reject.duplicateKey(table, shownKey(table, command.row), old.version);
+  return writeRow(draft, table, key, null);
+}
+
+const inserted = Object.freeze({ inserted: true });
+const replaced = Object.freeze({ inserted: false });
+
+function applyUpsert(draft: Draft, table: TableState, command: Upsert<Fields>): Failure {
+  const key = buildWholeRow(draft, table, command);
+  if (typeof key !== 'string') return key;
+  const old = table.rows.get(key) ?? null;
   const version = old?.version ?? 0;
   if (command.ifVersion !== undefined && command.ifVersion !== version) {
-    return reject.preconditionFailed(table, shownKey(table, cells), command.ifVersion, version);
+    return reject.preconditionFailed(table, shownKey(table, command.row), command.ifVersion, version);
   }
-  const refused = writeRow(draft, table, key, old ?? null, cells, expiryOf(draft, command));
-  if (refused === undefined) draft.result = { inserted: old === undefined };
-  return refused;
-}
-
-/** Overwrites the cells that `set` names. */
-function fillSet(table: TableState, set: Row, cells: Cell[]): Failure {
-  for (const name of Object.keys(set)) {
-    const place = table.places.get(name);
-    if (place === undefined) return unknownColumn(table, set);
-    if (table.inKey[place]) {
-      return reject.keyColumnSet(name);
-    }
-    const failure = setCell(table, cells, place, set[name] as Value);
-    if (failure !== undefined) return failure;
-  }
-  return undefined;
-}
-
-/** A row that somebody names by its key. */
-interface Named {
-  readonly table: TableState;
-  readonly key: string;
-  /** The key's columns; the others null. */
-  readonly keyCells: readonly Cell[];
-  /** Undefined: there is none. */
-  readonly row: StoredRow | undefined;
+  const failure = writeRow(draft, table, key, old);
+  if (failure === undefined) draft.result = old === null ? inserted : replaced;
+  return failure;
 }
 
 export const isError = (found: object): found is KernelError => 'code' in found;
 
-/** Finds the row that `given` names, or says why there can be none. */
-export function findRow(draft: Draft, tenantId: number, name: string, given: Row): Named | KernelError {
+/** The key that the fields name, or why no row can have it. */
+export function checkedKey(table: TableState, fields: Fields): string | KernelError {
+  const key = buildKey(table, fields);
+  return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
+}
+
+function applyToExisting(draft: Draft, table: TableState, command: Update<Fields> | Delete<Fields>): Failure {
+  const key = checkedKey(table, command.key);
+  if (typeof key !== 'string') return key;
+  const old = table.rows.get(key);
+  if (old === undefined) return reject.rowNotFound(table, shownKey(table, command.key));
+  const { ifVersion } = command;
+  if (ifVersion !== undefined && ifVersion !== old.version) {
+    return reject.preconditionFailed(table, shownKey(table, command.key), ifVersion, old.version);
+  }
+  if (command.type === 'Delete') {
+    removeRow(draft, table, key, old);
+    return undefined;
+  }
+  record.begin(draft.position, expiryOf(draft, command, old.expiresAt));
+  return buildRow(record, table, command.set, old) ?? writeRow(draft, table, key, old);
+}
+
+/** Applies one command, or returns its rejection and changes nothing. */
+export function applyRowCommand(draft: Draft, command: RowCommand<Fields>): Failure {
+  const { tenantId, table: name } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(tenantId, name);
   if (table === undefined) return draft.missingTable(tenantId, name);
-  const keyCells = new Array<Cell>(table.columns.length);
-  const failure = fillKey(table, given, keyCells);
-  if (failure !== undefined) return failure;
-  const key = rowKey(table, keyCells);
-  return keyProblem(table, key) ?? { table, key, keyCells, row: table.rows.get(key) };
-}
-
-/** The row found, if there is one and it is at the version a command is for. */
-function expectedRow({ table, keyCells, row }: Named, ifVersion: number | undefined): StoredRow | KernelError {
-  if (row === undefined) return reject.rowNotFound(table, shownKey(table, keyCells));
-  if (ifVersion === undefined || ifVersion === row.version) return row;
-  return reject.preconditionFailed(table, shownKey(table, keyCells), ifVersion, row.version);
-}
-
-function applyUpdate(draft: Draft, command: Update<Fields>): Failure {
-  const found = findRow(draft, command.tenantId, command.table, rowOfFields(command.key));
-  if (isError(found)) return found;
-  const row = expectedRow(found, command.ifVersion);
-  if (isError(row)) return row;
-  const cells = renewedCells(found.table, row.cells);
-  const expiresAt = expiryOf(draft, command, row.expiresAt);
-  return (
-    fillSet(found.table, rowOfFields(command.set), cells) ??
-    writeRow(draft, found.table, found.key, row, cells, expiresAt)
-  );
-}
-
-function applyDelete(draft: Draft, command: Delete<Fields>): Failure {
-  const found = findRow(draft, command.tenantId, command.table, rowOfFields(command.key));
-  if (isError(found)) return found;
-  const row = expectedRow(found, command.ifVersion);
-  if (isError(row)) return row;
-  removeRow(draft, found.table, found.key, row);
-  return undefined;
-}
-
-/** Does what one command says, or gives the reason why not and changes nothing. */
-export function applyRowCommand(draft: Draft, command: RowCommand<Fields>): Failure {
   switch (command.type) {
     case 'Insert':
-      return applyInsert(draft, command);
-    case 'Update':
-      return applyUpdate(draft, command);
+      return applyInsert(draft, table, command);
     case 'Upsert':
-      return applyUpsert(draft, command);
+      return applyUpsert(draft, table, command);
+    case 'Update':
     case 'Delete':
-      return applyDelete(draft, command);
+      return applyToExisting(draft, table, command);
     default:
       return unreachable(command);
   }

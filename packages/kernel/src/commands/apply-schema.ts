@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { removeIndex } from './apply-index.ts';
 import { removeProjection } from './apply-projection.ts';
-import { dropChangeLog, recordChange, setRetention } from '../changes/change-log.ts';
+import { dropChangeLog, recordChange, setRetention, tableDropped } from '../changes/record-change.ts';
 import type { CreateTable, CreateTenant, DeleteTenant, DropTable, SetQuota, SetRetention } from '../command.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
@@ -14,6 +14,8 @@ import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
 import { makeTable } from '../state/make-table.ts';
 import * as reject from '../rejections/reject.ts';
 import { makeTenant, type Rate, type TableState } from '../state/state.ts';
+import { countWindow } from '../state/idempotency.ts';
+import { emptyRows } from '../state/row-record.ts';
 
 type Failure = KernelError | undefined;
 
@@ -30,9 +32,24 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
   if (draft.tenants.size >= tenantsMax) {
     return reject.tooManyTenants(tenantsMax);
   }
-  const { quotaBytes = null, quotaRows = null, quotaTables = null, quotaCommandsPerSecond } = command;
+  const {
+    quotaBytes = null,
+    quotaRows = null,
+    quotaTables = null,
+    idempotencyWindow = null,
+    quotaCommandsPerSecond,
+  } = command;
   const rate = quotaCommandsPerSecond === undefined ? null : newRate(quotaCommandsPerSecond);
-  const parts = { tenantId, name, quotaBytes, quotaRows, quotaTables, rate, created: draft.position };
+  const parts = {
+    tenantId,
+    name,
+    quotaBytes,
+    quotaRows,
+    quotaTables,
+    idempotencyWindow,
+    rate,
+    created: draft.position,
+  };
   const tenant = makeTenant(parts, draft.edit);
   const key = tenantKey(tenantId);
   const bytes = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
@@ -57,8 +74,7 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
   for (const table of doomed) removeTable(draft, table);
   const window = draft.idempotency.get(key);
   if (window !== undefined) {
-    draft.digest.subtract(window.digest);
-    draft.count(0, -window.usedBytes);
+    countWindow(draft, window, -1);
     draft.idempotency = draft.idempotency.delete(key, draft.edit);
   }
   dropChangeLog(draft, tenantId);
@@ -83,6 +99,7 @@ export function applySetQuota(draft: Draft, command: SetQuota): Failure {
   const before = draft.tenant(tenantId);
   if (before === undefined) return reject.tenantNotFound(tenantId);
   const { quotaBytes = before.quotaBytes, quotaRows = before.quotaRows, quotaTables = before.quotaTables } = command;
+  const { idempotencyWindow = before.idempotencyWindow } = command;
   const rate =
     limit === undefined
       ? before.rate
@@ -90,7 +107,7 @@ export function applySetQuota(draft: Draft, command: SetQuota): Failure {
         ? null
         : { ...(before.rate ?? newRate(limit)), commandsPerSecond: limit };
   const key = tenantKey(tenantId);
-  const after = { ...before, quotaBytes, quotaRows, quotaTables, rate };
+  const after = { ...before, quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate };
   const bytesBefore = digestEntity(entity, part.tenant, key, tenantPlain(before));
   const bytes = digestEntity(renewed, part.tenant, key, tenantPlain(after)) - bytesBefore;
   draft.digest.subtract(entity);
@@ -100,6 +117,7 @@ export function applySetQuota(draft: Draft, command: SetQuota): Failure {
   own.quotaBytes = quotaBytes;
   own.quotaRows = quotaRows;
   own.quotaTables = quotaTables;
+  own.idempotencyWindow = idempotencyWindow;
   own.rate = rate;
   return undefined;
 }
@@ -125,7 +143,7 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
   }
   const keyPlaces = primaryKey.map((wanted) => columns.findIndex((column) => column.name === wanted));
   assert(!keyPlaces.includes(-1), 'validation saw every primary key column');
-  const table = makeTable({ tenantId, name, columns, keyPlaces, created: draft.position });
+  const table = makeTable({ tenantId, name, columns, keyPlaces, created: draft.position }, emptyRows());
   table.edit = draft.edit;
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   const full = draft.growthProblem(tenantId, bytes);
@@ -141,7 +159,7 @@ export function applyDropTable(draft: Draft, command: DropTable): Failure {
   assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
-  recordChange(draft, table, '', null, null);
+  recordChange(draft, table, tableDropped);
   removeTable(draft, table);
   assert(draft.table(command.tenantId, command.table) === undefined, 'a dropped table is gone');
   return undefined;

@@ -17,19 +17,22 @@ import { Draft } from '../state/draft.ts';
 import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
-import { asReadBack, commandHash, needsRoomForOutcome, recall, remember, windowTenant } from '../state/idempotency.ts';
+import { commandHash, needsRoomForOutcome, recall, remember, windowTenant } from '../state/idempotency.ts';
 import { outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '../limits.ts';
 import type { Outcome } from '../outcome.ts';
 import { query } from '../query/query.ts';
 import { countCommand, rateProblem } from './rate-quota.ts';
 import { duplicateIdempotencyId } from '../rejections/reject.ts';
 import type { KernelState } from '../state/state.ts';
-import { storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
+import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
 import { isInternal } from './internal-commands.ts';
 import { applyRevokeTokens } from './revoke-tokens.ts';
 import { fireTimers, tellTimer } from './timers.ts';
 import { applyTransaction } from './transaction.ts';
 import { withVersion1Wording } from '../rejections/version-1-wording.ts';
+import { utf8Key } from '../values/key.ts';
+import { reclaim } from './reclaim.ts';
+import { upgradeAccounting } from './upgrade-accounting.ts';
 
 /** A committed command with the metadata assigned by consensus. */
 export interface CommittedCommand {
@@ -162,14 +165,15 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
 /** Runs a command once per idempotency id: later ones get the first outcome, and nothing changes. */
 function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1): Outcome {
   const tenantId = windowTenant(command);
-  const known = recall(draft, tenantId, id, draft.timestamp);
+  const idKey = utf8Key(id);
+  const known = recall(draft, tenantId, idKey);
   const hash = commandHash(command);
   if (known !== undefined) {
     draft.replayed++;
-    if (known.commandHash !== hash) {
+    if (known.commandHash !== hash.hex()) {
       return { ok: false, error: duplicateIdempotencyId(id, known.position), position: draft.position };
     }
-    const first = asReadBack(known.outcome);
+    const first = restoreOutcome(known.outcome);
     return first.ok ? { ...first, isReplay: true } : first;
   }
   const full = needsRoomForOutcome(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
@@ -183,7 +187,7 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
   // otherwise made-up tenant ids would fill the state.
   const final = outcome.ok || !outcome.error.retryable;
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
-    remember(draft, tenantId, id, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome);
+    remember(draft, tenantId, idKey, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome);
   }
   return outcome;
 }
@@ -197,6 +201,7 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
   draft.timestamp = entry.timestamp;
   draft.session = entry.session;
   draft.version = entry.version ?? 1;
+  if (draft.version > draft.accounting && draft.accounting === 1) upgradeAccounting(draft);
   const wasNearlyFull = isBudgetNearlyUsed(draft);
   const { command } = entry;
   const id =
@@ -204,6 +209,7 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
   const outcome =
     id === undefined || isInternal(command) ? runFirst(draft, command) : runOnce(draft, command, id, entry.version);
   if (draft.work.size > 0) continueWork(draft, workRows(command));
+  if (draft.accounting > 1) reclaim(draft);
   // Last: what is remembered of a command takes room as well, and so does what is built behind it.
   if (!wasNearlyFull && isBudgetNearlyUsed(draft)) alertOfBudget(draft);
   return outcome;

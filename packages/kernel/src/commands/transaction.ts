@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
-import { applyRowCommand, findRow, isError, shownKey } from './apply-row.ts';
-import { wholeRow } from '../values/columns.ts';
+import { applyRowCommand, checkedKey } from './apply-row.ts';
+import { shownKey } from './build-row.ts';
 import type { Precondition, RowCommand, Transaction } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
@@ -15,21 +15,23 @@ import * as reject from '../rejections/reject.ts';
 
 /** Why a precondition does not hold. */
 function objection(draft: Draft, tenantId: number, condition: Precondition): KernelError | undefined {
-  const found = findRow(draft, tenantId, condition.table, condition.key);
-  if (isError(found)) return found;
-  const { table, keyCells, row } = found;
+  const table = draft.table(tenantId, condition.table);
+  if (table === undefined) return draft.missingTable(tenantId, condition.table);
+  const key = checkedKey(table, condition.key);
+  if (typeof key !== 'string') return key;
+  const row = table.rows.get(key);
   const { exists, version, where } = condition;
   const actual = row?.version ?? 0;
   const expected = exists === false ? 0 : (version ?? null);
   if (expected === null ? actual === 0 : actual !== expected) {
-    return reject.preconditionFailed(table, shownKey(table, keyCells), expected, actual);
+    return reject.preconditionFailed(table, shownKey(table, condition.key), expected, actual);
   }
   if (where === undefined) return undefined;
   const predicate = compileWhere(table, where);
   if (!predicate.ok) return predicate.error;
   assert(row !== undefined, 'validation rejects where combined with exists: false');
-  if (new Matcher(predicate.value, table.columns).matches(wholeRow(table, row))) return undefined;
-  return reject.columnsDiffer(table, shownKey(table, keyCells), Object.keys(where), actual);
+  if (new Matcher(predicate.value, table).matches(row)) return undefined;
+  return reject.columnsDiffer(table, shownKey(table, condition.key), Object.keys(where), actual);
 }
 
 export function applyTransaction(draft: Draft, command: Transaction<Fields>): KernelError | undefined {

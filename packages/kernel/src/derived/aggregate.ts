@@ -23,6 +23,8 @@ export interface Grouping {
   /** Places of the columns that rows of one group have in common. */
   readonly by: readonly number[];
   readonly folds: readonly Fold[];
+  /** Places of all columns that it reads, ascending. */
+  readonly places: readonly number[];
   /** Columns of the rows that come out: those of `by`, then one an aggregate. */
   readonly columns: readonly Column[];
 }
@@ -80,5 +82,6 @@ export function compileGrouping(
     folds.push(fold.value);
     columns.push({ name, type: resultType(fold.value), nullable: fold.value.kind !== 'count' });
   }
-  return ok({ by, folds, columns });
+  const read = new Set([...by, ...folds.map(({ place }) => place).filter((place) => place >= 0)]);
+  return ok({ by, folds, places: [...read].sort((a, b) => a - b), columns });
 }

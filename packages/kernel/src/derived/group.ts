@@ -2,7 +2,7 @@ import { assert } from '@kimberlite/base';
 import type { Fold, Grouping } from './aggregate.ts';
 import { ExactSum } from './exact-sum.ts';
 import { keyPart } from '../values/key.ts';
-import { groupOverheadBytes, indexEntryOverheadBytes, valuesOverheadBytes } from '../limits.ts';
+import { groupOverheadBytes, distinctValueOverheadBytes, valuesOverheadBytes } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { isInt64, normalInt } from '../values/text-forms.ts';
 import type { Cell, StoredRow } from '../values/value.ts';
@@ -48,7 +48,7 @@ class Values {
     assert(count >= 0, 'only what was added is taken away');
     this.ordered =
       count === 0 ? this.ordered.delete(key, this.edit) : this.ordered.set(key, { cell, count }, this.edit);
-    return before === 0 || count === 0 ? by * (key.length + indexEntryOverheadBytes) : 0;
+    return before === 0 || count === 0 ? by * (key.length + distinctValueOverheadBytes) : 0;
   }
 
   result(): Cell {
@@ -61,7 +61,7 @@ class Values {
   growth(cell: Given): number {
     if (this.sum !== undefined) return 0;
     const key = keyPart(this.fold.type, false, cell);
-    return this.ordered.has(key) ? 0 : key.length + indexEntryOverheadBytes;
+    return this.ordered.has(key) ? 0 : key.length + distinctValueOverheadBytes;
   }
 }
 
@@ -80,12 +80,6 @@ export class Group implements StoredRow {
   readonly edit: Edit | null;
   /** Of what it belongs to: that of a row in it would be gone with the row. */
   readonly version: number;
-  // The rows it is made of are hashed and counted, not the group.
-  readonly bytes = 0;
-  readonly a = 0;
-  readonly b = 0;
-  readonly c = 0;
-  readonly d = 0;
   /** Rows in it. */
   size: number;
   private readonly grouping: Grouping;

@@ -1,34 +1,40 @@
 import { assert } from '@kimberlite/base';
 import { showCell } from '../values/cell.ts';
-import { wholeCells } from '../values/columns.ts';
+import { cellAt, type Layout } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
 import { keyPart } from '../values/key.ts';
 import { keyBytesMax } from '../limits.ts';
 import * as reject from '../rejections/reject.ts';
 import type { IndexState, TableState } from '../state/state.ts';
-import type { Cell, Column, Value } from '../values/value.ts';
+import type { Column, StoredRow, Value } from '../values/value.ts';
+import { packedKeyPart, RowView } from '../values/row-view.ts';
 
 /** The key of a row: the key parts of its primary key columns. */
-export function rowKey(table: TableState, cells: readonly Cell[]): string {
-  return indexPartsKey(table, table.keyPlaces, cells);
+export function rowKey(table: Layout & Pick<TableState, 'keyPlaces'>, row: StoredRow): string {
+  return indexPartsKey(table, table.keyPlaces, row);
+}
+
+/** The key part of one column of a row. */
+export function keyPartAt(table: Layout, row: StoredRow, place: number): string {
+  const column = table.columns[place] as Column;
+  if (row instanceof RowView) {
+    const at = row.locate(place);
+    if (at >= 0) return packedKeyPart(column, row.memory, at);
+  }
+  return keyPart(column.type, column.nullable, cellAt(table, row, place));
 }
 
 /** The joined key parts of some columns of a row. */
-export function indexPartsKey(table: TableState, places: readonly number[], cells: readonly Cell[]): string {
-  assert(places.length > 0, 'a key has at least one column');
+export function indexPartsKey(table: Layout, places: readonly number[], row: StoredRow): string {
   let key = '';
-  for (let i = 0; i < places.length; i++) {
-    const place = places[i] as number;
-    const { type, nullable } = table.columns[place] as Column;
-    key += keyPart(type, nullable, cells[place] as Cell);
-  }
+  for (let i = 0; i < places.length; i++) key += keyPartAt(table, row, places[i] as number);
   return key;
 }
 
 /** The key of a stored row's entry in an index: the indexed columns, then the row's key. */
-export function indexEntryKey(table: TableState, index: IndexState, key: string, cells: readonly Cell[]): string {
+export function indexEntryKey(table: TableState, index: IndexState, key: string, row: StoredRow): string {
   assert(index.table === table.name && index.tenantId === table.tenantId, 'an index belongs to its table');
-  return indexPartsKey(table, index.places, wholeCells(table, cells)) + key;
+  return indexPartsKey(table, index.places, row) + key;
 }
 
 /** Why an index cannot have a row, whose indexed columns have the key `parts`: they are too long, or another row has them. */
@@ -37,18 +43,18 @@ export function entryProblem(
   index: IndexState,
   parts: string,
   key: string,
-  cells: readonly Cell[],
+  row: StoredRow,
 ): KernelError | undefined {
   if (parts.length > keyBytesMax) {
     return reject.rowTooLarge(table, { kind: 'index', name: index.name }, parts.length, keyBytesMax);
   }
-  if (!index.unique || index.places.some((place) => cells[place] === null)) return undefined;
+  if (!index.unique || index.places.some((place) => cellAt(table, row, place, 0) === null)) return undefined;
   const at = index.entries.ascend(parts);
   if (at.key?.startsWith(parts) !== true || at.value === key) return undefined;
   const shown: Record<string, Value> = {};
   for (const place of index.places) {
     const { name, type } = table.columns[place] as Column;
-    shown[name] = showCell(type, cells[place] as Cell);
+    shown[name] = showCell(type, cellAt(table, row, place));
   }
   return reject.uniqueViolation(table, index.name, shown);
 }

@@ -1,23 +1,25 @@
 import { assert, ok, type Result } from '@kimberlite/base';
 import { compileGrouping, type Grouping } from './aggregate.ts';
 import { makeTable } from '../state/make-table.ts';
-import { wholeRow } from '../values/columns.ts';
+import { cellsAt } from '../values/columns.ts';
 import { type Derived, includes } from './background-build.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { emptyGroupBytes, Group, longestKey } from './group.ts';
 import { indexPartsKey } from './index-entry.ts';
 import { keyBytesMax } from '../limits.ts';
-import type { Edit } from '../collections/ordered-map.ts';
+import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import { compileWhere, Matcher, type Predicate } from '../query/where-operators.ts';
 import type { Aggregates, Where } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
 import type { TableState } from '../state/state.ts';
-import type { Cell, StoredRow } from '../values/value.ts';
+import type { StoredRow } from '../values/value.ts';
 
 // Projections: groups of a table's rows that are kept up with every write. Only the definition is encoded; the groups
 // are made of the rows, again while a state is read.
+
+export type GroupTable = TableState<OrderedMap<StoredRow>>;
 
 /** What a projection is, as its command says it. */
 export interface ProjectionParts {
@@ -40,13 +42,13 @@ export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'>
   readonly places: ReadonlySet<number>;
   readonly predicate: Predicate;
   /** Derived: its groups, as the table that queries see. */
-  view: TableState;
+  view: GroupTable;
   /** Derived: bytes of its groups. */
   groupBytes: number;
 }
 
 function placesOf(grouping: Grouping, where: Predicate): ReadonlySet<number> {
-  const places = new Set([...grouping.by, ...grouping.folds.map(({ place }) => place)]);
+  const places = new Set(grouping.places);
   const pending = [where];
   for (let each = pending.pop(); each !== undefined; each = pending.pop()) {
     if (each.kind === 'test' || each.kind === 'in') places.add(each.place);
@@ -59,13 +61,13 @@ function placesOf(grouping: Grouping, where: Predicate): ReadonlySet<number> {
 export const groupTable = (
   { by, columns }: Grouping,
   named: Pick<TableState, 'tenantId' | 'name' | 'created'>,
-): TableState => {
+): GroupTable => {
   const { tenantId, name, created } = named;
-  return makeTable({ tenantId, name, columns, keyPlaces: by.map((_, i) => i), created });
+  return makeTable({ tenantId, name, columns, keyPlaces: by.map((_, i) => i), created }, OrderedMap.empty<StoredRow>());
 };
 
 /** All rows together are a group also where there are none: their count is 0. */
-export function withGroupOfAll(groups: TableState, grouping: Grouping): TableState {
+export function withGroupOfAll(groups: GroupTable, grouping: Grouping): GroupTable {
   if (grouping.by.length > 0 || groups.rows.size > 0) return groups;
   return { ...groups, rows: groups.rows.set('', Group.around(grouping, [], groups.created, null)) };
 }
@@ -96,27 +98,24 @@ export function makeProjection(
 }
 
 const isShown = ({ where, predicate }: ProjectionState, table: TableState, row: StoredRow): boolean =>
-  where === undefined || new Matcher(predicate, table.columns).matches(row);
-
-export const groupKey = (table: TableState, { by }: Grouping, row: readonly Cell[]): string =>
-  by.length === 0 ? '' : indexPartsKey(table, by, row);
+  where === undefined || new Matcher(predicate, table).matches(row);
 
 /** Puts a row into its group, or takes it out. The projection is the edit's own. */
 export function changeGroup(
   projection: ProjectionState,
   table: TableState,
-  stored: StoredRow,
+  row: StoredRow,
   by: 1 | -1,
   edit: Edit,
 ): void {
-  const row = wholeRow(table, stored);
   if (!isShown(projection, table, row)) return;
   const { grouping, view, created } = projection;
-  const key = groupKey(table, grouping, row.cells);
+  const key = indexPartsKey(table, grouping.by, row);
+  const cells = cellsAt(table, row, grouping.places);
   const found = view.rows.get(key);
   assert(found === undefined || found instanceof Group, 'a projection has groups');
-  const group = found?.own(edit) ?? Group.around(grouping, row.cells, created, edit);
-  projection.groupBytes += group.change(row.cells, by);
+  const group = found?.own(edit) ?? Group.around(grouping, cells, created, edit);
+  projection.groupBytes += group.change(cells, by);
   if (found === undefined) projection.groupBytes += emptyGroupBytes(grouping, key);
   if (group.size === 0) projection.groupBytes -= emptyGroupBytes(grouping, key);
   assert(group.size >= 0 && projection.groupBytes >= 0, 'only what was added is taken away');
@@ -124,17 +123,17 @@ export function changeGroup(
 }
 
 /** Bytes that a row would add to a projection, or why it cannot be in it. Takes it out of no other group. */
-export function groupGrowth(projection: ProjectionState, table: TableState, stored: StoredRow): number | KernelError {
-  const row = wholeRow(table, stored);
+export function groupGrowth(projection: ProjectionState, table: TableState, row: StoredRow): number | KernelError {
   if (!isShown(projection, table, row)) return 0;
   const { grouping, view, name } = projection;
-  const key = groupKey(table, grouping, row.cells);
-  const longest = Math.max(key.length, longestKey(grouping, row.cells));
+  const key = indexPartsKey(table, grouping.by, row);
+  const cells = cellsAt(table, row, grouping.places);
+  const longest = Math.max(key.length, longestKey(grouping, cells));
   if (longest > keyBytesMax) return reject.rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
   const found = view.rows.get(key);
-  if (found instanceof Group) return found.growth(row.cells);
-  const group = Group.around(grouping, row.cells, 0, null);
-  return emptyGroupBytes(grouping, key) + group.growth(row.cells);
+  if (found instanceof Group) return found.growth(cells);
+  const group = Group.around(grouping, cells, 0, null);
+  return emptyGroupBytes(grouping, key) + group.growth(cells);
 }
 
 /** Bytes that the projections of a table need for a row that is to be written, or why one cannot have it. */

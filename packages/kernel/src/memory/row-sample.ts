@@ -1,6 +1,8 @@
 import { assert, randomFloat, seedRandom } from '@kimberlite/base';
 import type { TableState } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
+import { keyAt } from '../pages/record.ts';
+import { readRow } from '../state/row-record.ts';
 
 /** Draws up to `count` different rows by key, roughly uniformly. The sample depends on the tree's shape: never replicate it. */
 export function sampleRows({ rows }: TableState, count: number): ReadonlyMap<string, StoredRow> {
@@ -12,15 +14,16 @@ export function sampleRows({ rows }: TableState, count: number): ReadonlyMap<str
   const random = seedRandom(count);
   const below = (length: number): number => Math.floor(randomFloat(random) * length);
   for (let i = 0; i < count; i++) {
-    let node = rows.tree();
+    let node = rows.newestTree.pages.tree();
     while (!node.leaf) {
       const child = node.children[below(node.children.length)];
       assert(child !== undefined, 'a branch has children');
       node = child;
     }
-    const at = below(node.keys.length);
-    const [key, row] = [node.keys[at], node.values[at]];
-    if (key !== undefined && row !== undefined) sample.set(key, row);
+    const page = node.values[below(node.values.length)];
+    if (page === undefined || page.count === 0) continue;
+    const at = page.offset(below(page.count));
+    sample.set(keyAt(page.data, at), readRow(page.block, at));
   }
   return sample;
 }

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
-import { Digest } from '../state/digest.ts';
-import { type Plain, pack, scratch, unpack, zeroDigest } from '../codec/packed.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import { type Plain, pack, scratch, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
 import type { Restored } from '../restore/restore.ts';
 import { parseBase64, toBase64 } from '../values/text-forms.ts';

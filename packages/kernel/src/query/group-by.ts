@@ -6,21 +6,23 @@ import { newEdit } from '../collections/ordered-map.ts';
 import { planOf } from './plan.ts';
 import { Matcher } from './where-operators.ts';
 import { prepare, type QueryState } from './prepare-query.ts';
-import { groupKey, groupTable, withGroupOfAll } from '../derived/projection.ts';
+import { type GroupTable, groupTable, withGroupOfAll } from '../derived/projection.ts';
 import type { Plan, Query } from './query-types.ts';
-import type { TableState } from '../state/state.ts';
+import type { QueryTable } from '../state/state.ts';
 import type { Cell, Column } from '../values/value.ts';
 import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
+import { indexPartsKey } from '../derived/index-entry.ts';
+import { cellsAt } from '../values/columns.ts';
 
 // `groupBy` and `aggregates` in a query: the same groups that a projection keeps, made for one answer.
 
 export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !== undefined || aggregates !== undefined;
 
-const groupingOf = (table: TableState, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
+const groupingOf = (table: QueryTable, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
   compileGrouping(table, groupBy, aggregates);
 
 /** The columns of a query's result, before `select` is applied. */
-export function answerColumns(table: TableState, asked: Query): readonly Column[] {
+export function answerColumns(table: QueryTable, asked: Query): readonly Column[] {
   if (!isGrouped(asked)) return table.columns;
   const grouping = groupingOf(table, asked);
   return grouping.ok ? grouping.value.columns : [];
@@ -40,13 +42,13 @@ function aggregatedCharacters({ folds }: Grouping, row: readonly Cell[]): number
 }
 
 interface Grouped {
-  readonly groups: TableState;
+  readonly groups: GroupTable;
   /** How their rows were found. */
   readonly plan: Plan;
 }
 
 /** The groups that a query asks for, as a table of their own. */
-export function groupRows(state: QueryState, table: TableState, asked: Query): Result<Grouped, KernelError> {
+export function groupRows(state: QueryState, table: QueryTable, asked: Query): Result<Grouped, KernelError> {
   const compiled = groupingOf(table, asked);
   if (!compiled.ok) return compiled;
   const grouping = compiled.value;
@@ -55,7 +57,7 @@ export function groupRows(state: QueryState, table: TableState, asked: Query): R
   const groups = groupTable(grouping, table);
   const edit = newEdit();
   const found = new Map<string, Group>();
-  const effort: Effort = { matcher: new Matcher(prepared.value.predicate, table.columns), examined: 0, sorted: 0 };
+  const effort: Effort = { matcher: new Matcher(prepared.value.predicate, table), examined: 0, sorted: 0 };
   const around = (key: string, row: readonly Cell[]): Group => {
     const group = Group.around(grouping, row, state.position, edit);
     found.set(key, group);
@@ -67,9 +69,10 @@ export function groupRows(state: QueryState, table: TableState, asked: Query): R
     effort.examined += 1;
     if (exceeded(effort) !== undefined) return true;
     if (!effort.matcher.matches(row)) return false;
-    const key = groupKey(table, grouping, row.cells);
-    effort.sorted += key.length + aggregatedCharacters(grouping, row.cells);
-    (found.get(key) ?? around(key, row.cells)).change(row.cells, 1);
+    const key = indexPartsKey(table, grouping.by, row);
+    const cells = cellsAt(table, row, grouping.places);
+    effort.sorted += key.length + aggregatedCharacters(grouping, cells);
+    (found.get(key) ?? around(key, cells)).change(cells, 1);
     return false;
   });
   state.compared?.(effort.matcher.work + effort.sorted);

@@ -5,23 +5,53 @@ import type { KernelError } from '../error.ts';
 import { tenantKey } from '../values/key.ts';
 import { rowsExaminedMax } from '../limits.ts';
 import { refusesLostPositions, resumeAfterLost } from '../restore/lost-positions.ts';
-import { newEdit } from '../collections/ordered-map.ts';
 import type { QueryState } from './prepare-query.ts';
 import type { Moment } from './query-types.ts';
 import * as reject from '../rejections/reject.ts';
-import type { TableState } from '../state/state.ts';
+import type { QueryTable, TableState } from '../state/state.ts';
+import type { ChangeView } from '../changes/change-chunk.ts';
+import { Overlay } from '../pages/overlay.ts';
+import { RecordMap } from '../pages/record-map.ts';
+import type { Digest } from '../state/digest.ts';
+import { readRow, RowRecord } from '../state/row-record.ts';
+import type { RowView } from '../values/row-view.ts';
 
 // Time travel: a table as it was is the table as it is with its newest changes undone, as the tenant's change log has
 // them. So it reaches back as far as that is kept, costs the present nothing, and is the same on every replica.
 
 export interface HistoricalTable {
   /** Without its indexes, which are those of today. Its columns are today's too. */
-  readonly table: TableState;
+  readonly table: QueryTable;
   /** Behind which position it was like that, and when the change before that was made; 0: before all that are kept. */
   readonly position: number;
   readonly timestamp: number;
   /** Changes that were looked at on the way. */
   readonly examined: number;
+}
+
+const record = new RowRecord();
+
+/** A table's rows with some changes undone. The table itself is not modified. */
+class PastRows extends RecordMap<RowView> {
+  private readonly overlay: Overlay;
+  private readonly seed: Digest;
+
+  constructor({ rows, seed }: TableState) {
+    super(readRow, rows.size);
+    this.overlay = new Overlay(rows.records());
+    this.seed = seed;
+  }
+
+  records(): Overlay {
+    return this.overlay;
+  }
+
+  undo({ key, before, after }: ChangeView): void {
+    this.size += (before === null ? 0 : 1) - (after === null ? 0 : 1);
+    if (before === null) return this.overlay.hide(key);
+    record.copy(this.seed, key, before);
+    this.overlay.changes.put(key, record.writer.data, record.at);
+  }
 }
 
 type Present = Pick<QueryState, 'position' | 'timestamp' | 'changes' | 'restored' | 'version'>;
@@ -53,8 +83,7 @@ export function historicalTable(
   }
   const notFound = err(reject.tableCreatedLater(table.tenantId, table.name, table.created));
   if ('position' in at && at.position < table.created) return notFound;
-  const edit = newEdit();
-  let rows = table.rows.apart(edit);
+  const rows = new PastRows(table);
   let examined = 0;
   let last: WriteToLog | undefined;
   for (const change of log === undefined ? [] : changesBack(log)) {
@@ -66,9 +95,7 @@ export function historicalTable(
     if (examined > rowsExaminedMax) {
       return err(reject.tooFarBack(table, { bound: 'rowsExaminedMax', limit: rowsExaminedMax }));
     }
-    if (change.table !== table.name) continue;
-    const { key, before } = change;
-    rows = before === null ? rows.delete(key, edit) : rows.set(key, before, edit);
+    if (change.table === table.name) rows.undo(change);
   }
   if (log !== undefined && !reaches(log, at, last, created)) {
     return err(reject.positionUnavailable({ oldest: log.floor, newest: state.position }));

@@ -4,13 +4,13 @@ import { decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
 import { queryLimitDefault } from '../limits.ts';
-import type { OrderedMap } from '../collections/ordered-map.ts';
+import type { EntryMap } from '../pages/entry-map.ts';
 import { type Access, choosePath, type Order, type Path } from './plan.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
 import { withGroupOfAll } from '../derived/projection.ts';
 import type { Query, SessionInfo, Where } from './query-types.ts';
 import * as reject from '../rejections/reject.ts';
-import { findTenant, type KernelState, type TableState } from '../state/state.ts';
+import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
 import { revocationsTable, sessionsTable, systemTable } from './system-tables.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 
@@ -20,7 +20,17 @@ import { isSystemTable } from '../validation/validate-query.ts';
 export interface QueryState
   extends Pick<
     KernelState,
-    'position' | 'timestamp' | 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'restored' | 'revocations'
+    | 'position'
+    | 'timestamp'
+    | 'accounting'
+    | 'idempotency'
+    | 'tenants'
+    | 'tables'
+    | 'indexes'
+    | 'projections'
+    | 'changes'
+    | 'restored'
+    | 'revocations'
   > {
   /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
   readonly version?: number;
@@ -33,19 +43,19 @@ export interface QueryState
 /** A query against the table it is about. */
 export interface Prepared {
   readonly query: Query;
-  readonly table: TableState;
+  readonly table: QueryTable;
   readonly predicate: Predicate;
   readonly order: readonly Order[];
   readonly path: Path;
   /** Index entries, where the path is an index. */
-  readonly entries: OrderedMap<string> | undefined;
+  readonly entries: EntryMap | undefined;
   readonly after: Place | undefined;
   readonly limit: number;
   /** Places to show; below 0 what a row has beside its cells. */
   readonly shown: readonly number[];
 }
 
-export function findTable(state: QueryState, query: Query): Result<TableState, KernelError> {
+export function findTable(state: QueryState, query: Query): Result<QueryTable, KernelError> {
   const { tenantId, table: name } = query;
   const system = isSystemTable(name) ? name : null;
   if (system === '$sessions') {
@@ -64,7 +74,7 @@ export function findTable(state: QueryState, query: Query): Result<TableState, K
   return filled === null ? ok(withGroupOfAll(view, grouping)) : err(reject.projectionNotReady(name, problem));
 }
 
-function prepareOrder(table: TableState, query: Query): Result<readonly Order[], KernelError> {
+function prepareOrder(table: QueryTable, query: Query): Result<readonly Order[], KernelError> {
   const order: Order[] = [];
   for (const by of query.orderBy ?? []) {
     const name = typeof by === 'string' ? by : by.column;
@@ -84,7 +94,7 @@ const besideCells: ReadonlyMap<string, number> = new Map([
   ['$expiresAt', -2],
 ]);
 
-function prepareShown(table: TableState, query: Query): Result<readonly number[], KernelError> {
+function prepareShown(table: QueryTable, query: Query): Result<readonly number[], KernelError> {
   if (query.select === undefined) return ok([...table.places.values()]);
   const shown: number[] = [];
   for (const name of query.select) {
@@ -97,7 +107,7 @@ function prepareShown(table: TableState, query: Query): Result<readonly number[]
   return ok(shown);
 }
 
-function accessesOf(state: QueryState, table: TableState): readonly Access[] {
+function accessesOf(state: QueryState, table: QueryTable): readonly Access[] {
   const { keyPlaces } = table;
   const accesses: Access[] = [{ kind: 'primary-key', name: '', places: keyPlaces, unique: keyPlaces.length }];
   for (const key of table.indexes) {
@@ -114,7 +124,7 @@ function accessesOf(state: QueryState, table: TableState): readonly Access[] {
 /** What `query` asks of a table; `where` instead of its own. */
 export function prepare(
   state: QueryState,
-  table: TableState,
+  table: QueryTable,
   query: Query,
   where: Where | undefined,
 ): Result<Prepared, KernelError> {

@@ -3,19 +3,19 @@ import { showCell } from '../values/cell.ts';
 import { encodeCursor } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { groupRows, isGrouped } from './group-by.ts';
-import { rowKey } from '../derived/index-entry.ts';
+import { keyPartAt } from '../derived/index-entry.ts';
 import { queryReplyBytesMax } from '../limits.ts';
-import { newEdit } from '../collections/ordered-map.ts';
-import { historicalTable } from './historical-table.ts';
+import { type HistoricalTable, historicalTable } from './historical-table.ts';
 import { type Order, planOf } from './plan.ts';
-import { comparable, Matcher } from './where-operators.ts';
+import { Matcher } from './where-operators.ts';
 import { findTable, type Prepared, prepare, type QueryState } from './prepare-query.ts';
 import type { Moment, Query, QueryAnswer, Where } from './query-types.ts';
 import * as reject from '../rejections/reject.ts';
-import { findTenant, type TableState } from '../state/state.ts';
+import { findTenant, type QueryTable } from '../state/state.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 import type { Cell, Column, Row, StoredRow, Value } from '../values/value.ts';
 import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
+import { cellAt } from '../values/columns.ts';
 
 // Reading. The same function answers a Query in the log and one on the fast path.
 
@@ -27,7 +27,7 @@ interface Found {
 
 function orderParts(prepared: Prepared, row: StoredRow): readonly string[] {
   const { table, order } = prepared;
-  return order.map(({ place }) => comparable(table.columns[place] as Column, row.cells[place] as Cell));
+  return order.map(({ place }) => keyPartAt(table, row, place));
 }
 
 /** Negative when the first place comes before the second in the asked order. Ties follow the last direction. */
@@ -75,7 +75,7 @@ function search(prepared: Prepared): Search {
   const { table, after } = prepared;
   // A system table was built row by row to be looked at.
   const examined = isSystemTable(table.name) ? table.rows.size : 0;
-  const matcher = new Matcher(prepared.predicate, table.columns);
+  const matcher = new Matcher(prepared.predicate, table);
   const result: Search = { found: [], matcher, examined, sorted: 0, more: false };
   const afterKey = after?.key.join('');
   scan(prepared, (key, row) => look(prepared, result, key, row, afterKey));
@@ -101,7 +101,7 @@ function show(prepared: Prepared, found: readonly Found[]): { readonly rows: Row
         continue;
       }
       const { name, type } = table.columns[place] as Column;
-      const cell = row.cells[place] as Cell;
+      const cell = cellAt(table, row, place);
       bytes += name.length + 1 + cellBytes(cell);
       shape[name] = showCell(type, cell);
     }
@@ -113,40 +113,25 @@ function show(prepared: Prepared, found: readonly Found[]): { readonly rows: Row
 
 function cursorAt({ restored }: QueryState, prepared: Prepared, last: Found): string {
   const { table, query } = prepared;
-  const key = table.keyPlaces.map((place) => comparable(table.columns[place] as Column, last.row.cells[place] as Cell));
-  assert(key.join('') === rowKey(table, last.row.cells), 'the parts of a key make the key');
+  const key = table.keyPlaces.map((place) => keyPartAt(table, last.row, place));
+  assert(key.join('') === last.key, 'the parts of a key make the key');
   return encodeCursor({ query, restored }, { order: last.order, key });
 }
 
-interface PastState {
-  readonly past: QueryState;
-  /** Changes that were undone to get there. */
-  readonly examined: number;
-}
-
-/** The state as far as the asked table goes, as it was at that moment. */
-function pastState(state: QueryState, asked: Query, at: Moment): Result<PastState, KernelError> {
-  const table = findTable(state, asked);
-  if (!table.ok) return table;
-  if (state.projections.has(table.value.key)) {
-    return err(reject.projectionHasNoPast());
-  }
+function pastTable(state: QueryState, asked: Query, at: Moment): Result<HistoricalTable, KernelError> {
+  const found = findTable(state, asked);
+  if (!found.ok) return found;
+  const table = state.tables.get(found.value.key);
+  if (table === undefined) return err(reject.projectionHasNoPast());
   const created = findTenant(state, asked.tenantId)?.created;
   assert(created !== undefined, 'the tenant of a table exists');
-  const past = historicalTable(state, table.value, at, created);
-  if (!past.ok) return past;
-  const { position, timestamp, examined } = past.value;
-  const { tenants, indexes, projections, changes, restored, revocations, compared } = state;
-  const edit = newEdit();
-  const tables = state.tables.apart(edit).set(table.value.key, past.value.table, edit);
-  const seen = { position, timestamp, tenants, tables, indexes, projections, changes, restored, revocations };
-  return ok({ past: compared === undefined ? seen : { ...seen, compared }, examined });
+  return historicalTable(state, table, at, created);
 }
 
 /** Answers a query from one table, with `where` instead of its own. */
 function answer(
   state: QueryState,
-  table: TableState,
+  table: QueryTable,
   asked: Query,
   where: Where | undefined,
 ): Result<QueryAnswer, KernelError> {
@@ -173,7 +158,7 @@ function answer(
 }
 
 /** Makes the groups, then answers from them as from any other table. */
-function answerGroups(state: QueryState, table: TableState, asked: Query): Result<QueryAnswer, KernelError> {
+function answerGroups(state: QueryState, table: QueryTable, asked: Query): Result<QueryAnswer, KernelError> {
   const grouped = groupRows(state, table, asked);
   if (!grouped.ok) return grouped;
   const answered = answer(state, grouped.value.groups, asked, undefined);
@@ -183,11 +168,8 @@ function answerGroups(state: QueryState, table: TableState, asked: Query): Resul
   return ok({ ...answered.value, plan: { ...plan, sorted, examined: plan.examined + examined } });
 }
 
-function queryNow(state: QueryState, asked: Query): Result<QueryAnswer, KernelError> {
-  const table = findTable(state, asked);
-  if (!table.ok) return table;
-  return isGrouped(asked) ? answerGroups(state, table.value, asked) : answer(state, table.value, asked, asked.where);
-}
+const queryTable = (state: QueryState, table: QueryTable, asked: Query): Result<QueryAnswer, KernelError> =>
+  isGrouped(asked) ? answerGroups(state, table, asked) : answer(state, table, asked, asked.where);
 
 /**
  * Runs a validated query without changing the state. Errors: TenantNotFound, TableNotFound, ColumnNotFound,
@@ -199,13 +181,17 @@ export function query(
   asked: Query,
   latestUs: number = state.timestamp,
 ): Result<QueryAnswer, KernelError> {
-  if (asked.at === undefined) return queryNow(state, asked);
+  if (asked.at === undefined) {
+    const table = findTable(state, asked);
+    return table.ok ? queryTable(state, table.value, asked) : table;
+  }
   if ('timestamp' in asked.at && asked.at.timestamp > Math.max(latestUs, state.timestamp)) {
     return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
   }
-  const past = pastState(state, asked, asked.at);
+  const past = pastTable(state, asked, asked.at);
   if (!past.ok) return past;
-  const answered = queryNow(past.value.past, asked);
+  const { position, timestamp, table } = past.value;
+  const answered = queryTable({ ...state, position, timestamp }, table, asked);
   if (!answered.ok || answered.value.plan === undefined) return answered;
   const { plan } = answered.value;
   return ok({ ...answered.value, plan: { ...plan, examined: plan.examined + past.value.examined } });

@@ -1,10 +1,9 @@
 import { assert } from '@kimberlite/base';
-import { wholeRow } from '../values/columns.ts';
 import type { Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { afterPrefix } from '../values/key.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
-import type { OrderedMap } from '../collections/ordered-map.ts';
+import type { SortedMap } from '../collections/sorted-map.ts';
 import { type KeyRange, suggestIndex } from './plan.ts';
 import type { Matcher } from './where-operators.ts';
 import type { Prepared } from './prepare-query.ts';
@@ -43,7 +42,7 @@ export function scan(prepared: Prepared, visit: (key: string, row: StoredRow) =>
   const ranges = descending ? [...path.ranges].reverse() : path.ranges;
   for (const whole of ranges) {
     const { low, high } = seek(whole, prefix, descending);
-    const map: OrderedMap<StoredRow | string> = entries ?? table.rows;
+    const map: SortedMap<StoredRow | string> = entries ?? table.rows;
     const at = descending ? map.descend(high) : map.ascend(low);
     for (; at.key !== undefined; at.next()) {
       if (descending ? at.key < low : high !== undefined && at.key >= high) break;
@@ -51,7 +50,7 @@ export function scan(prepared: Prepared, visit: (key: string, row: StoredRow) =>
       const key = typeof value === 'string' ? value : at.key;
       const row = typeof value === 'string' ? table.rows.get(value) : value;
       assert(row !== undefined, 'an index entry leads to a row');
-      if (visit(key, wholeRow(table, row))) return;
+      if (visit(key, row)) return;
     }
   }
 }

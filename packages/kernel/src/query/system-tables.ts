@@ -1,26 +1,32 @@
 import { assert } from '@kimberlite/base';
-import { makeTable } from '../state/make-table.ts';
+import { makeTable, type TableParts } from '../state/make-table.ts';
 import { toJson } from '../values/cell.ts';
-import type { ChangeLog } from '../changes/change-log.ts';
+import { historyBytes, oldestChange } from '../changes/change-log.ts';
 import { canonicalJson } from '../values/canonical-json.ts';
 import { isDropped } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
 import { rowKey } from '../derived/index-entry.ts';
 import { tenantKey } from '../values/key.ts';
-import { newEdit } from '../collections/ordered-map.ts';
+import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import type { JsonValue, SessionInfo } from './query-types.ts';
-import type { IndexState, KernelState, TableState, TenantState } from '../state/state.ts';
+import type { IndexState, KernelState, QueryTable, TableState, TenantState } from '../state/state.ts';
 import type { SystemTable } from '../validation/validate-query.ts';
 import { toBase64 } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value.ts';
+import { idempotencyAgeMaxUs } from '../limits.ts';
+import { windowLimit } from '../state/idempotency.ts';
+import { oldestOutcome } from '../state/idempotency-window.ts';
 
 // `$tenants`, `$tables` and the like: built when asked for, as tables of their own, so that they are
 // queried like any other. Their sizes are bounded (tenantsMax, tablesPerTenantMax, indexesPerTableMax, base's sessionsMax).
 
 /** What the kernel's own state says. */
 type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations'>;
-export type Catalogue = Pick<KernelState, 'tenants' | 'tables' | 'indexes' | 'projections' | 'changes'>;
+export type Catalogue = Pick<
+  KernelState,
+  'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'idempotency' | 'accounting' | 'timestamp'
+> & { readonly version?: number };
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
@@ -88,20 +94,43 @@ const schemas: Readonly<Record<SystemTable, readonly Column[]>> = {
   ],
 };
 
-const tenantCells = (tenant: TenantState, changes: ChangeLog | undefined): Cell[] => [
-  tenant.tenantId,
-  tenant.name,
-  tenant.tables,
-  tenant.rows,
-  tenant.usedBytes,
-  tenant.quotaBytes,
-  tenant.quotaRows,
-  tenant.quotaTables,
-  tenant.rate?.commandsPerSecond ?? null,
-  changes?.retainBytes ?? null,
-  changes?.retainSeconds ?? null,
-  tenant.created,
+/** What a tenant's history and idempotency window hold. A Query in a log of protocol version 1 lacks these columns. */
+const coverageColumns: readonly Column[] = [
+  column('historyBytes', 'int'),
+  column('historyFrom', 'int'),
+  column('historySeconds', 'int', true),
+  column('idempotencyWindow', 'int'),
+  column('idempotencyIds', 'int'),
+  column('idempotencySeconds', 'int', true),
 ];
+
+function tenantCells(state: Catalogue, key: string, tenant: TenantState): Cell[] {
+  const log = state.changes.get(key);
+  const window = state.idempotency.get(key);
+  const ageSeconds = (oldest: { readonly timestamp: number } | undefined): number | null =>
+    oldest === undefined ? null : Math.floor((state.timestamp - oldest.timestamp) / 1_000_000);
+  const idSeconds = ageSeconds(window && oldestOutcome(window));
+  return [
+    tenant.tenantId,
+    tenant.name,
+    tenant.tables,
+    tenant.rows,
+    tenant.usedBytes,
+    tenant.quotaBytes,
+    tenant.quotaRows,
+    tenant.quotaTables,
+    tenant.rate?.commandsPerSecond ?? null,
+    log?.retainBytes ?? null,
+    log?.retainSeconds ?? null,
+    tenant.created,
+    log === undefined ? 0 : historyBytes(log, state.accounting),
+    log?.floor ?? tenant.created,
+    ageSeconds(log && oldestChange(log)),
+    windowLimit(state, tenant),
+    window?.outcomes.size ?? 0,
+    idSeconds === null ? null : Math.min(idSeconds, idempotencyAgeMaxUs / 1_000_000),
+  ];
+}
 
 const nameAt = (table: TableState, place: number): string => (table.columns[place] as Column).name;
 
@@ -170,15 +199,10 @@ interface Latest {
 
 /**
  * A row whose cells are made when somebody looks: a table's schema may be a megabyte, and several as text, and those of all tables
- * together are more than the heap has room for. Nothing is ever hashed or counted of it.
+ * together are more than the heap has room for.
  */
 class SystemRow implements StoredRow {
   readonly version: number;
-  readonly bytes = 0;
-  readonly a = 0;
-  readonly b = 0;
-  readonly c = 0;
-  readonly d = 0;
   private readonly make: () => readonly Cell[];
   private readonly latest: Latest;
 
@@ -206,7 +230,7 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
     for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
       const { key, value: tenant } = at;
       if (tenantId !== 0 && tenant.tenantId !== tenantId) continue;
-      yield [[tenant.tenantId], tenant.created, () => tenantCells(tenant, state.changes.get(key))];
+      yield [[tenant.tenantId], tenant.created, () => tenantCells(state, key, tenant)];
     }
     return;
   }
@@ -234,10 +258,10 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
 }
 
 /** One of the system tables as a table; tenant 0 stands for all tenants, in `$tenants` only. */
-export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): TableState {
+export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): QueryTable {
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
-  const table = makeTable({ tenantId, name, columns: schemas[name], keyPlaces: [0], created: 0 });
-  return fill(table, rowsOf(state, name, tenantId));
+  const columns = name === '$tenants' && state.version !== 1 ? [...schemas[name], ...coverageColumns] : schemas[name];
+  return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 
 const sessionRow = (of: SessionInfo): RowToBe => {
@@ -247,25 +271,26 @@ const sessionRow = (of: SessionInfo): RowToBe => {
 };
 
 /** `$sessions`, which belongs to no tenant. */
-export function sessionsTable(sessions: Iterable<SessionInfo>): TableState {
+export function sessionsTable(sessions: Iterable<SessionInfo>): QueryTable {
   const columns = schemas.$sessions;
-  const table = makeTable({ tenantId: 0, name: '$sessions', columns, keyPlaces: [0, 1], created: 0 });
-  return fill(table, Array.from(sessions, sessionRow));
+  return fill(
+    { tenantId: 0, name: '$sessions', columns, keyPlaces: [0, 1], created: 0 },
+    Array.from(sessions, sessionRow),
+  );
 }
 
 /** `$revocations`, which belongs to no tenant. */
-export function revocationsTable({ entries }: KernelState['revocations']): TableState {
+export function revocationsTable({ entries }: KernelState['revocations']): QueryTable {
   const columns = schemas.$revocations;
-  const table = makeTable({ tenantId: 0, name: '$revocations', columns, keyPlaces: [0, 1], created: 0 });
-  table.rows = entries;
-  return table;
+  return makeTable({ tenantId: 0, name: '$revocations', columns, keyPlaces: [0, 1], created: 0 }, entries);
 }
 
-function fill(table: TableState, rows: Iterable<RowToBe>): TableState {
+function fill(parts: TableParts, rows: Iterable<RowToBe>): QueryTable {
+  const table = makeTable(parts, OrderedMap.empty<StoredRow>());
   const edit = newEdit();
   const latest: Latest = { row: undefined, cells: [] };
   for (const [key, version, make] of rows) {
-    table.rows = table.rows.set(rowKey(table, key), new SystemRow(version, make, latest), edit);
+    table.rows = table.rows.set(rowKey(table, { version, cells: key }), new SystemRow(version, make, latest), edit);
   }
   return table;
 }

@@ -1,6 +1,6 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { kindOf, toCell } from '../values/cell.ts';
-import { columnNames } from '../values/columns.ts';
+import { cellAt, columnNames, type Layout } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
 import { keyPart, keyPrefix } from '../values/key.ts';
 import type { Where } from './query-types.ts';
@@ -202,13 +202,14 @@ export class Matcher {
   /** Characters and bytes of text, bytes and json that were compared so far, and 1 for any other cell. */
   work = 0;
   private readonly predicate: Predicate;
-  private readonly columns: readonly Column[];
+  private readonly table: Layout;
   private readonly lengths: readonly number[];
   private readonly forms: (string | undefined)[];
 
-  constructor(predicate: Predicate, columns: readonly Column[]) {
+  constructor(predicate: Predicate, table: Layout) {
+    const { columns } = table;
     this.predicate = predicate;
-    this.columns = columns;
+    this.table = table;
     this.lengths = operandLengths(predicate, columns.length);
     this.forms = new Array<string | undefined>(columns.length).fill(undefined);
   }
@@ -221,9 +222,9 @@ export class Matcher {
   private form(place: number, row: StoredRow): string {
     const known = this.forms[place];
     if (known !== undefined) return known;
-    const column = this.columns[place] as Column;
-    const whole = row.cells[place] as Cell;
+    const column = this.table.columns[place] as Column;
     const length = this.lengths[place] as number;
+    const whole = cellAt(this.table, row, place, length + 3);
     const cell = column.type === 'json' ? whole : clipped(whole, length);
     this.work += typeof cell === 'string' || cell instanceof Uint8Array ? Math.min(cell.length, length + 2) : 1;
     const form = comparable(column, cell);

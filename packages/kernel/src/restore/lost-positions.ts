@@ -1,4 +1,4 @@
-import { type ChangeLog, changesAfter } from '../changes/change-log.ts';
+import { type ChangeLog, changesOf } from '../changes/change-log.ts';
 import { foundingPosition } from './restore-version-1.ts';
 import type { KernelState } from '../state/state.ts';
 
@@ -18,7 +18,7 @@ export function resumeAfterLost(
   const founded = foundingPosition(gaps[0]?.[0] ?? state.position);
   const range = foundingPosition(position);
   if (position >= founded || position === range) return null;
-  const [change] = log === undefined ? [] : changesAfter(log, position - 1);
+  const [change] = log === undefined ? [] : changesOf(log, position - 1);
   return change !== undefined && foundingPosition(change.position) === range ? null : founded;
 }
 

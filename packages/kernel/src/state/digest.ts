@@ -27,6 +27,27 @@ export class Digest implements Lanes {
     return new Digest(this.a, this.b, this.c, this.d);
   }
 
+  /** The inverse of `hex`. */
+  static fromHex(hex: string): Digest {
+    const lane = (at: number): number => Number.parseInt(hex.slice(at, at + 8), 16);
+    return new Digest(lane(24), lane(16), lane(8), lane(0));
+  }
+
+  /** this := the hash stored at `at` by `PackedWriter.lanes`. */
+  read(data: DataView, at: number): this {
+    this.a = data.getInt32(at);
+    this.b = data.getInt32(at + 4);
+    this.c = data.getInt32(at + 8);
+    this.d = data.getInt32(at + 12);
+    return this;
+  }
+
+  /** this := the hash of a range, after which `hashSlackBytes` must be readable. */
+  hash(seed: Lanes, data: DataView, from: number, to: number): this {
+    hashInto(this, seed, data, from, to);
+    return this;
+  }
+
   /** this := this + other (mod 2^128). */
   add(other: Lanes): void {
     const a = (this.a >>> 0) + (other.a >>> 0);
@@ -63,6 +84,11 @@ export class Digest implements Lanes {
   }
 }
 
+/** Never modify it. It is not frozen, because that would give it another hidden class than other digests. */
+export const zeroDigest: Lanes = new Digest();
+
+export const isSameHash = (x: Lanes, y: Lanes): boolean => x.a === y.a && x.b === y.b && x.c === y.c && x.d === y.d;
+
 const rotl = (x: number, r: number): number => (x << r) | (x >>> (32 - r));
 
 function finalMix(x: number): number {
@@ -88,7 +114,7 @@ function readPartly(data: DataView, at: number, left: number): number {
 export const hashSlackBytes = 15;
 
 /** Hashes the bytes from `from` to `to` into `out`, seeded with `seed`. Bytes of the last block that are missing count as 0. */
-export function hashInto(out: Digest, seed: Digest, data: DataView, from: number, to: number): void {
+function hashInto(out: Digest, seed: Lanes, data: DataView, from: number, to: number): void {
   assert(from <= to && to + hashSlackBytes <= data.byteLength, 'the last block can be read');
   let h1 = seed.a;
   let h2 = seed.b;

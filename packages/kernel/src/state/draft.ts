@@ -7,12 +7,20 @@ import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
 import { emptyWindow, type IdempotencyWindow } from './idempotency-window.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
-import { changeBytesMax } from '../limits.ts';
+import type { Accounting } from '../limits.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../collections/ordered-map.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { isProjection, quotaExceeded, tableNotFound, tenantNotFound, tooMany } from '../rejections/reject.ts';
-import type { IndexState, KernelState, Metrics, Spent, TableState, TenantState } from './state.ts';
+import {
+  type IndexState,
+  type KernelState,
+  type Metrics,
+  reclaimableBytes,
+  type Spent,
+  type TableState,
+  type TenantState,
+} from './state.ts';
 
 /**
  * The state a batch is building. Commands check first and change afterwards, so a rejected one leaves no trace.
@@ -28,7 +36,9 @@ export class Draft {
   readonly restored: KernelState['restored'];
   /** The protocol version in force for the command being applied. */
   version: number;
+  accounting: Accounting;
   usedBytes: number;
+  spareOutcomeBytes: number;
   tenants: OrderedMap<TenantState>;
   tables: OrderedMap<TableState>;
   indexes: OrderedMap<IndexState>;
@@ -67,7 +77,9 @@ export class Draft {
     this.budgetBytes = state.budgetBytes;
     this.restored = state.restored;
     this.version = 1;
+    this.accounting = state.accounting;
     this.usedBytes = state.usedBytes;
+    this.spareOutcomeBytes = state.spareOutcomeBytes;
     this.tenants = state.tenants;
     this.tables = state.tables;
     this.indexes = state.indexes;
@@ -130,7 +142,9 @@ export class Draft {
       timestamp: this.timestamp,
       budgetBytes: this.budgetBytes,
       restored: this.restored,
+      accounting: this.accounting,
       usedBytes: this.usedBytes,
+      spareOutcomeBytes: this.spareOutcomeBytes,
       tenants: this.tenants,
       tables: this.tables,
       indexes: this.indexes,
@@ -255,8 +269,8 @@ export class Draft {
   /** Why `bytes` more do not fit, for the cluster or for the tenant they belong to (0: none). */
   growthProblem(tenantId: number, bytes: number): KernelError | undefined {
     if (bytes <= 0) return undefined;
-    // Change logs have a bound of their own; what idle tenants keep beyond it takes up the room of rows.
-    const inUse = this.usedBytes + Math.max(0, this.changeBytes - changeBytesMax);
+    // Version 1 never reclaims history, so its excess takes the space of rows.
+    const inUse = this.usedBytes + (this.accounting === 1 ? reclaimableBytes(this) : 0);
     if (inUse + bytes > this.budgetBytes) {
       return quotaExceeded({
         scope: 'cluster',

@@ -3,13 +3,12 @@ import type { ChangeLog } from '../changes/change-log.ts';
 import { progressPlain } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
 import { namedKey } from '../values/key.ts';
-import { entityOverheadBytes, indexEntryOverheadBytes, rowOverheadBytes } from '../limits.ts';
-import { type PackedReader, PackedWriter, type Plain, scratch } from '../codec/packed.ts';
-import { PackedRow, writeRowValue, writeStoredRow } from '../values/stored-row.ts';
+import { entityOverheadBytes } from '../limits.ts';
+import { PackedWriter, type Plain, scratch } from '../codec/packed.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { restoredPlain } from '../restore/restore.ts';
 import type { IndexState, KernelState, Rate, TableState, TenantState, ToldOutcome } from './state.ts';
-import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
+import type { Column, Lanes } from '../values/value.ts';
 
 // What state consists of, entry by entry: the same (part, key, value) is encoded, hashed and counted.
 
@@ -32,6 +31,7 @@ export const headerPlain = (state: KernelState): Plain => ({
   op: state.op,
   timestamp: state.timestamp,
   budgetBytes: state.budgetBytes,
+  ...(state.accounting > 1 && { accounting: state.accounting }),
   ...(state.restored !== null && { restored: restoredPlain(state.restored) }),
 });
 
@@ -48,6 +48,7 @@ export const tenantPlain = (tenant: TenantState): Plain => ({
   created: tenant.created,
   ...(tenant.quotaRows !== null && { quotaRows: tenant.quotaRows }),
   ...(tenant.quotaTables !== null && { quotaTables: tenant.quotaTables }),
+  ...(tenant.idempotencyWindow !== null && { idempotencyWindow: tenant.idempotencyWindow }),
   ...(tenant.rate && { rate: ratePlain(tenant.rate) }),
 });
 
@@ -105,7 +106,7 @@ export const changeLogPlain = (log: ChangeLog): Plain => ({
 /** Columns as a change brings them along. */
 export const columnsPlain = (columns: readonly Column[]): Plain => columns.map(columnPlain);
 
-interface ColumnsHash extends Lanes {
+export interface ColumnsHash extends Lanes {
   /** Of their packed form. */
   readonly bytes: number;
 }
@@ -145,67 +146,12 @@ export function rowSeed(tenantId: number, table: string): Digest {
   return out;
 }
 
-// What stands for a row in the hash of its table is what the encoding has of it: its own key, the length of its value, the
-// value. So a row that is read is hashed where it lies.
-
-/** Begins with the key of a row, its value is to follow. */
-function beginRow(key: string): number {
-  scratch.reset().codeUnits(key);
-  return scratch.beginLength();
-}
-
-/** Hashes the row that was written into `out`. */
-function endRow(out: Digest, seed: Digest, begun: number): void {
-  scratch.endLength(begun);
-  scratch.hash(out, seed);
-}
-
-/** Of the row in `scratch`. One that expires has a place among those of its table as well. */
-const countedBytes = (key: string, expiresAt: number | undefined): number =>
-  scratch.length + rowOverheadBytes + (expiresAt === undefined ? 0 : key.length + indexEntryOverheadBytes);
-
-/** Hashes one row that is there into `out`. Gives the bytes it counts for. */
-export function digestRow(out: Digest, seed: Digest, key: string, row: StoredRow): number {
-  const begun = beginRow(key);
-  writeStoredRow(scratch, row);
-  endRow(out, seed, begun);
-  return countedBytes(key, row.expiresAt);
-}
-
-const rowHash = new Digest();
-
-/** Makes a row of its cells, hashes it and counts its bytes. */
-export function makeRow(
-  seed: Digest,
-  key: string,
-  version: number,
-  cells: readonly Cell[],
-  expiresAt?: number,
-): StoredRow {
-  const begun = beginRow(key);
-  writeRowValue(scratch, version, cells, expiresAt);
-  endRow(rowHash, seed, begun);
-  const bytes = countedBytes(key, expiresAt);
-  assert(bytes > rowOverheadBytes, 'a row counts for more than its overhead');
-  const { a, b, c, d } = rowHash;
-  // Hardly any row expires: the others have no room for it.
-  return expiresAt === undefined
-    ? { version, cells, bytes, a, b, c, d }
-    : { version, cells, expiresAt, bytes, a, b, c, d };
-}
-
-/** Where a row that does not expire lies in an encoded state. */
-export interface PackedPlace {
-  readonly reader: PackedReader;
-  /** Of its own key, of its cells, and the end of those. */
-  readonly keyAt: number;
-  readonly cellsAt: number;
-  readonly end: number;
-}
-
-/** Makes a row whose cells stay packed where they are. */
-export function makePackedRow(seed: Digest, version: number, place: PackedPlace): StoredRow {
-  const { reader, keyAt, cellsAt, end } = place;
-  reader.hash(rowHash, seed, keyAt, end);
-  return new PackedRow(version, end - keyAt + rowOverheadBytes, rowHash, reader, cellsAt);
+/** Sets `out` to the seed of a tenant's version 2 outcomes. */
+export function outcomeSeed(out: Digest, tenantId: number): Digest {
+  const { a, b } = seeds[part.outcome] as Digest;
+  out.a = a;
+  out.b = ~b;
+  out.c = Math.floor(tenantId / 0x1_0000_0000);
+  out.d = tenantId | 0;
+  return out;
 }

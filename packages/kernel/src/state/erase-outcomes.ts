@@ -5,9 +5,10 @@ import { restoreOutcome, storedForm, storeOutcome } from '../rejections/stored-r
 import { tenantKey } from '../values/key.ts';
 import { Digest } from './digest.ts';
 import type { Draft } from './draft.ts';
-import { digestOutcome, hashedOutcome } from './idempotency.ts';
-import { addOutcome, emptyWindow, outcomesOf } from './idempotency-window.ts';
-import { findTenant, type KernelState, type RememberedOutcome } from './state.ts';
+import { changeWindow } from './idempotency.ts';
+import { addOutcome, findOutcome, outcomesOf, removeOutcome } from './idempotency-window.ts';
+import { findTenant, type KernelState } from './state.ts';
+import { buildOutcome, type NewOutcome, type OutcomeView } from './outcome-record.ts';
 
 // Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
 
@@ -56,28 +57,24 @@ export function eraseOutcome(state: Pick<KernelState, 'tenants'>, outcome: Outco
   return { ok: false, error: erasedRejection(blankFields(error)), position };
 }
 
-const hash = new Digest();
-
-function withoutName(draft: Draft, remembered: RememberedOutcome): RememberedOutcome {
-  const before = restoreOutcome(remembered.outcome);
-  const after = !before.ok && before.error.code === 'TenantAlreadyExists' ? eraseOutcome(draft, before) : before;
-  if (after === before) return remembered;
-  const told = { ...remembered, outcome: storeOutcome(after) };
-  return hashedOutcome(told, digestOutcome(hash, 0, told), hash);
-}
-
 /** Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them. */
 export function eraseTenantNames(draft: Draft): void {
-  const key = tenantKey(0);
-  const window = draft.idempotency.get(key);
-  if (window === undefined || draft.version < erasureVersion) return;
-  const before = [...outcomesOf(window)];
-  const after = before.map((remembered) => withoutName(draft, remembered));
-  if (after.every((remembered, i) => remembered === before[i])) return;
-  const erased = emptyWindow(0, draft.edit);
-  for (const remembered of after) addOutcome(erased, remembered);
-  draft.digest.subtract(window.digest);
-  draft.digest.add(erased.digest);
-  draft.count(0, erased.usedBytes - window.usedBytes);
-  draft.idempotency = draft.idempotency.set(key, erased, draft.edit);
+  const found = draft.idempotency.get(tenantKey(0));
+  if (found === undefined || draft.version < erasureVersion) return;
+  const erased: NewOutcome[] = [];
+  for (const remembered of outcomesOf(found)) {
+    if (remembered.isCompactSuccess) continue;
+    const before = restoreOutcome(remembered.outcome);
+    const after = !before.ok && before.error.code === 'TenantAlreadyExists' ? eraseOutcome(draft, before) : before;
+    if (after === before) continue;
+    const { idKey, position, timestamp, commandHash } = remembered;
+    erased.push({ idKey, position, timestamp, commandHash: Digest.fromHex(commandHash), outcome: storeOutcome(after) });
+  }
+  if (erased.length === 0) return;
+  changeWindow(draft, 0, (window) => {
+    for (const parts of erased) {
+      removeOutcome(window, findOutcome(window, parts.idKey) as OutcomeView, draft.edit);
+      addOutcome(window, buildOutcome(0, parts, false), parts.idKey, draft.edit);
+    }
+  });
 }

@@ -1,9 +1,9 @@
-import { assert } from '@kimberlite/base';
 import type { Expiring } from '../command.ts';
 import type { Draft } from './draft.ts';
-import { intKey } from '../values/key.ts';
-import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import { intKey, intOfKey } from '../values/key.ts';
+import type { Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { KernelState, TableState } from './state.ts';
+import { addEntry } from '../pages/entry-map.ts';
 
 // Rows that go away by themselves. Each table has those of its rows in the order of their times, and the state has the
 // tables in the order of their first: so the next one is found at once, and a table that is dropped takes its own along.
@@ -11,8 +11,6 @@ import type { KernelState, TableState } from './state.ts';
 
 /** A row's place among those of its table. */
 export const expiryKey = (expiresAt: number, rowKey: string): string => intKey(expiresAt) + rowKey;
-
-export const noExpiries = (): OrderedMap<string> => OrderedMap.empty();
 
 /** Bytes of the time that a key begins with. */
 const timeBytes = 8;
@@ -24,15 +22,9 @@ export function timerKey(table: TableState): string | undefined {
 }
 
 /** The earliest expiry of any row, in microseconds since 1970, or null if no row expires. */
-export function nextExpiry({ timers, tables }: Pick<KernelState, 'timers' | 'tables'>): number | null {
-  const first = timers.ascend();
-  if (first.key === undefined) return null;
-  const table = tables.get(first.value);
-  const rowKey = table?.expiries.ascend();
-  assert(table !== undefined && rowKey?.key !== undefined, 'a timer refers to a table with expiring rows');
-  const expiresAt = table.rows.get(rowKey.value)?.expiresAt;
-  assert(expiresAt !== undefined, 'an expiring row exists');
-  return expiresAt;
+export function nextExpiry({ timers }: Pick<KernelState, 'timers'>): number | null {
+  const { key } = timers.ascend();
+  return key === undefined ? null : intOfKey(key);
 }
 
 /** When a row that is written now is to expire; `before` is what it had. */
@@ -54,13 +46,14 @@ export function moveExpiry(
   into: Timers,
   table: TableState,
   rowKey: string,
-  { from, to }: { readonly from: number | undefined; readonly to: number | undefined },
+  from: number | undefined,
+  to: number | undefined,
 ): boolean {
   if (from === to) return false;
   const { edit } = into;
   const before = timerKey(table);
   if (from !== undefined) table.expiries = table.expiries.delete(expiryKey(from, rowKey), edit);
-  if (to !== undefined) table.expiries = table.expiries.set(expiryKey(to, rowKey), rowKey, edit);
+  if (to !== undefined) table.expiries = addEntry(table.expiries, expiryKey(to, rowKey), rowKey, edit);
   const after = timerKey(table);
   if (before === after) return false;
   if (before !== undefined) into.timers = into.timers.delete(before, edit);

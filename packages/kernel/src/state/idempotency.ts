@@ -1,17 +1,26 @@
 import { assert, unreachable } from '@kimberlite/base';
 import type { ClientCommand } from '../command.ts';
-import { Digest } from './digest.ts';
+import { type PlainRecord, scratch } from '../codec/packed.ts';
+import {
+  idempotencyAgeMaxUs,
+  idempotencyEvictionsPerCommand,
+  idempotencyWindowDefault,
+  idempotencyWindowMin,
+} from '../limits.ts';
+import type { StoredOutcome } from '../rejections/stored-rejection.ts';
+import { tenantKey } from '../values/key.ts';
+import { Digest, zeroDigest } from './digest.ts';
 import type { Draft } from './draft.ts';
-import { digestEntity, outcomePlain, part } from './entry-digest.ts';
-import { addOutcome, findOutcome, forgetOldest } from './idempotency-window.ts';
-import { intKey, tenantKey } from '../values/key.ts';
-import { idempotencyAgeMaxUs, idempotencyWindowMax } from '../limits.ts';
-import type { Outcome } from '../outcome.ts';
-import { PackedReader, type Plain, type PlainRecord, scratch, zeroDigest } from '../codec/packed.ts';
-import type { RememberedOutcome, ToldOutcome } from './state.ts';
-import { restoreOutcome, type StoredOutcome } from '../rejections/stored-rejection.ts';
-import { rowOfFields } from '../values/packed-fields.ts';
-import type { Lanes } from '../values/value.ts';
+import {
+  addOutcome,
+  findOutcome,
+  guaranteedBytes,
+  type IdempotencyWindow,
+  oldestOutcome,
+  removeOutcome,
+} from './idempotency-window.ts';
+import { buildOutcome, type OutcomeView } from './outcome-record.ts';
+import type { KernelState, TenantState } from './state.ts';
 
 // A window per tenant, so that nobody evicts another's outcomes. The kernel page says LRU; but a hit must
 // not change state, so the order is by first use, which is by position.
@@ -75,66 +84,67 @@ export function needsRoomForOutcome(command: ClientCommand): boolean {
   }
 }
 
-function withRows(command: ClientCommand): ClientCommand {
-  if (command.type === 'Transaction') return { ...command, commands: command.commands.map(withRows) } as ClientCommand;
-  if ('row' in command) return { ...command, row: rowOfFields(command.row) };
-  if ('set' in command) return { ...command, key: rowOfFields(command.key), set: rowOfFields(command.set) };
-  return 'key' in command ? { ...command, key: rowOfFields(command.key) } : command;
-}
-
-const hashed = new Digest();
-
 /** Identifies a command by its canonical form, without the idempotency id itself. */
-export function commandHash(command: ClientCommand): string {
+export function commandHash(command: ClientCommand): Digest {
   assert(command.type !== 'Query', 'a query takes no idempotency id');
-  // A command is plain data by its definition; only its interfaces do not say so to the compiler.
-  scratch.reset().record(withRows(command) as unknown as PlainRecord, 0, 'idempotencyId');
-  scratch.hash(hashed, zeroDigest);
-  return hashed.hex();
+  const hash = new Digest();
+  // A command is plain data by definition, although its interfaces do not say so.
+  scratch.reset().record(command as unknown as PlainRecord, 0, 'idempotencyId');
+  scratch.hash(hash, zeroDigest);
+  return hash;
 }
 
 /** The outcome remembered for an id, unless it is too old. */
-export function recall(draft: Draft, tenantId: number, id: string, timestamp: number): RememberedOutcome | undefined {
+export function recall(draft: Draft, tenantId: number, idKey: string): OutcomeView | undefined {
   const window = draft.idempotency.get(tenantKey(tenantId));
-  const found = window && findOutcome(window, id);
+  const found = window && findOutcome(window, idKey);
   if (found === undefined) return undefined;
-  assert(found.timestamp <= timestamp, 'a stored outcome is not newer than the current op');
-  return timestamp - found.timestamp > idempotencyAgeMaxUs ? undefined : found;
+  assert(found.timestamp <= draft.timestamp, 'a stored outcome is not newer than the current op');
+  return draft.timestamp - found.timestamp > idempotencyAgeMaxUs ? undefined : found;
 }
 
-/**
- * An outcome as it comes out of a checkpoint, members in order and texts without halves of a character. What is told again
- * is told so by every replica: the sessions keep it, so which of them have been restarted since must not show in it.
- */
-export function asReadBack(outcome: StoredOutcome): Outcome {
-  // Plain data by its definition; only its interfaces do not say so to the compiler.
-  scratch.reset().plain(outcome as unknown as Plain);
-  return restoreOutcome(new PackedReader(scratch.take()).plain() as unknown as StoredOutcome);
+/** The number of ids that a tenant's window may hold. Without a tenant, that of the cluster's own window. */
+export const windowLimit = (
+  { accounting }: Pick<KernelState, 'accounting'>,
+  tenant: TenantState | undefined,
+): number =>
+  accounting === 1 || tenant === undefined
+    ? idempotencyWindowMin
+    : (tenant.idempotencyWindow ?? idempotencyWindowDefault);
+
+type Totals = Pick<Draft, 'digest' | 'usedBytes' | 'spareOutcomeBytes'>;
+
+/** Adds a window to a state's hash and counts, or removes it from them. */
+export function countWindow(totals: Totals, window: IdempotencyWindow, sign: 1 | -1): void {
+  if (sign > 0) totals.digest.add(window.digest);
+  else totals.digest.subtract(window.digest);
+  const bytes = guaranteedBytes(window);
+  totals.usedBytes += sign * bytes;
+  totals.spareOutcomeBytes += sign * (window.usedBytes - bytes);
 }
 
-const outcomeKey = (tenantId: number, position: number): string => tenantKey(tenantId) + intKey(position);
-
-/** Hashes a remembered outcome into `out`. Gives the bytes it counts for. */
-export function digestOutcome(out: Digest, tenantId: number, remembered: ToldOutcome): number {
-  return digestEntity(out, part.outcome, outcomeKey(tenantId, remembered.position), outcomePlain(remembered));
-}
-
-/** With the bytes it counts for and its hash, so that to forget it is not to hash it again. */
-export function hashedOutcome(told: ToldOutcome, bytes: number, { a, b, c, d }: Lanes): RememberedOutcome {
-  const { idempotencyId, position, timestamp, commandHash, outcome } = told;
-  return { idempotencyId, position, timestamp, commandHash, outcome, bytes, a, b, c, d };
-}
-
-/** Remembers the outcome of the command just applied. */
-export function remember(draft: Draft, tenantId: number, id: string, hash: string, outcome: StoredOutcome): void {
+/** Changes a tenant's window, and keeps the state's hash and counts in step. */
+export function changeWindow(draft: Draft, tenantId: number, change: (window: IdempotencyWindow) => void): void {
   const window = draft.ownWindow(tenantId);
-  const { position, timestamp } = draft;
-  const told = { idempotencyId: id, position, timestamp, commandHash: hash, outcome };
-  const bytesBefore = window.usedBytes;
-  draft.digest.subtract(window.digest);
-  addOutcome(window, hashedOutcome(told, digestOutcome(hashed, tenantId, told), hashed));
-  forgetOldest(window, timestamp);
-  draft.digest.add(window.digest);
-  draft.count(0, window.usedBytes - bytesBefore);
-  assert(window.size <= idempotencyWindowMax, 'a window is bounded');
+  countWindow(draft, window, -1);
+  change(window);
+  countWindow(draft, window, 1);
+}
+
+/** Remembers the outcome of the current command, and evicts a few that are beyond the window's size or age. */
+export function remember(draft: Draft, tenantId: number, idKey: string, hash: Digest, outcome: StoredOutcome): void {
+  const { position, timestamp, edit } = draft;
+  const limit = windowLimit(draft, draft.tenant(tenantId));
+  changeWindow(draft, tenantId, (window) => {
+    const expired = findOutcome(window, idKey);
+    if (expired !== undefined) removeOutcome(window, expired, edit);
+    const parts = { idKey, position, timestamp, commandHash: hash, outcome };
+    addOutcome(window, buildOutcome(tenantId, parts, draft.accounting === 1), idKey, edit);
+    for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
+      const oldest = oldestOutcome(window);
+      assert(oldest !== undefined, 'the newest outcome is never evicted');
+      if (window.outcomes.size <= limit && timestamp - oldest.timestamp <= idempotencyAgeMaxUs) return;
+      removeOutcome(window, oldest, edit);
+    }
+  });
 }

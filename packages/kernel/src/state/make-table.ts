@@ -4,9 +4,9 @@ import { isDropped } from '../values/columns.ts';
 import { Digest } from './digest.ts';
 import { rowSeed } from './entry-digest.ts';
 import { namedKey } from '../values/key.ts';
-import { OrderedMap } from '../collections/ordered-map.ts';
 import type { TableState } from './state.ts';
 import type { Cell, Column } from '../values/value.ts';
+import { emptyEntries } from '../pages/entry-map.ts';
 
 /** What a row gets that leaves the column out; undefined: it may not. */
 function defaultCell(column: Column): Cell | undefined {
@@ -60,8 +60,8 @@ export interface TableParts {
   readonly created: number;
 }
 
-/** A table without rows, from what its schema says. */
-export function makeTable(parts: TableParts): TableState {
+/** A table from its schema and the map for its rows. */
+export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows> {
   const { tenantId, name, columns, keyPlaces, created } = parts;
   assert(columns.length > 0, 'a table has columns');
   return {
@@ -73,8 +73,8 @@ export function makeTable(parts: TableParts): TableState {
     created,
     indexes: [],
     projections: [],
-    rows: OrderedMap.empty(),
-    expiries: OrderedMap.empty(),
+    rows,
+    expiries: emptyEntries(),
     rowBytes: 0,
     seed: rowSeed(tenantId, name),
     digest: new Digest(),

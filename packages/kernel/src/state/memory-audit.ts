@@ -1,12 +1,12 @@
 import { assert } from '@kimberlite/base';
-import { type ChangeLog, changesOf, linkChange } from '../changes/change-log.ts';
+import { type ChangeChunk, ChangeView, changeOffsets } from '../changes/change-chunk.ts';
+import { historyBytes, relinkChange } from '../changes/change-log.ts';
 import { isDropped } from '../values/columns.ts';
 import { includes } from '../derived/background-build.ts';
-import { Digest } from './digest.ts';
+import { Digest, isSameHash } from './digest.ts';
 import {
   changeLogPlain,
   digestEntity,
-  digestRow,
   indexPlain,
   type Part,
   part,
@@ -16,19 +16,21 @@ import {
   tenantPlain,
 } from './entry-digest.ts';
 import { expiryKey, timerKey } from './expiry.ts';
-import { digestOutcome } from './idempotency.ts';
-import { type IdempotencyWindow, outcomesOf } from './idempotency-window.ts';
+import { digestOutcome } from './outcome-record.ts';
+import { guaranteedBytes } from './idempotency-window.ts';
 import { indexEntryKey } from '../derived/index-entry.ts';
-import { auditSliceBytes, auditSliceEntries, changeOverheadBytes, entityOverheadBytes } from '../limits.ts';
+import { auditSliceBytes, auditSliceEntries, entityOverheadBytes } from '../limits.ts';
 import type { Plain } from '../codec/packed.ts';
 import { revocationPlain } from './revocations.ts';
 import type { IndexState, KernelState, TableState } from './state.ts';
-import type { Lanes, StoredRow } from '../values/value.ts';
+import { hashBytes, keyOffset, valueLengthBytes } from '../pages/record.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Lanes } from '../values/value.ts';
+import type { OrderedMap } from '../collections/ordered-map.ts';
+import { intKey } from '../values/key.ts';
 
-// Damage to memory: what was hashed when it was put there is hashed again, slice by slice, and compared. Rows have their
-// own hashes; everything else is compared with the sums that are kept. What is in a table is looked at where it is now, so
-// that a slow look neither holds old rows in memory nor has their maps made again; what is small, and has only a sum, in
-// one state.
+// Finds corrupted memory by hashing everything again, slice by slice. Rows, outcomes and changes are checked in the current
+// state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state.
 
 export type AuditStep =
   | { readonly type: 'more' }
@@ -47,7 +49,7 @@ export class Auditor {
   next(state: KernelState): AuditStep {
     this.state = state;
     this.round ??= auditAll(() => this.current());
-    const step = this.round.next();
+    const step = advance(this.round);
     // Until the next slice much is written, and none of it is to be kept for a state that is not looked at again.
     this.state = undefined;
     if (step.done !== true) return { type: 'more' };
@@ -58,6 +60,15 @@ export class Auditor {
   private current(): KernelState {
     assert(this.state !== undefined, 'an audit slice has a state');
     return this.state;
+  }
+}
+
+/** A corrupted length or offset can make a read fail before any hash is compared. */
+function advance(round: Audit): IteratorResult<undefined, string | null> {
+  try {
+    return round.next();
+  } catch (error) {
+    return { done: true, value: `a record that cannot be read (${String(error)})` };
   }
 }
 
@@ -82,13 +93,19 @@ function* auditAll(current: () => KernelState): Audit {
   return (
     (yield* auditEntities(current(), slice)) ??
     (yield* auditTables(current, slice)) ??
-    (yield* auditWindows(current, slice)) ??
-    (yield* auditChanges(current, slice))
+    (yield* auditEach(
+      () => current().idempotency,
+      (key) => auditWindow(current, key, slice),
+    )) ??
+    (yield* auditEach(
+      () => current().changes,
+      (key) => auditChangeLog(current, key, slice),
+    ))
   );
 }
 
 const one = new Digest();
-const isEqual = (a: Lanes, b: Lanes): boolean => a.a === b.a && a.b === b.b && a.c === b.c && a.d === b.d;
+const stored = new Digest();
 
 /** Tenants, tables and indexes without what is in them, and the sums and counts of everything. */
 function* auditEntities(state: KernelState, slice: Slice): Audit {
@@ -96,6 +113,7 @@ function* auditEntities(state: KernelState, slice: Slice): Audit {
   const used = new Map<number, number>();
   const rows = new Map<number, number>();
   let usedBytes = 0;
+  let outcomeBytes = 0;
   const add = (which: Part, key: string, value: Plain, tenantId: number, inside: number): boolean => {
     const bytes = digestEntity(one, which, key, value);
     sum.add(one);
@@ -122,12 +140,13 @@ function* auditEntities(state: KernelState, slice: Slice): Audit {
   }
   for (const at = state.idempotency.ascend(); at.key !== undefined; at.next()) {
     sum.add(at.value.digest);
-    usedBytes += at.value.usedBytes;
+    usedBytes += guaranteedBytes(at.value);
+    outcomeBytes += at.value.usedBytes - guaranteedBytes(at.value);
     if (slice.count(entityOverheadBytes)) yield;
   }
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
     const bytes = digestEntity(one, part.revocation, at.key, revocationPlain(at.value));
-    if (!isEqual(one, at.value)) return 'a token revocation';
+    if (!isSameHash(one, at.value)) return 'a token revocation';
     sum.add(one);
     if (slice.count(bytes)) yield;
   }
@@ -136,12 +155,12 @@ function* auditEntities(state: KernelState, slice: Slice): Audit {
     const bytes = digestEntity(one, part.changes, at.key, changeLogPlain(at.value));
     sum.add(one);
     sum.add(at.value.link);
-    changeBytes += at.value.usedBytes;
+    changeBytes += historyBytes(at.value, state.accounting);
     if (slice.count(bytes)) yield;
   }
   if (changeBytes !== state.changeBytes) return 'the count of bytes of the change logs';
-  if (!isEqual(sum, state.digest)) return 'a tenant, a schema, an index definition or the hash of the whole state';
-  if (usedBytes !== state.usedBytes) return 'the count of bytes in use';
+  if (!isSameHash(sum, state.digest)) return 'a tenant, a schema, an index definition or the hash of the whole state';
+  if (usedBytes !== state.usedBytes || outcomeBytes !== state.spareOutcomeBytes) return 'the count of bytes in use';
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
     const { tenantId, usedBytes: counted } = at.value;
     if (counted !== (used.get(tenantId) ?? 0)) return `the count of bytes in use of tenant ${tenantId}`;
@@ -156,7 +175,7 @@ function tableProblem(state: KernelState, key: string, table: TableState): strin
   const timer = timerKey(table);
   const isSound =
     key === table.key &&
-    isEqual(seed, rowSeed(table.tenantId, table.name)) &&
+    isSameHash(seed, rowSeed(table.tenantId, table.name)) &&
     places.size === columns.filter((column) => !isDropped(column)).length &&
     columns.every(
       (column, place) =>
@@ -196,9 +215,10 @@ function* auditRows(find: () => TableState | undefined, current: () => KernelSta
     const at = table.rows.ascend(after);
     let full = false;
     for (; at.key !== undefined && !full; at.next()) {
-      const problem = rowProblem(table, indexes, at.key, at.value);
+      const row = at.value;
+      const problem = rowProblem(table, indexes, at.key, row);
       if (problem !== null) return `${problem} of table ${table.name} of tenant ${table.tenantId}`;
-      full = slice.count(at.value.bytes * (1 + indexes.length));
+      full = slice.count(row.countedBytes(1) * (1 + indexes.length));
       after = `${at.key}\u0000`;
     }
     if (!full) return null;
@@ -206,90 +226,107 @@ function* auditRows(find: () => TableState | undefined, current: () => KernelSta
   }
 }
 
-/**
- * Whether a row is what was hashed. It is hashed as it lies there; then its cells are asked for, so that what it was read
- * from need not stay in memory.
- */
-function isSoundRow(seed: Digest, key: string, row: StoredRow): boolean {
-  return digestRow(one, seed, key, row) === row.bytes && isEqual(one, row) && row.cells.length > 0;
-}
-
 function rowProblem(
   table: TableState,
   indexes: readonly (IndexState | undefined)[],
   key: string,
-  row: StoredRow,
+  row: RowView,
 ): string | null {
-  const { version, expiresAt } = row;
-  if (!isSoundRow(table.seed, key, row)) return `a row of version ${version}`;
-  const { cells } = row;
-  if (cells.length > table.columns.length) return `a row of version ${version}`;
-  if (table.rows.get(key) !== row) return `the tree position of a row of version ${version}`;
+  const {
+    version,
+    expiresAt,
+    memory: { data },
+    from,
+    to,
+  } = row;
+  const keyAt = from - valueLengthBytes - key.length;
+  const isIntact =
+    from <= to &&
+    to + hashBytes <= data.byteLength &&
+    isSameHash(one.hash(table.seed, data, keyAt, to), stored.read(data, to));
+  if (!isIntact || row.cellCount > table.columns.length) return `a row of version ${version}`;
+  const records = table.rows.records();
+  if (records.find(key) !== row.memory || records.foundAt !== keyAt - keyOffset) {
+    return `the tree position of a row of version ${version}`;
+  }
   if (expiresAt !== undefined && table.expiries.get(expiryKey(expiresAt, key)) !== key) {
     return `the expiry of a row of version ${version}`;
   }
   for (const index of indexes) {
     if (index === undefined || !includes(index, key, version)) continue;
-    if (index.entries.get(indexEntryKey(table, index, key, cells)) !== key) {
-      return `an entry of index ${index.name}`;
-    }
+    if (index.entries.get(indexEntryKey(table, index, key, row)) !== key) return `an entry of index ${index.name}`;
   }
   return null;
 }
 
-/** Each window in one state: it is bounded, and has only a sum. */
-function* auditWindows(current: () => KernelState, slice: Slice): Audit {
-  let after = '';
-  for (;;) {
-    const at = current().idempotency.ascend(after);
-    if (at.key === undefined) return null;
-    const problem = yield* auditWindow(at.value, slice);
+/** Audits each tenant's entry of a map in turn. */
+function* auditEach(current: () => OrderedMap<unknown>, audit: (key: string) => Audit): Audit {
+  for (let { key } = current().ascend(); key !== undefined; { key } = current().ascend(`${key}\u0000`)) {
+    const problem = yield* audit(key);
     if (problem !== null) return problem;
-    after = `${at.key}\u0000`;
   }
+  return null;
 }
 
-function* auditWindow(window: IdempotencyWindow, slice: Slice): Audit {
-  const { tenantId, digest } = window;
-  const where = `a remembered outcome of tenant ${tenantId}`;
-  const sum = new Digest();
-  let usedBytes = 0;
-  for (const remembered of outcomesOf(window)) {
-    const bytes = digestOutcome(one, tenantId, remembered);
-    if (bytes !== remembered.bytes || !isEqual(one, remembered)) return where;
-    sum.add(one);
-    usedBytes += bytes;
-    if (slice.count(bytes)) yield;
-  }
-  return isEqual(sum, digest) && usedBytes === window.usedBytes ? null : where;
-}
-
-/** Each change log in one state: it is bounded, and a chain. */
-function* auditChanges(current: () => KernelState, slice: Slice): Audit {
-  let after = '';
+/** Stops at the position where the pass began, because a busy window grows faster than it is audited. */
+function* auditWindow(current: () => KernelState, key: string, slice: Slice): Audit {
+  const last = intKey(current().position);
+  let from = '';
   for (;;) {
-    const at = current().changes.ascend(after);
-    if (at.key === undefined) return null;
-    const problem = yield* auditChangeLog(at.value, slice);
-    if (problem !== null) return problem;
-    after = `${at.key}\u0000`;
-  }
-}
-
-function* auditChangeLog(log: ChangeLog, slice: Slice): Audit {
-  const { tenantId, floorLink } = log;
-  const where = `a change in the log of tenant ${tenantId}`;
-  const link = new Digest(floorLink.a, floorLink.b, floorLink.c, floorLink.d);
-  for (const change of changesOf(log)) {
-    const seed = rowSeed(tenantId, change.table);
-    let bytes = changeOverheadBytes;
-    for (const row of [change.before, change.after]) {
-      if (row === null) continue;
-      if (!isSoundRow(seed, change.key, row)) return where;
-      bytes += row.bytes;
+    const window = current().idempotency.get(key);
+    if (window === undefined) return null;
+    let full = false;
+    for (const at = window.outcomes.ascend(from); at.key !== undefined && at.key <= last && !full; at.next()) {
+      const outcome = at.value;
+      digestOutcome(one, window.tenantId, outcome);
+      const isIntact = isSameHash(one, stored.read(outcome.memory.data, outcome.to));
+      if (!isIntact || window.ids.get(outcome.idKey) !== at.key)
+        return `a remembered outcome of tenant ${window.tenantId}`;
+      full = slice.count(outcome.bytes);
+      from = `${at.key}\u0000`;
     }
-    linkChange(link, change);
-    if (slice.count(bytes)) yield;
+    if (!full) return null;
+    yield;
   }
-  return isEqual(link, log.link) ? null : where;
+}
+
+/** Each chunk must lead from the link before it to its own. Like a window's, the audit stops where it began. */
+function* auditChangeLog(current: () => KernelState, key: string, slice: Slice): Audit {
+  const last = current().position;
+  for (let from = 0; from <= last; ) {
+    const log = current().changes.get(key);
+    if (log === undefined) return null;
+    const { tenantId } = log;
+    const next = log.full.ascend(intKey(from));
+    const before = log.full.descend(intKey(from));
+    const isOpen = next.key === undefined;
+    const { chunk, link } = isOpen ? { chunk: log.open, link: log.link } : next.value;
+    const isIntact = yield* auditChunk(
+      tenantId,
+      chunk,
+      before.key === undefined ? log.floorLink : before.value.link,
+      link,
+      slice,
+    );
+    if (!isIntact) return `a change in the log of tenant ${tenantId}`;
+    if (isOpen) return null;
+    from = chunk.lastPosition + 1;
+  }
+  return null;
+}
+
+function* auditChunk(
+  tenantId: number,
+  chunk: ChangeChunk,
+  first: Lanes,
+  last: Lanes,
+  slice: Slice,
+): Generator<undefined, boolean> {
+  const link = new Digest(first.a, first.b, first.c, first.d);
+  const offsets = changeOffsets(chunk);
+  for (const [i, at] of offsets.entries()) {
+    relinkChange(link, new ChangeView(tenantId, chunk, at));
+    if (slice.count((offsets[i + 1] ?? chunk.length) - at)) yield;
+  }
+  return isSameHash(link, last);
 }

@@ -2,6 +2,7 @@ import type { ChangeLog } from '../changes/change-log.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { Edit } from '../collections/ordered-map.ts';
 import type { IndexState, TableState, TenantState } from './state.ts';
+import { copyChunk } from '../changes/change-chunk.ts';
 
 // The copies that a batch changes in place. They are made member by member: what a spread makes has another hidden class
 // than what a literal makes, and with a few of them about, an engine looks up each member by name (7 % of a write).
@@ -13,6 +14,7 @@ export const copyTenant = (tenant: TenantState, edit: Edit): TenantState => ({
   quotaBytes: tenant.quotaBytes,
   quotaRows: tenant.quotaRows,
   quotaTables: tenant.quotaTables,
+  idempotencyWindow: tenant.idempotencyWindow,
   rate: tenant.rate,
   created: tenant.created,
   tables: tenant.tables,
@@ -59,11 +61,8 @@ export const copyIndex = (index: IndexState, edit: Edit): IndexState => ({
 export const copyWindow = (window: IdempotencyWindow, edit: Edit): IdempotencyWindow => ({
   edit,
   tenantId: window.tenantId,
-  runs: window.runs,
-  gone: window.gone,
-  newest: window.newest,
-  size: window.size,
-  replaced: window.replaced,
+  outcomes: window.outcomes,
+  ids: window.ids,
   usedBytes: window.usedBytes,
   digest: window.digest.copy(),
 });
@@ -76,9 +75,8 @@ export const copyChangeLog = (log: ChangeLog, edit: Edit): ChangeLog => ({
   floor: log.floor,
   floorLink: log.floorLink,
   full: log.full,
-  open: log.open,
-  openLength: log.openLength,
-  openBytes: log.openBytes,
-  usedBytes: log.usedBytes,
+  open: copyChunk(log.open),
+  version1Bytes: log.version1Bytes,
+  version2Bytes: log.version2Bytes,
   link: log.link.copy(),
 });

@@ -4,14 +4,14 @@ import type { Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { revocationGraceUs } from '../limits.ts';
 import { isRevocable } from '../validation/validate-revocation.ts';
 import { intKey, keyPart } from '../values/key.ts';
-import type { StoredRow } from '../values/value.ts';
+import type { Lanes, StoredRow } from '../values/value.ts';
 import { Digest } from './digest.ts';
 import { digestEntity, part } from './entry-digest.ts';
 
 type Kind = 'tokenId' | 'subject';
 
 /** Has the form of a row, so that `$revocations` reads the map without copying it. */
-export interface Revocation extends StoredRow {
+export interface Revocation extends StoredRow, Lanes {
   readonly cells: readonly [kind: Kind, value: string, revokedAt: number, expiresAt: number | null];
 }
 
@@ -50,8 +50,8 @@ const hash = new Digest();
 export function putRevocation(into: Holder, version: number, cells: Revocation['cells']): void {
   const key = revocationKey(cells[0], cells[1]);
   removeRevocation(into, key);
-  const bytes = digestEntity(hash, part.revocation, key, revocationPlain({ version, cells }));
-  const entry = { version, cells, bytes, a: hash.a, b: hash.b, c: hash.c, d: hash.d };
+  digestEntity(hash, part.revocation, key, revocationPlain({ version, cells }));
+  const entry = { version, cells, a: hash.a, b: hash.b, c: hash.c, d: hash.d };
   const { entries, expiring, position } = into.revocations;
   const start = graceStart(entry);
   into.digest.add(entry);

@@ -3,13 +3,16 @@ import type { Derived, Unfinished } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import { tenantKey } from '../values/key.ts';
-import { budgetBytesDefault } from '../limits.ts';
+import { type Accounting, budgetBytesDefault, changeBytesMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import type { Restored } from '../restore/restore.ts';
 import type { Revocations } from './revocations.ts';
-import type { Cell, Column, Lanes, StoredRow } from '../values/value.ts';
+import type { Cell, Column, StoredRow } from '../values/value.ts';
+import type { SortedMap } from '../collections/sorted-map.ts';
+import type { EntryMap } from '../pages/entry-map.ts';
+import type { RowMap } from './row-record.ts';
 
 // State is a record of persistent maps. A value handed out is never changed again. Records with an `edit`
 // may be changed in place by the batch whose token they carry, and by nobody else.
@@ -33,6 +36,8 @@ export interface TenantState {
   quotaBytes: number | null;
   quotaRows: number | null;
   quotaTables: number | null;
+  /** The number of idempotency ids to remember; null selects the default. */
+  idempotencyWindow: number | null;
   rate: Rate | null;
   /** Position of the command that made it. */
   readonly created: number;
@@ -45,7 +50,7 @@ export interface TenantState {
 }
 
 /** A table with its rows. Key: `namedKey(tenantId, name)`. */
-export interface TableState {
+export interface TableState<Rows = RowMap> {
   edit: Edit | null;
   readonly key: string;
   readonly tenantId: number;
@@ -65,9 +70,9 @@ export interface TableState {
   indexes: readonly string[];
   /** Keys of its projections in state, ascending. */
   projections: readonly string[];
-  rows: OrderedMap<StoredRow>;
+  rows: Rows;
   /** Derived: keys of the rows that expire, by `expiryKey`. */
-  expiries: OrderedMap<string>;
+  expiries: EntryMap;
   /** Derived: bytes of its rows, index entries not included. */
   rowBytes: number;
   /** Seeds the hash of each row: the digest of (part, table key). */
@@ -76,6 +81,9 @@ export interface TableState {
   readonly digest: Digest;
 }
 
+/** Anything that a query can read: a table, a projection, a system table or a table's past. */
+export type QueryTable = TableState<SortedMap<StoredRow>>;
+
 /** A secondary index. Key: `namedKey(tenantId, name)`. */
 export interface IndexState extends Derived {
   edit: Edit | null;
@@ -83,7 +91,7 @@ export interface IndexState extends Derived {
   readonly places: readonly number[];
   readonly unique: boolean;
   /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
-  entries: OrderedMap<string>;
+  entries: EntryMap;
   /** Derived: bytes of its entries. */
   entryBytes: number;
 }
@@ -98,11 +106,6 @@ export interface ToldOutcome {
   /** Hash of the command's canonical form, 32 hex digits. */
   readonly commandHash: string;
   readonly outcome: StoredOutcome;
-}
-
-/** One remembered outcome, with its hash and the bytes it counts for. */
-export interface RememberedOutcome extends ToldOutcome, Lanes {
-  readonly bytes: number;
 }
 
 /** Counted, but in neither encoding nor hash. */
@@ -120,6 +123,8 @@ export interface Spent {
   readonly answerBytes: number;
   /** Rows that new indexes and projections took at once. */
   readonly filled: number;
+  /** Idempotency ids evicted to free budget. */
+  readonly reclaimed: number;
 }
 
 /** The replicated state that results from applying the log. */
@@ -133,8 +138,12 @@ export interface KernelState {
   readonly budgetBytes: number;
   /** Null unless the state descends from a restore of protocol version 2 or later. */
   readonly restored: Restored | null;
-  /** Derived: bytes counted against the budget. */
+  /** Becomes 2 with the first command under protocol version 2. */
+  readonly accounting: Accounting;
+  /** Derived: bytes counted against the budget, without those that can be reclaimed. */
   readonly usedBytes: number;
+  /** Derived: bytes of the idempotency ids that can be reclaimed. */
+  readonly spareOutcomeBytes: number;
   readonly tenants: OrderedMap<TenantState>;
   readonly tables: OrderedMap<TableState>;
   readonly indexes: OrderedMap<IndexState>;
@@ -145,7 +154,7 @@ export interface KernelState {
   readonly revocations: Revocations;
   /** The change logs by tenant. Each is created by the tenant's first change. */
   readonly changes: OrderedMap<ChangeLog>;
-  /** Derived: bytes of retained changes. They have their own limit, separate from the budget. */
+  /** Derived: bytes of retained changes. The first `changeBytesMax` are outside the budget. */
   readonly changeBytes: number;
   /** Derived: the indexes and projections that are still building, in build order. */
   readonly work: OrderedMap<Unfinished>;
@@ -160,11 +169,15 @@ export interface KernelState {
 
 /**
  * Returns an equal state to apply commands to, so that `state` stays cheap to read. Without a branch, reading an old
- * state must first undo all later changes.
+ * state's schema or projections must first undo all later changes to them.
  */
 export const branchOf = (state: KernelState): KernelState => ({ ...state, branch: state.branch + 1 });
 
-const nothingSpent = { examined: 0, answerBytes: 0, filled: 0 } as const;
+/** The part of the budget that history and idempotency ids use beyond `usedBytes`. */
+export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spareOutcomeBytes'>): number =>
+  state.spareOutcomeBytes + Math.max(0, state.changeBytes - changeBytesMax);
+
+const nothingSpent = { examined: 0, answerBytes: 0, filled: 0, reclaimed: 0 } as const;
 
 /** The work already done in this op. */
 export const spentIn = ({ spent }: Pick<KernelState, 'spent'>, op: number): Spent =>
@@ -178,7 +191,9 @@ export function initialState(): KernelState {
     timestamp: 0,
     budgetBytes: budgetBytesDefault,
     restored: null,
+    accounting: 1,
     usedBytes: 0,
+    spareOutcomeBytes: 0,
     tenants: OrderedMap.empty(),
     tables: OrderedMap.empty(),
     indexes: OrderedMap.empty(),
@@ -209,6 +224,7 @@ export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
   quotaBytes: parts.quotaBytes,
   quotaRows: parts.quotaRows,
   quotaTables: parts.quotaTables,
+  idempotencyWindow: parts.idempotencyWindow,
   rate: parts.rate,
   created: parts.created,
   tables: 0,

@@ -50,7 +50,8 @@ function checkDefault(column: Column, given: unknown, path: string): Result<Colu
   }
   const cell = toCell(column.type, value.value);
   if (cell === undefined) return invalid(path, ['defaultValue', column.type, given]);
-  return ok({ ...column, default: showCell(column.type, cell) });
+  // The schema outlives the request, whose memory a bytes value may share.
+  return ok({ ...column, default: cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(column.type, cell) });
 }
 
 /** `{ id: "int", … }` or a list of `{ name, type, … }`, as a list in the given order. */

@@ -25,7 +25,8 @@ import {
 type Checked = Result<Command, KernelError>;
 type Base = { readonly idempotencyId?: string };
 
-const quotaNames = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'] as const;
+const version1Quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'] as const;
+const quotaNames = [...version1Quotas, 'idempotencyWindow'] as const;
 
 /** The members each command may have. */
 const members: Readonly<Record<CommandType, readonly string[]>> = {
@@ -47,6 +48,12 @@ const members: Readonly<Record<CommandType, readonly string[]>> = {
   SetQuota: ['type', 'idempotencyId', 'tenantId', ...quotaNames],
   SetRetention: ['type', 'idempotencyId', 'tenantId', 'retainBytes', 'retainSeconds'],
   RevokeTokens: ['type', 'idempotencyId', 'tokenId', 'subject', 'expiresAt'],
+};
+
+const version1Members: typeof members = {
+  ...members,
+  CreateTenant: members.CreateTenant.filter((name) => name !== 'idempotencyWindow'),
+  SetQuota: members.SetQuota.filter((name) => name !== 'idempotencyWindow'),
 };
 
 export const commandTypes = Object.keys(members) as readonly CommandType[];
@@ -111,7 +118,7 @@ function checkCreateProjection(value: Unknowns, base: Base): Checked {
   });
 }
 
-function checkSetQuota(value: Unknowns, base: Base): Checked {
+function checkSetQuota(value: Unknowns, base: Base, version: number): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const quotas: { [Name in (typeof quotaNames)[number]]?: number | null } = {};
@@ -121,16 +128,17 @@ function checkSetQuota(value: Unknowns, base: Base): Checked {
     if (!limit.ok) return limit;
     quotas[quota] = limit.value;
   }
-  if (Object.keys(quotas).length === 0) return invalid('', ['emptyQuota', quotaNames.join(', ')]);
+  if (Object.keys(quotas).length === 0)
+    return invalid('', ['emptyQuota', (version === 1 ? version1Quotas : quotaNames).join(', ')]);
   return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
 }
 
-function checkSetRetention(value: Unknowns, base: Base): Checked {
+function checkSetRetention(value: Unknowns, base: Base, version: number): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const bound = (name: 'retainBytes' | 'retainSeconds', most: number): Result<number | null, KernelError> =>
     (value[name] ?? null) === null ? ok(null) : checkWhole(value[name], name, 0, most);
-  const retainBytes = bound('retainBytes', changeBytesMax);
+  const retainBytes = bound('retainBytes', version === 1 ? changeBytesMax : Number.MAX_SAFE_INTEGER);
   if (!retainBytes.ok) return retainBytes;
   const retainSeconds = bound('retainSeconds', retainSecondsMax);
   if (!retainSeconds.ok) return retainSeconds;
@@ -201,9 +209,9 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
       return budgetBytes.ok ? ok({ type, budgetBytes: budgetBytes.value, ...base }) : budgetBytes;
     }
     case 'SetQuota':
-      return checkSetQuota(value, base);
+      return checkSetQuota(value, base, version);
     case 'SetRetention':
-      return checkSetRetention(value, base);
+      return checkSetRetention(value, base, version);
     case 'RevokeTokens':
       return checkRevokeTokens(value, base);
   }
@@ -219,7 +227,7 @@ function check(value: unknown, version: number): Checked {
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['queryIdempotencyId']);
   }
-  const known = checkMembers(value, '', members[type]);
+  const known = checkMembers(value, '', (version === 1 ? version1Members : members)[type]);
   if (!known.ok) return known;
   if (value['idempotencyId'] === undefined) return checkTyped(type, value, {}, version);
   const idempotencyId = checkIdempotencyId(value['idempotencyId']);

@@ -1,14 +1,12 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { canonicalJson, isJsonValue, parseCanonicalJson } from './canonical-json.ts';
-import { copyBytes } from './copy-bytes.ts';
-import { internText } from './intern-text.ts';
 import { isInt64, normalInt, parseBase64, parseInt64, parseIsoTimestamp, toBase64 } from './text-forms.ts';
 import type { Cell, Column, ColumnType, JsonValue, Row, StoredRow, Value } from './value.ts';
 
 // Between values as commands carry them and cells as state holds them. The column's type decides, so this
 // happens where the schema is known: inside apply and query, not in `validate`.
 
-/** The canonical cell of a non-null value, or undefined when the column's type does not take it. */
+/** The canonical cell of a non-null value, or undefined when the column's type does not take it. Bytes are not copied. */
 export function toCell(type: ColumnType, value: Value): Cell | undefined {
   switch (type) {
     case 'int':
@@ -20,11 +18,11 @@ export function toCell(type: ColumnType, value: Value): Cell | undefined {
     case 'float':
       return typeof value === 'number' && Number.isFinite(value) ? value + 0 : undefined;
     case 'text':
-      return typeof value === 'string' ? internText(value) : undefined;
+      return typeof value === 'string' ? value : undefined;
     case 'bool':
       return typeof value === 'boolean' ? value : undefined;
     case 'bytes':
-      if (value instanceof Uint8Array) return copyBytes(value);
+      if (value instanceof Uint8Array) return value;
       return typeof value === 'string' ? parseBase64(value) : undefined;
     case 'json':
       return isJsonValue(value) ? canonicalJson(value) : undefined;
@@ -48,14 +46,14 @@ export function showCell(type: ColumnType, cell: Cell): Value {
 
 /** Converts a stored row to an object keyed by column name. */
 export function showRow(columns: readonly Column[], row: StoredRow): Row {
-  assert(columns.length >= row.cells.length, 'a row has no more cells than column slots');
+  const { cells } = row;
+  assert(columns.length >= cells.length, 'a row has no more cells than column slots');
   const shown: Record<string, Value> = {};
   for (let i = 0; i < columns.length; i++) {
     const column = columns[i] as Column;
     const { name, type } = column;
     // Of a column that was dropped, older rows still have a cell; of one that was added since they have none.
-    if (name !== '')
-      shown[name] = i < row.cells.length ? showCell(type, row.cells[i] as Cell) : (column.default ?? null);
+    if (name !== '') shown[name] = i < cells.length ? showCell(type, cells[i] as Cell) : (column.default ?? null);
   }
   return shown;
 }

@@ -1,6 +1,7 @@
 import { assert } from '@kimberlite/base';
 import type { TableState } from '../state/state.ts';
 import type { Cell, Column, StoredRow } from './value.ts';
+import { RowView } from './row-view.ts';
 
 // AlterTable rewrites no row. A column keeps its place for as long as the table is there: a new one is added at the
 // end, and one that was dropped leaves its place behind without a name. So a row has the cells it was written with, in
@@ -16,28 +17,22 @@ export const dropped = ({ type }: Column): Column => ({ name: '', type, nullable
 /** The names of a table's columns, in order, for messages. */
 export const columnNames = (table: Pick<TableState, 'places'>): readonly string[] => [...table.places.keys()];
 
-/** A cell for every place. A column that came after the row was written has its default in it, or null. */
-export function wholeCells(table: Pick<TableState, 'defaults'>, cells: readonly Cell[]): readonly Cell[] {
-  const { defaults } = table;
-  if (cells.length === defaults.length) return cells;
-  return defaults.map((fallback, place) => {
-    const cell = place < cells.length ? cells[place] : fallback;
-    assert(cell !== undefined, 'a column that was added has a default or takes null');
-    return cell;
-  });
+export type Layout = Pick<TableState, 'columns' | 'defaults'>;
+
+/**
+ * A row's cell. In a column that was added after the row was written, it is the default or null. Text and bytes may be cut
+ * anywhere after `lengthMin` units.
+ */
+export function cellAt({ defaults }: Layout, row: StoredRow, place: number, lengthMin?: number): Cell {
+  const stored = row instanceof RowView ? row.cell(place, lengthMin) : row.cells[place];
+  const cell = stored === undefined ? defaults[place] : stored;
+  assert(cell !== undefined, 'a column that was added has a default or takes null');
+  return cell;
 }
 
-/** The row with a cell for every place: nearly always the row itself. */
-export function wholeRow(table: TableState, row: StoredRow): StoredRow {
-  return row.cells.length === table.columns.length ? row : { ...row, cells: wholeCells(table, row.cells) };
-}
-
-/** Cells to write the row anew with: what dropped columns left in it goes. */
-export function renewedCells(table: TableState, cells: readonly Cell[]): Cell[] {
-  const renewed = wholeCells(table, cells).slice();
-  if (table.places.size === table.columns.length) return renewed;
-  for (let place = 0; place < renewed.length; place++) {
-    if (isDropped(table.columns[place] as Column)) renewed[place] = null;
-  }
-  return renewed;
+/** A row's cells by place. Only the given places are decoded; the others are null. */
+export function cellsAt(table: Layout, row: StoredRow, places: readonly number[]): readonly Cell[] {
+  const cells = new Array<Cell>(table.columns.length).fill(null);
+  for (const place of places) cells[place] = cellAt(table, row, place);
+  return cells;
 }

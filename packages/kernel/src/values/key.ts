@@ -1,5 +1,6 @@
 import { assert, encodeUtf8 } from '@kimberlite/base';
 import type { Cell, ColumnType } from './value.ts';
+import { byteStringAt, eightBytes } from '../pages/record.ts';
 
 // The one total order of keys. A key is a byte string (one code unit, 0 to 255, a byte) whose byte order is
 // the order of what it stands for: in primary keys, in indexes, in `orderBy` and in the encoded state alike.
@@ -13,27 +14,21 @@ import type { Cell, ColumnType } from './value.ts';
 const two32 = 0x1_0000_0000;
 const floatBits = new DataView(new ArrayBuffer(8));
 
-function fromHalves(high: number, low: number): string {
-  return String.fromCharCode(
-    high >>> 24,
-    (high >>> 16) & 255,
-    (high >>> 8) & 255,
-    high & 255,
-    low >>> 24,
-    (low >>> 16) & 255,
-    (low >>> 8) & 255,
-    low & 255,
-  );
-}
-
 /** 8 bytes that order like the integer. */
 export function intKey(value: number | bigint): string {
   if (typeof value === 'number') {
     assert(Number.isSafeInteger(value), 'an int key given as number is a safe integer');
-    return fromHalves((Math.floor(value / two32) ^ 0x80000000) >>> 0, value >>> 0);
+    return eightBytes((Math.floor(value / two32) ^ 0x80000000) >>> 0, value >>> 0);
   }
   const bits = BigInt.asUintN(64, value);
-  return fromHalves((Number(bits >> 32n) ^ 0x80000000) >>> 0, Number(bits & 0xffffffffn));
+  return eightBytes((Number(bits >> 32n) ^ 0x80000000) >>> 0, Number(bits & 0xffffffffn));
+}
+
+/** The inverse of `intKey` for the first 8 bytes of a key. The result is exact only if it is a safe integer. */
+export function intOfKey(key: string): number {
+  let value = key.charCodeAt(0) - 128;
+  for (let i = 1; i < 8; i++) value = value * 256 + key.charCodeAt(i);
+  return value;
 }
 
 function floatKey(value: number): string {
@@ -41,11 +36,9 @@ function floatKey(value: number): string {
   floatBits.setFloat64(0, value);
   const high = floatBits.getUint32(0);
   const low = floatBits.getUint32(4);
-  return high >>> 31 === 1 ? fromHalves(~high >>> 0, ~low >>> 0) : fromHalves((high | 0x80000000) >>> 0, low);
+  return high >>> 31 === 1 ? eightBytes(~high >>> 0, ~low >>> 0) : eightBytes((high | 0x80000000) >>> 0, low);
 }
 
-/** Bytes that become text at once: arguments of one call. */
-const chunkLength = 4096;
 const needsEscape = /[^\u0001-\u007f]/;
 
 /** The bytes with 255 behind each 0. As bytes: replaced in a text, a quarter of a million of them take megabytes. */
@@ -61,15 +54,16 @@ function escapeZeros(bytes: Uint8Array): Uint8Array {
   return out.subarray(0, at);
 }
 
+const byteString = ({ buffer, byteOffset, length }: Uint8Array): string =>
+  byteStringAt(new DataView(buffer, byteOffset, length), 0, length);
+
+/** Text as its UTF-8 bytes, without escapes or an end mark. */
+export const utf8Key = (text: string): string => (needsEscape.test(text) ? byteString(encodeUtf8(text)) : text);
+
 /** Text or bytes with zero bytes escaped and without the end mark: the common start of all keys with this prefix. */
 function escaped(value: string | Uint8Array): string {
   if (typeof value === 'string' && !needsEscape.test(value)) return value;
-  const bytes = escapeZeros(typeof value === 'string' ? encodeUtf8(value) : value);
-  let text = '';
-  for (let i = 0; i < bytes.length; i += chunkLength) {
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(i, i + chunkLength));
-  }
-  return text;
+  return byteString(escapeZeros(typeof value === 'string' ? encodeUtf8(value) : value));
 }
 
 /** The key part of null, in a nullable column. */

@@ -24,19 +24,14 @@ export interface Lanes {
   readonly d: number;
 }
 
-/**
- * An immutable stored row, with cells in column order. It caches its hash (the lanes), so replacing or deleting it
- * needs no rehash.
- */
-export interface StoredRow extends Lanes {
+/** A row of a table, a projection or a system table, with cells in column order. */
+export interface StoredRow {
   /** Position of the last command that wrote the row. */
   readonly version: number;
   /** Has no cells for columns that were added after the row was written. */
   readonly cells: readonly Cell[];
   /** Microseconds since 1970. Absent if the row never expires. */
-  readonly expiresAt?: number;
-  /** Derived: bytes counted against the budget. */
-  readonly bytes: number;
+  readonly expiresAt?: number | undefined;
 }
 
 /** A normalised column definition. `default` applies when a row omits the column. */

@@ -1,14 +1,32 @@
-import { type ClientCommand, type Outcome, withVersion1Wording } from '@kimberlite/kernel';
+import { changeBytesMax, type ClientCommand, type Outcome, withVersion1Wording } from '@kimberlite/kernel';
 import { encodeOutcomes } from '../client/outcomes.ts';
 
 // While protocol version 1 is in force, every replica rejects a newer command and stores the error of a release that does
 // not know it. Only the reply that the primary sends gives the real reason.
 
-const message =
-  'token revocation needs protocol version 2, but version 1 is in force; upgrade and start every node, then retry when `kimberlite status --json` shows versionInForce 2';
+const advice =
+  'needs protocol version 2, but version 1 is in force; upgrade and start every node, then retry when `kimberlite status --json` shows versionInForce 2';
 
-export const needsVersion2 = (command: ClientCommand): boolean =>
-  command.type === 'RevokeTokens' || (command.type === 'Query' && command.query.table === '$revocations');
+/** What the command uses that version 1 lacks, and the field that asks for it. */
+function newerFeature(command: ClientCommand): readonly [feature: string, path: string] | undefined {
+  switch (command.type) {
+    case 'RevokeTokens':
+      return ['token revocation', 'type'];
+    case 'Query':
+      return command.query.table === '$revocations' ? ['token revocation', 'table'] : undefined;
+    case 'CreateTenant':
+    case 'SetQuota':
+      return command.idempotencyWindow === undefined ? undefined : ['idempotencyWindow', 'idempotencyWindow'];
+    case 'SetRetention':
+      return (command.retainBytes ?? 0) > changeBytesMax
+        ? [`retainBytes above ${changeBytesMax}`, 'retainBytes']
+        : undefined;
+    default:
+      return undefined;
+  }
+}
+
+export const needsVersion2 = (command: ClientCommand): boolean => newerFeature(command) !== undefined;
 
 export function explainedReply(
   commands: readonly ClientCommand[],
@@ -17,12 +35,13 @@ export function explainedReply(
 ): Uint8Array {
   const explained = outcomes.map((outcome, i): Outcome => {
     const command = commands[i];
-    if (command === undefined || !needsVersion2(command)) return withVersion1Wording(outcome);
-    const path = command.type === 'Query' ? 'table' : 'type';
+    const newer = command && newerFeature(command);
+    if (newer === undefined) return withVersion1Wording(outcome);
+    const [feature, path] = newer;
     return {
       ok: false,
       position: outcome.position,
-      error: { code: 'InvalidCommand', message, retryable: false, path },
+      error: { code: 'InvalidCommand', message: `${feature} ${advice}`, retryable: false, path },
     };
   });
   return encodeOutcomes(explained, isTooMuch);

@@ -1,0 +1,183 @@
+import type { WriteToLog } from '../effect.ts';
+import { Block } from '../pages/block.ts';
+import { byteStringAt, copyRange, valueLengthBytes, writeByteString } from '../pages/record.ts';
+import type { ColumnsHash } from '../state/entry-digest.ts';
+import { RowView } from '../values/row-view.ts';
+import type { Column, Lanes } from '../values/value.ts';
+
+// Changes are stored one after another in chunks:
+//   f64 position, op, timestamp, session · u16 shape · u16 key length · key · row before · row after
+// Each row is a u32 length and the row's value; length 0 means no row. Written bytes never change.
+
+const shapeOffset = 32;
+const keyLengthOffset = 34;
+const keyOffset = 36;
+
+/** A table as it was when a change was made. */
+export interface Shape {
+  readonly table: string;
+  readonly columns: readonly Column[];
+  readonly hash: ColumnsHash;
+}
+
+/** When a change was made, and by which session. */
+export type Origin = Pick<WriteToLog, 'position' | 'op' | 'timestamp' | 'session'>;
+
+/** A change to one row, or without any row the drop of a table. An absent row's hash is zero. */
+export interface RowChange {
+  readonly key: string;
+  readonly before: RowView | null;
+  readonly after: RowView | null;
+  readonly beforeHash: Lanes;
+  readonly afterHash: Lanes;
+}
+
+/** Changes that are trimmed together. Only the open chunk of a draft's own log changes. */
+export interface ChangeChunk {
+  block: Block;
+  /** The bytes written to the block by any state. States share a block while each appends after the last. */
+  written: { length: number };
+  /** The bytes of the block that belong to this chunk. */
+  length: number;
+  shapes: readonly Shape[];
+  /** The newest change's shape, position and timestamp; -1, 0 and 0 in an empty chunk. */
+  lastShape: number;
+  lastPosition: number;
+  lastTimestamp: number;
+  /** Its size under each accounting. Where chunks end depends on `version1Bytes` under both. */
+  version1Bytes: number;
+  version2Bytes: number;
+}
+
+export const emptyChunk = (sizeBytes: number): ChangeChunk => ({
+  block: new Block(sizeBytes),
+  written: { length: 0 },
+  length: 0,
+  shapes: [],
+  lastShape: -1,
+  lastPosition: 0,
+  lastTimestamp: 0,
+  version1Bytes: 0,
+  version2Bytes: 0,
+});
+
+export const copyChunk = (chunk: ChangeChunk): ChangeChunk => ({
+  block: chunk.block,
+  written: chunk.written,
+  length: chunk.length,
+  shapes: chunk.shapes,
+  lastShape: chunk.lastShape,
+  lastPosition: chunk.lastPosition,
+  lastTimestamp: chunk.lastTimestamp,
+  version1Bytes: chunk.version1Bytes,
+  version2Bytes: chunk.version2Bytes,
+});
+
+/** Moves the chunk's changes to a block of its own. */
+export function resizeChunk(chunk: ChangeChunk, sizeBytes: number): void {
+  const block = new Block(sizeBytes);
+  copyRange(block.data, 0, chunk.block.data, 0, chunk.length);
+  chunk.block = block;
+  chunk.written = { length: chunk.length };
+}
+
+const valueBytes = (row: RowView | null): number => (row === null ? 0 : row.to - row.from);
+
+function writeRow(data: DataView, at: number, row: RowView | null): number {
+  const length = valueBytes(row);
+  data.setInt32(at, length);
+  if (row !== null) copyRange(data, at + valueLengthBytes, row.memory.data, row.from, length);
+  return at + valueLengthBytes + length;
+}
+
+/** Appends a change, and returns its offset. */
+export function writeChange(
+  chunk: ChangeChunk,
+  origin: Origin,
+  shape: number,
+  { key, before, after }: RowChange,
+): number {
+  const at = chunk.length;
+  const end = at + keyOffset + key.length + 2 * valueLengthBytes + valueBytes(before) + valueBytes(after);
+  const sizeBytes = chunk.block.bytes.length;
+  if (end > sizeBytes) resizeChunk(chunk, Math.max(end, at + (at >> 1)));
+  else if (chunk.written.length !== at) resizeChunk(chunk, sizeBytes);
+  const { data } = chunk.block;
+  data.setFloat64(at, origin.position, true);
+  data.setFloat64(at + 8, origin.op, true);
+  data.setFloat64(at + 16, origin.timestamp, true);
+  data.setFloat64(at + 24, origin.session, true);
+  data.setUint16(at + shapeOffset, shape);
+  data.setUint16(at + keyLengthOffset, key.length);
+  writeRow(data, writeRow(data, writeByteString(data, at + keyOffset, key), before), after);
+  chunk.length = end;
+  chunk.written.length = end;
+  chunk.lastShape = shape;
+  chunk.lastPosition = origin.position;
+  chunk.lastTimestamp = origin.timestamp;
+  return at;
+}
+
+const keyEnd = (data: DataView, at: number): number => at + keyOffset + data.getUint16(at + keyLengthOffset);
+const rowEnd = (data: DataView, at: number): number => at + valueLengthBytes + data.getUint32(at);
+
+/** The offsets of the chunk's changes above a position, oldest first. */
+export function changeOffsets({ block: { data }, length }: ChangeChunk, position = -1): number[] {
+  const offsets: number[] = [];
+  for (let at = 0; at < length; at = rowEnd(data, rowEnd(data, keyEnd(data, at)))) {
+    if (data.getFloat64(at, true) > position) offsets.push(at);
+  }
+  return offsets;
+}
+
+/** A stored change, which is also the effect that reports it. Its key and rows are read on demand. */
+export class ChangeView implements WriteToLog {
+  readonly type = 'WriteToLog';
+  readonly position: number;
+  readonly op: number;
+  readonly timestamp: number;
+  readonly session: number;
+  readonly tenantId: number;
+  readonly table: string;
+  readonly change: WriteToLog['change'];
+  readonly columns: readonly Column[];
+  readonly #block: Block;
+  readonly #at: number;
+
+  constructor(tenantId: number, { block, shapes }: ChangeChunk, at: number) {
+    const { data } = block;
+    const { table, columns } = shapes[data.getUint16(at + shapeOffset)] as Shape;
+    const beforeAt = keyEnd(data, at);
+    const hasAfter = data.getInt32(rowEnd(data, beforeAt)) > 0;
+    this.position = data.getFloat64(at, true);
+    this.op = data.getFloat64(at + 8, true);
+    this.timestamp = data.getFloat64(at + 16, true);
+    this.session = data.getFloat64(at + 24, true);
+    this.tenantId = tenantId;
+    this.table = table;
+    // Without a client, only expiry removes a row.
+    const removal = this.session === 0 ? 'expire' : 'delete';
+    this.change = data.getInt32(beforeAt) > 0 ? (hasAfter ? 'update' : removal) : hasAfter ? 'insert' : 'drop';
+    this.columns = columns;
+    this.#block = block;
+    this.#at = at;
+  }
+
+  get key(): string {
+    return byteStringAt(this.#block.data, this.#at + keyOffset, keyEnd(this.#block.data, this.#at));
+  }
+
+  get before(): RowView | null {
+    return this.#row(keyEnd(this.#block.data, this.#at));
+  }
+
+  get after(): RowView | null {
+    return this.#row(rowEnd(this.#block.data, keyEnd(this.#block.data, this.#at)));
+  }
+
+  #row(at: number): RowView | null {
+    const { data } = this.#block;
+    if (data.getInt32(at) === 0) return null;
+    return new RowView(this.#block, at + valueLengthBytes, data.getUint16(this.#at + keyLengthOffset));
+  }
+}

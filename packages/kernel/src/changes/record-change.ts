@@ -1,0 +1,130 @@
+import { assert } from '@kimberlite/base';
+import { changeBytesMax, changeBytesPerTenantDefault, trimmedChunksMax } from '../limits.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { changeLogPlain, digestEntity, part } from '../state/entry-digest.ts';
+import { copyChangeLog } from '../state/mutable-copies.ts';
+import type { TableState } from '../state/state.ts';
+import { tenantKey } from '../values/key.ts';
+import { type ChangeChunk, ChangeView, type RowChange } from './change-chunk.ts';
+import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
+
+// How commands add to the change logs and trim them.
+
+const entity = new Digest();
+
+function digestLog(draft: Draft, log: ChangeLog, how: 'add' | 'subtract'): void {
+  digestEntity(entity, part.changes, tenantKey(log.tenantId), changeLogPlain(log));
+  draft.digest[how](entity);
+  draft.digest[how](log.link);
+}
+
+/** The log as this draft may change it. */
+function ownLog(draft: Draft, tenantId: number): ChangeLog {
+  const last = draft.lastLog;
+  if (last !== undefined && last.tenantId === tenantId && last.edit === draft.edit) return last;
+  const own = findOwnLog(draft, tenantId);
+  draft.lastLog = own;
+  return own;
+}
+
+function findOwnLog(draft: Draft, tenantId: number): ChangeLog {
+  const key = tenantKey(tenantId);
+  const found = draft.changes.get(key);
+  if (found !== undefined && found.edit === draft.edit) return found;
+  const created = draft.tenant(tenantId)?.created;
+  assert(created !== undefined, 'the owning tenant exists');
+  const own = found === undefined ? emptyChangeLog(tenantId, created, draft.edit) : copyChangeLog(found, draft.edit);
+  if (found === undefined) digestLog(draft, own, 'add');
+  draft.changes = draft.changes.set(key, own, draft.edit);
+  return own;
+}
+
+/** The change that reports a dropped table. */
+export const tableDropped: RowChange = {
+  key: '',
+  before: null,
+  after: null,
+  beforeHash: zeroDigest,
+  afterHash: zeroDigest,
+};
+
+/** Stores and emits a change that the current command has made. */
+export function recordChange(draft: Draft, { tenantId, name, columns }: TableState, change: RowChange): void {
+  const log = ownLog(draft, tenantId);
+  const bytesBefore = historyBytes(log, draft.accounting);
+  const isNewChunk = startsChunk(log, draft.position);
+  draft.digest.subtract(log.link);
+  const at = appendChange(log, draft, name, columns, change);
+  draft.digest.add(log.link);
+  draft.changeBytes += historyBytes(log, draft.accounting) - bytesBefore;
+  draft.emit(new ChangeView(tenantId, log.open, at));
+  if (isNewChunk) applyRetention(draft, log);
+}
+
+/** Removes the oldest full chunks for as long as `isExcess` holds. */
+function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: ChangeChunk) => boolean): void {
+  const chunksMax = draft.accounting === 1 ? Number.POSITIVE_INFINITY : trimmedChunksMax;
+  let trimmed = 0;
+  for (; trimmed < chunksMax && log.full.size > 0; trimmed++) {
+    const {
+      key = '',
+      value: { chunk, link },
+    } = log.full.ascend();
+    if (!isExcess(chunk)) break;
+    if (trimmed === 0) digestLog(draft, log, 'subtract');
+    log.full = log.full.delete(key, draft.edit);
+    log.floor = chunk.lastPosition;
+    log.floorLink = link;
+    log.version1Bytes -= chunk.version1Bytes;
+    log.version2Bytes -= chunk.version2Bytes;
+    draft.changeBytes -= historyBytes(chunk, draft.accounting);
+  }
+  if (trimmed > 0) digestLog(draft, log, 'add');
+  assert(log.version1Bytes >= log.open.version1Bytes, 'a log has at least its open chunk');
+}
+
+/** Under version 1, all logs share `changeBytesMax`, and a tenant that writes above its share makes the space. */
+function applyRetention(draft: Draft, log: ChangeLog): void {
+  const { accounting, timestamp } = draft;
+  const { retainBytes, retainSeconds } = log;
+  const isByAgeOnly = accounting > 1 && retainSeconds !== null;
+  const bytesMax = retainBytes ?? (isByAgeOnly ? Number.POSITIVE_INFINITY : changeBytesPerTenantDefault);
+  const shareBytes = accounting === 1 ? changeBytesMax / draft.tenants.size : Number.POSITIVE_INFINITY;
+  const oldestUs = retainSeconds === null ? 0 : timestamp - retainSeconds * 1_000_000;
+  trim(draft, log, ({ lastTimestamp }) => {
+    const bytes = historyBytes(log, accounting);
+    return bytes > bytesMax || (bytes > shareBytes && draft.changeBytes > changeBytesMax) || lastTimestamp < oldestUs;
+  });
+}
+
+/** Frees at least one chunk of a tenant's history, and more up to `bytes`. Only between commands. */
+export function releaseHistory(draft: Draft, tenantId: number, bytes: number): void {
+  const log = ownLog(draft, tenantId);
+  const bytesMax = draft.changeBytes - bytes;
+  if (log.full.size === 0) closeChunk(log);
+  trim(draft, log, () => draft.changeBytes > bytesMax);
+}
+
+/** Takes effect when the next chunk starts. */
+export function setRetention(
+  draft: Draft,
+  tenantId: number,
+  { retainBytes, retainSeconds }: Pick<ChangeLog, 'retainBytes' | 'retainSeconds'>,
+): void {
+  const log = ownLog(draft, tenantId);
+  digestLog(draft, log, 'subtract');
+  log.retainBytes = retainBytes;
+  log.retainSeconds = retainSeconds;
+  digestLog(draft, log, 'add');
+}
+
+export function dropChangeLog(draft: Draft, tenantId: number): void {
+  const key = tenantKey(tenantId);
+  const log = draft.changes.get(key);
+  if (log === undefined) return;
+  digestLog(draft, log, 'subtract');
+  draft.changeBytes -= historyBytes(log, draft.accounting);
+  draft.changes = draft.changes.delete(key, draft.edit);
+  draft.lastLog = undefined;
+}

@@ -1,0 +1,141 @@
+import { assert } from '@kimberlite/base';
+import type { Edit } from '../collections/ordered-map.ts';
+import { Overlay } from './overlay.ts';
+import { PageTree } from './page-tree.ts';
+import { isAbsentAt, keyAt, type RecordSource } from './record.ts';
+import { type ReadRecord, RecordMap } from './record-map.ts';
+import { UndoLog, type UndoReader } from './undo-log.ts';
+
+// A persistent ordered map of records. Successive versions share one tree, which the newest changes in place. An older
+// version reads that tree through an overlay built from the undo log, so a checkpoint in progress costs memory only for the
+// records written since. Writing to an older version gives it a copy-on-write tree of its own.
+
+/** The tree that successive versions share. */
+interface Lineage {
+  readonly tree: PageTree;
+  /** Null while there is only one version. */
+  undo: UndoLog | null;
+}
+
+/**
+ * A lineage ends once its undo log has this multiple of the tree's bytes, and `undoBytesMin`. That bounds the memory which a
+ * retained old version keeps alive, at the cost of copying each page once more.
+ */
+const undoPerTreeByte = 8;
+const undoBytesMin = 4_194_304;
+
+/** The tree of all maps that were never written. */
+const emptyTree = new PageTree();
+
+function restoreRecord(tree: PageTree, data: DataView, at: number): void {
+  if (isAbsentAt(data, at)) tree.remove(keyAt(data, at));
+  else tree.put(keyAt(data, at), data, at);
+}
+
+export class ByteMap<V> extends RecordMap<V> {
+  private readonly edit: Edit | null;
+  private lineage: Lineage | null;
+  /** The later writes that the overlay lacks. Null in the newest version. */
+  private later: UndoReader | null = null;
+  private overlay: Overlay | null = null;
+
+  private constructor(read: ReadRecord<V>, lineage: Lineage | null, edit: Edit | null) {
+    super(read, lineage?.tree.size ?? 0);
+    this.lineage = lineage;
+    this.edit = edit;
+  }
+
+  static empty<V>(read: ReadRecord<V>): ByteMap<V> {
+    return new ByteMap(read, null, null);
+  }
+
+  /** The tree of the newest version. For estimates only. */
+  get newestTree(): PageTree {
+    return this.lineage?.tree ?? emptyTree;
+  }
+
+  /** The number of writes that newer versions have logged. It only grows, by one for each record to catch up on. */
+  get loggedWrites(): number {
+    return this.lineage?.undo?.records ?? 0;
+  }
+
+  records(): RecordSource {
+    if (this.later === null) return this.newestTree;
+    this.catchUp(Number.POSITIVE_INFINITY);
+    return this.overlay ?? this.newestTree;
+  }
+
+  /** Does part of the work that the next read of an old version needs. Returns true if none is left. */
+  catchUp(recordsMax: number): boolean {
+    const { later } = this;
+    if (later === null) return true;
+    for (let records = 0; records < recordsMax; records++) {
+      if (!later.next()) return true;
+      this.overlay ??= new Overlay(this.newestTree);
+      const { changes } = this.overlay;
+      const key = keyAt(later.data, later.at);
+      // The first write to a key replaced this version's record.
+      if (changes.find(key) === null) changes.put(key, later.data, later.at);
+    }
+    return false;
+  }
+
+  /** The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. */
+  put(key: string, source: DataView, from: number, edit: Edit): ByteMap<V> {
+    const map = this.writable(edit);
+    const { tree, undo } = map.lineage as Lineage;
+    undo?.save(tree, key);
+    tree.put(key, source, from);
+    map.size = tree.size;
+    return map;
+  }
+
+  /** The map without the key, which it must have. */
+  delete(key: string, edit: Edit): ByteMap<V> {
+    const map = this.writable(edit);
+    const { tree, undo } = map.lineage as Lineage;
+    undo?.save(tree, key);
+    tree.remove(key);
+    assert(tree.size === map.size - 1, 'a deleted key was in the map');
+    map.size = tree.size;
+    return map;
+  }
+
+  /** Undoes the writes of the next version, which is being discarded, and makes this one the newest again. */
+  reinstate(): void {
+    const { later } = this;
+    if (later === null) return;
+    if (this.overlay !== null) return this.detach();
+    const saved: [DataView, number][] = [];
+    while (later.next()) saved.push([later.data, later.at]);
+    for (const [data, at] of saved.reverse()) restoreRecord(this.newestTree, data, at);
+    this.later = null;
+    assert(this.newestTree.size === this.size, 'undoing all later writes restores the size');
+  }
+
+  private writable(edit: Edit): ByteMap<V> {
+    if (this.later !== null) this.detach();
+    if (this.edit === edit) return this;
+    const { lineage } = this;
+    if (lineage === null) return new ByteMap(this.read, { tree: new PageTree(), undo: null }, edit);
+    lineage.undo ??= new UndoLog();
+    if (lineage.undo.bytes > Math.max(undoBytesMin, undoPerTreeByte * lineage.tree.liveBytes)) {
+      return new ByteMap(this.read, { tree: new PageTree(lineage.tree), undo: null }, edit);
+    }
+    this.later = lineage.undo.reader();
+    edit.before.push(this);
+    return new ByteMap(this.read, lineage, edit);
+  }
+
+  /** Starts a lineage in which this old version is the newest. */
+  private detach(): void {
+    this.catchUp(Number.POSITIVE_INFINITY);
+    const tree = new PageTree(this.newestTree);
+    const changes = (this.overlay?.changes ?? emptyTree).seek('', true);
+    for (; changes.memory !== null; changes.next()) restoreRecord(tree, changes.memory.data, changes.at);
+    assert(tree.size === this.size, 'undoing all later writes restores the size');
+    this.lineage = { tree, undo: null };
+    this.later = null;
+    this.overlay = null;
+  }
+}

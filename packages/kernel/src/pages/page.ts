@@ -1,0 +1,185 @@
+import { assert } from '@kimberlite/base';
+import type { Edit } from '../collections/ordered-map.ts';
+import { type Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
+import { compareKey, copyRange, keyLengthAt, keyOffset, recordBytes } from './record.ts';
+
+// A page holds the records of one key range. Records fill its block from the front, in order of arrival. Slots fill it from
+// the back, in key order. A slot holds a record's offset and four bytes of its key, so that a search rarely reads a record.
+// The block is resized to fit, which keeps memory proportional to the data for any record size.
+
+export const slotBytes = 8;
+
+/** Free bytes given to a resized page, so that it is not resized again by the next write. */
+const withSlack = (liveBytes: number): number => liveBytes + Math.min(liveBytes >> 4, 1_024);
+
+/** Four bytes of the key after `skip`, as a signed integer with the same order. */
+function headOfKey(key: string, skip: number): number {
+  let head = 0;
+  for (let i = skip; i < skip + 4; i++) head = (head << 8) | (i < key.length ? key.charCodeAt(i) : 0);
+  return head ^ 0x80000000;
+}
+
+function headOfRecord(data: DataView, at: number, skip: number): number {
+  const length = keyLengthAt(data, at);
+  if (skip + 4 <= length) return data.getInt32(at + keyOffset + skip) ^ 0x80000000;
+  let head = 0;
+  for (let i = skip; i < skip + 4; i++) head = (head << 8) | (i < length ? data.getUint8(at + keyOffset + i) : 0);
+  return head ^ 0x80000000;
+}
+
+export class Page {
+  /** The tree with this token may change the page in place. Other trees copy it first. */
+  readonly owner: Edit;
+  /** The least key that belongs in the page. */
+  readonly low: string;
+  /** Leading bytes that all keys in the page's range share. */
+  readonly skip: number;
+  block: Block;
+  /** The block's view and the offset of slot 0, repeated here to save a search two memory accesses. */
+  data: DataView;
+  private firstSlot: number;
+  count = 0;
+  /** Bytes of the current records and their slots. */
+  liveBytes = 0;
+  /** End of the records, including replaced and removed ones. */
+  private used = 0;
+
+  constructor(owner: Edit, low: string, skip: number, liveBytes: number) {
+    this.owner = owner;
+    this.low = low;
+    this.skip = skip;
+    this.block = takeBlock(withSlack(liveBytes));
+    this.data = this.block.data;
+    this.firstSlot = this.block.bytes.length - slotBytes;
+  }
+
+  /** The offset of the record in this slot. */
+  offset(index: number): number {
+    return this.data.getInt32(this.firstSlot - index * slotBytes + 4, true);
+  }
+
+  /** The slot of a key in the page's range. If it is absent, the complement (`~`) of the slot that it would get. */
+  search(key: string): number {
+    const { data, firstSlot, skip } = this;
+    const head = headOfKey(key, skip);
+    let low = 0;
+    let high = this.count;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const slot = firstSlot - middle * slotBytes;
+      const other = data.getInt32(slot, true);
+      const order = other < head ? -1 : other > head ? 1 : compareKey(data, data.getInt32(slot + 4, true), key, skip);
+      if (order === 0) return middle;
+      if (order < 0) low = middle + 1;
+      else high = middle;
+    }
+    return ~low;
+  }
+
+  insert(index: number, source: DataView, from: number, sizeBytes: number): void {
+    if (this.freeBytes() < sizeBytes + slotBytes) this.resize(this.liveBytes + sizeBytes + slotBytes);
+    const { data, block, firstSlot, used } = this;
+    const slot = firstSlot - index * slotBytes;
+    const lastSlot = firstSlot - (this.count - 1) * slotBytes;
+    if (index < this.count) block.bytes.copyWithin(lastSlot - slotBytes, lastSlot, slot + slotBytes);
+    copyRange(data, used, source, from, sizeBytes);
+    data.setInt32(slot, headOfRecord(source, from, this.skip), true);
+    data.setInt32(slot + 4, used, true);
+    this.used += sizeBytes;
+    this.liveBytes += sizeBytes + slotBytes;
+    this.count += 1;
+    block.stamp += 1;
+  }
+
+  /** Replaces a record with one that has the same key. */
+  replace(index: number, source: DataView, from: number, sizeBytes: number): void {
+    let at = this.offset(index);
+    const oldBytes = recordBytes(this.data, at);
+    if (sizeBytes > oldBytes) {
+      if (this.freeBytes() < sizeBytes) {
+        this.remove(index);
+        this.insert(index, source, from, sizeBytes);
+        return;
+      }
+      at = this.used;
+      this.used += sizeBytes;
+      this.data.setInt32(this.firstSlot - index * slotBytes + 4, at, true);
+    }
+    copyRange(this.data, at, source, from, sizeBytes);
+    this.liveBytes += sizeBytes - oldBytes;
+    this.block.stamp += 1;
+  }
+
+  remove(index: number): void {
+    const { block, firstSlot } = this;
+    this.liveBytes -= recordBytes(this.data, this.offset(index)) + slotBytes;
+    this.count -= 1;
+    const lastSlot = firstSlot - this.count * slotBytes;
+    if (index < this.count) block.bytes.copyWithin(lastSlot + slotBytes, lastSlot, firstSlot - index * slotBytes);
+    block.stamp += 1;
+  }
+
+  /** Moves to a smaller block once a quarter of this one is unused. */
+  shrink(): void {
+    const sizeBytes = this.firstSlot + slotBytes;
+    if (4 * this.liveBytes < 3 * sizeBytes && blockBytes(withSlack(this.liveBytes)) < sizeBytes) {
+      this.resize(this.liveBytes);
+    }
+  }
+
+  /** Appends the records of the source's slots `from` to `to`. Their keys are above all others, and they fit. */
+  append(source: Page, from: number, to: number): void {
+    this.appendSlots(source.data, source.firstSlot, from, to, source.skip);
+  }
+
+  private appendSlots(source: DataView, firstSlot: number, from: number, to: number, sourceSkip: number): void {
+    const { data, skip } = this;
+    // Records that are adjacent in the source are copied together.
+    let runFrom = 0;
+    let runBytes = 0;
+    for (let index = from; index < to; index++) {
+      const sourceSlot = firstSlot - index * slotBytes;
+      const at = source.getInt32(sourceSlot + 4, true);
+      if (at !== runFrom + runBytes) {
+        copyRange(data, this.used - runBytes, source, runFrom, runBytes);
+        runFrom = at;
+        runBytes = 0;
+      }
+      const sizeBytes = recordBytes(source, at);
+      const slot = this.firstSlot - this.count * slotBytes;
+      const head = skip === sourceSkip ? source.getInt32(sourceSlot, true) : headOfRecord(source, at, skip);
+      data.setInt32(slot, head, true);
+      data.setInt32(slot + 4, this.used, true);
+      runBytes += sizeBytes;
+      this.used += sizeBytes;
+      this.liveBytes += sizeBytes + slotBytes;
+      this.count += 1;
+    }
+    assert(this.freeBytes() >= 0, 'appended records fit into the page');
+    copyRange(data, this.used - runBytes, source, runFrom, runBytes);
+  }
+
+  private freeBytes(): number {
+    return this.firstSlot - (this.count - 1) * slotBytes - this.used;
+  }
+
+  /** Moves the current records to a block that fits `liveBytes`. */
+  private resize(liveBytes: number): void {
+    const { block, firstSlot, count, used } = this;
+    this.block = takeBlock(withSlack(liveBytes));
+    this.data = this.block.data;
+    this.firstSlot = this.block.bytes.length - slotBytes;
+    const slotsBytes = count * slotBytes;
+    if (used + slotsBytes === this.liveBytes) {
+      const slotsAt = slotBytes - slotsBytes;
+      copyRange(this.data, 0, block.data, 0, used);
+      copyRange(this.data, this.firstSlot + slotsAt, block.data, firstSlot + slotsAt, slotsBytes);
+    } else {
+      this.count = 0;
+      this.used = 0;
+      this.liveBytes = 0;
+      this.appendSlots(block.data, firstSlot, 0, count, this.skip);
+    }
+    releaseBlock(block);
+  }
+}

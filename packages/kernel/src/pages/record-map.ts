@@ -1,0 +1,66 @@
+import { assert } from '@kimberlite/base';
+import type { Cursor, SortedMap } from '../collections/sorted-map.ts';
+import { keyAt, type Memory, type RecordCursor, type RecordSource } from './record.ts';
+
+/** Makes a value from the record at `at`. */
+export type ReadRecord<V> = (memory: Memory, at: number) => V;
+
+/** Reads records as a map of values. A cursor, or a value that refers to its record, is valid until the next write. */
+export abstract class RecordMap<V> implements SortedMap<V> {
+  size: number;
+  protected readonly read: ReadRecord<V>;
+
+  constructor(read: ReadRecord<V>, size: number) {
+    this.read = read;
+    this.size = size;
+  }
+
+  abstract records(): RecordSource;
+
+  has(key: string): boolean {
+    return this.size > 0 && this.records().find(key) !== null;
+  }
+
+  get(key: string): V | undefined {
+    if (this.size === 0) return undefined;
+    const records = this.records();
+    const memory = records.find(key);
+    return memory === null ? undefined : this.read(memory, records.foundAt);
+  }
+
+  ascend(from = ''): Cursor<V> {
+    return new ValueCursor(this.records().seek(from, true), this.read);
+  }
+
+  descend(before?: string): Cursor<V> {
+    return new ValueCursor(this.records().seek(before, false), this.read);
+  }
+}
+
+class ValueCursor<V> implements Cursor<V> {
+  key: string | undefined;
+  private readonly records: RecordCursor;
+  private readonly read: ReadRecord<V>;
+
+  constructor(records: RecordCursor, read: ReadRecord<V>) {
+    this.records = records;
+    this.read = read;
+    this.key = this.currentKey();
+  }
+
+  get value(): V {
+    const { memory, at } = this.records;
+    assert(memory !== null, 'a cursor past the end has no value');
+    return this.read(memory, at);
+  }
+
+  next(): void {
+    this.records.next();
+    this.key = this.currentKey();
+  }
+
+  private currentKey(): string | undefined {
+    const { memory, at } = this.records;
+    return memory === null ? undefined : keyAt(memory.data, at);
+  }
+}

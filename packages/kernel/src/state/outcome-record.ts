@@ -1,0 +1,183 @@
+import { assert, decodeUtf8, isNatural } from '@kimberlite/base';
+import { int64At, PackedReader, PackedWriter, type Plain } from '../codec/packed.ts';
+import { entityOverheadBytes, idempotencyIdBytesMax, outcomeOverheadBytes } from '../limits.ts';
+import type { CommandResult } from '../outcome.ts';
+import { byteStringAt, hashedFlag, keyOffset, type Memory, valueAt, valueEnd } from '../pages/record.ts';
+import type { StoredOutcome } from '../rejections/stored-rejection.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { intKey, intOfKey, tenantKey } from '../values/key.ts';
+import type { Lanes } from '../values/value.ts';
+import { Digest } from './digest.ts';
+import { digestEntity, outcomePlain, outcomeSeed, part } from './entry-digest.ts';
+import type { ToldOutcome } from './state.ts';
+
+// A remembered outcome is a hashed record whose key is its position. The value is
+//   u8 form · i64 timestamp · command hash · u8 length + idempotency id · content
+// From protocol version 2, checkpoints and the state hash use this value as it is.
+
+const forms = {
+  /** Remembered under version 1, and still encoded, hashed and counted by its rules. The content is the packed outcome. */
+  version1: 1,
+  /** The content is the packed outcome. */
+  rejection: 2,
+  /** The content is the op as i64, then the packed result or null. */
+  success: 3,
+} as const;
+
+const timestampOffset = 1;
+const commandHashOffset = 9;
+const idOffset = 26;
+const positionBytes = 8;
+/** Bytes of a version 1 entry besides its id and its packed outcome: its key, field names, timestamp and command hash. */
+const version1FieldsBytes = 132;
+
+/** Reads a remembered outcome in place. It is valid until its window next changes. */
+export class OutcomeView implements ToldOutcome {
+  readonly memory: Memory;
+  readonly at: number;
+  /** The value's range. The record's hash follows it. */
+  readonly from: number;
+  readonly to: number;
+
+  constructor(memory: Memory, at: number) {
+    this.memory = memory;
+    this.at = at;
+    this.from = valueAt(memory.data, at);
+    this.to = valueEnd(memory.data, at);
+  }
+
+  get positionKey(): string {
+    return byteStringAt(this.memory.data, this.at + keyOffset, this.at + keyOffset + positionBytes);
+  }
+
+  get position(): number {
+    return intOfKey(this.positionKey);
+  }
+
+  get timestamp(): number {
+    return int64At(this.memory.data, this.from + timestampOffset);
+  }
+
+  get commandHash(): string {
+    return new Digest().read(this.memory.data, this.from + commandHashOffset).hex();
+  }
+
+  /** The id's UTF-8 bytes. */
+  get idKey(): string {
+    return byteStringAt(this.memory.data, this.from + idOffset, this.contentAt);
+  }
+
+  get idempotencyId(): string {
+    return decodeUtf8(this.memory.bytes, this.from + idOffset, this.contentAt) ?? '';
+  }
+
+  get isVersion1(): boolean {
+    return this.memory.data.getUint8(this.from) === forms.version1;
+  }
+
+  get isCompactSuccess(): boolean {
+    return this.memory.data.getUint8(this.from) === forms.success;
+  }
+
+  /** Decoded from the stored bytes, so it is the same whether or not the replica has restarted. */
+  get outcome(): StoredOutcome {
+    const reader = new PackedReader(this.memory.bytes);
+    reader.at = this.contentAt;
+    // Only outcomes and results are stored here.
+    if (!this.isCompactSuccess) return reader.plain() as unknown as StoredOutcome;
+    const success = {
+      ok: true,
+      position: this.position,
+      op: reader.i64(),
+      timestamp: this.timestamp,
+      isReplay: false,
+    } as const;
+    const result = reader.plain() as unknown as CommandResult | null;
+    return result === null ? success : { result, ...success };
+  }
+
+  /** Bytes that it counts for. The id is stored twice: here and as a key. */
+  get bytes(): number {
+    const idAt = this.from + idOffset;
+    if (this.isVersion1) return this.to - idAt + version1FieldsBytes + entityOverheadBytes;
+    return this.to - this.from + this.contentAt - idAt + outcomeOverheadBytes;
+  }
+
+  private get contentAt(): number {
+    return this.from + idOffset + this.memory.data.getUint8(this.from + idOffset - 1);
+  }
+}
+
+export const readOutcome = (memory: Memory, at: number): OutcomeView => new OutcomeView(memory, at);
+
+const writer = new PackedWriter();
+const seed = new Digest();
+const hash = new Digest();
+
+/** Computes the hash of an outcome, ignoring the stored one. */
+export function digestOutcome(out: Digest, tenantId: number, view: OutcomeView): void {
+  if (view.isVersion1) digestEntity(out, part.outcome, tenantKey(tenantId) + view.positionKey, outcomePlain(view));
+  else out.hash(outcomeSeed(seed, tenantId), view.memory.data, view.at + keyOffset, view.to);
+}
+
+function begin(position: number): number {
+  writer.reset().u16(positionBytes | hashedFlag);
+  writer.codeUnits(intKey(position));
+  return writer.beginLength();
+}
+
+function seal(tenantId: number, begun: number): OutcomeView {
+  writer.endLength(begun);
+  const view = new OutcomeView(writer, 0);
+  digestOutcome(hash, tenantId, view);
+  writer.lanes(hash);
+  return view;
+}
+
+export interface NewOutcome {
+  readonly idKey: string;
+  readonly position: number;
+  readonly timestamp: number;
+  readonly commandHash: Lanes;
+  readonly outcome: StoredOutcome;
+}
+
+/** Builds an outcome's record. The result is valid until the next one is built. */
+export function buildOutcome(tenantId: number, parts: NewOutcome, isVersion1: boolean): OutcomeView {
+  const { idKey, position, timestamp, commandHash, outcome } = parts;
+  assert(idKey.length <= idempotencyIdBytesMax, 'an idempotency id was validated');
+  const begun = begin(position);
+  const success = !isVersion1 && outcome.ok ? outcome : null;
+  writer.u8(isVersion1 ? forms.version1 : success === null ? forms.rejection : forms.success);
+  writer.i64(timestamp);
+  writer.lanes(commandHash);
+  writer.u8(idKey.length);
+  writer.codeUnits(idKey);
+  if (success !== null) writer.i64(success.op);
+  // Outcomes are plain data by definition, although their interfaces do not say so.
+  writer.plain((success === null ? outcome : (success.result ?? null)) as unknown as Plain);
+  return seal(tenantId, begun);
+}
+
+/** Builds the record of a version 2 value from a checkpoint. Undefined if the value is malformed. */
+export function decodeOutcome(
+  tenantId: number,
+  position: number,
+  reader: PackedReader,
+  end: number,
+): OutcomeView | undefined {
+  const from = reader.at;
+  const form = reader.u8();
+  const timestamp = reader.i64();
+  reader.at = from + idOffset - 1;
+  const idLength = reader.u8();
+  if (idLength > idempotencyIdBytesMax || !reader.passText(idLength) || !isNatural(timestamp)) return undefined;
+  const op = form === forms.success ? reader.i64() : 0;
+  const content = reader.plain();
+  const isSuccess = form === forms.success && isNatural(op) && (content === null || isRecord(content));
+  const isRejection = form === forms.rejection && isRecord(content) && content['ok'] === false;
+  if (!(isSuccess || isRejection) || reader.failed || reader.at !== end) return undefined;
+  const begun = begin(position);
+  writer.range(reader.data, from, end);
+  return seal(tenantId, begun);
+}

@@ -1,0 +1,70 @@
+import { assert } from '@kimberlite/base';
+import { PackedWriter } from '../codec/packed.ts';
+import { keyBytesMax } from '../limits.ts';
+import { ByteMap } from '../pages/byte-map.ts';
+import {
+  hashedFlag,
+  keyLengthAt,
+  keyOffset,
+  type Memory,
+  valueAt,
+  valueLengthBytes,
+  writeByteString,
+} from '../pages/record.ts';
+import { RowView } from '../values/row-view.ts';
+import { Digest } from './digest.ts';
+
+// A table stores each row as a record followed by its hash, so that replacing or deleting the row needs no rehash and the
+// audit can check the row by itself.
+
+export type RowMap = ByteMap<RowView>;
+
+export const readRow = (memory: Memory, at: number): RowView =>
+  new RowView(memory, valueAt(memory.data, at), keyLengthAt(memory.data, at));
+
+export const emptyRows = (): RowMap => ByteMap.empty(readRow);
+
+/** The offset of the value in a `RowRecord`: the longest key fits before it. */
+const valueFrom = keyOffset + keyBytesMax + valueLengthBytes;
+
+/** Builds a row's record. The value is written first, because the key may be derived from it. */
+export class RowRecord {
+  readonly writer = new PackedWriter();
+  /** The hash and the offset of the record, set by `seal`. */
+  readonly hash = new Digest();
+  at = 0;
+
+  /** Starts a value. The caller writes the cells. */
+  begin(version: number, expiresAt: number | undefined): PackedWriter {
+    const { writer } = this;
+    writer.reset().skip(valueFrom);
+    writer.i64(expiresAt === undefined ? version : -version);
+    if (expiresAt !== undefined) writer.i64(expiresAt);
+    return writer;
+  }
+
+  /** The value written so far. */
+  view(keyLength = 0): RowView {
+    this.writer.endLength(valueFrom);
+    return new RowView(this.writer, valueFrom, keyLength);
+  }
+
+  /** Adds the key and the hash. */
+  seal(seed: Digest, key: string): RowView {
+    assert(key.length <= keyBytesMax, 'a key is measured before its row is written');
+    const { writer } = this;
+    const row = this.view(key.length);
+    this.at = keyBytesMax - key.length;
+    writer.data.setUint16(this.at, key.length | hashedFlag);
+    writeByteString(writer.data, this.at + keyOffset, key);
+    writer.hash(this.hash, seed, this.at + keyOffset);
+    writer.lanes(this.hash);
+    return row;
+  }
+
+  /** Builds the record of an existing row, and computes its hash afresh. */
+  copy(seed: Digest, key: string, row: RowView): RowView {
+    this.begin(row.version, row.expiresAt).range(row.memory.data, row.cellsAt, row.to);
+    return this.seal(seed, key);
+  }
+}
