@@ -1,5 +1,7 @@
 import { err, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
 import type { ColumnType, KernelError, Plan, QueryAnswer, Row, Value } from '@kimberlite/kernel';
+import { decodeRowAnswer, typesByByte } from '../compact/row-answer.ts';
+import { isCompact } from '../compact/shapes.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { isKernelError } from './outcomes.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -12,16 +14,7 @@ export interface TypedAnswer extends QueryAnswer {
   readonly types: Readonly<Record<string, ColumnType>>;
 }
 
-const columnTypes = [
-  'int',
-  'float',
-  'text',
-  'bool',
-  'bytes',
-  'timestamp',
-  'json',
-] as const satisfies readonly ColumnType[];
-export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);
+export const isColumnType = (value: unknown): value is ColumnType => typesByByte.some((type) => type === value);
 
 function tooLarge(bytes: number): KernelError {
   const reason = `the result is ${bytes} bytes, over the reply limit of ${replyBytesMax}`;
@@ -73,6 +66,10 @@ function unpackedRows(columns: readonly string[], lists: readonly unknown[]): Ro
 
 /** Decodes a query's answer or rejection. Never throws. */
 export function decodeQueryAnswer(body: Uint8Array): Result<Result<TypedAnswer, KernelError>, WireError> {
+  if (isCompact(body)) {
+    const answer = decodeRowAnswer(body);
+    return answer.ok ? ok(answer) : answer;
+  }
   const value = unpack(body);
   if (!value.ok) return value;
   const refused = wireError('shape', 'malformed query result');

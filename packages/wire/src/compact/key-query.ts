@@ -1,6 +1,6 @@
-import type { Cell, Query, Value } from '@kimberlite/kernel';
+import { PackedFields, type Query, rowOfFields, type Value } from '@kimberlite/kernel';
 import { ByteReader } from './byte-reader.ts';
-import { readCell } from './cells.ts';
+import { checkCells } from './cells.ts';
 import { readHeading, type Shape } from './shapes.ts';
 
 /** The query behind `Table.get`. It asks for a second row, which shows that the key is incomplete. */
@@ -13,8 +13,8 @@ export function keyQuery(tenantId: number, table: string, key: object, select?: 
 export interface CompactGet {
   readonly tenantId: number;
   readonly shape: Shape;
-  /** A value for each of the shape's names. */
-  readonly values: readonly Cell[];
+  /** A view of the body. */
+  readonly key: PackedFields;
 }
 
 /** Reads what `encodeCompactGet` wrote. Null if it is malformed. */
@@ -23,11 +23,11 @@ export function readCompactGet(body: Uint8Array): CompactGet | null {
   const heading = readHeading(reader);
   if (heading?.shape.kind !== 'Get') return null;
   const { tenantId, shape } = heading;
-  const values = shape.names.map(() => readCell(reader));
-  return reader.isComplete ? { tenantId, shape, values } : null;
+  const key = new PackedFields(shape.names, body, new DataView(body.buffer, body.byteOffset, body.length), reader.at);
+  checkCells(reader, shape.names.length);
+  return reader.isComplete ? { tenantId, shape, key } : null;
 }
 
-export function queryOfGet({ tenantId, shape, values }: CompactGet): Query {
-  const key = Object.fromEntries(shape.names.map((name, i) => [name, values[i]]));
-  return keyQuery(tenantId, shape.table, key, shape.others.length === 0 ? undefined : shape.others);
+export function queryOfGet({ tenantId, shape, key }: CompactGet): Query {
+  return keyQuery(tenantId, shape.table, rowOfFields(key), shape.others.length === 0 ? undefined : shape.others);
 }

@@ -53,6 +53,7 @@ import {
 } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { AdmittedCommands } from './admitted-commands.ts';
+import { answerGet } from './answer-get.ts';
 import { encodeQueryAnswer } from '../client/answers.ts';
 import { type ChangeFeed, changeFeed } from '../client/changes.ts';
 import {
@@ -63,6 +64,7 @@ import {
   encodeCommands,
   readCommands,
 } from '../client/commands.ts';
+import { readCompactGet } from '../compact/key-query.ts';
 import { encodeOutcomeRun } from '../compact/outcome-run.ts';
 import { Unvalidated } from '../compact/request-body.ts';
 import { isCompact } from '../compact/shapes.ts';
@@ -252,9 +254,17 @@ function due(state: KernelState): DueCommand | null {
 /** Bytes of a query that take as long to read as an entry of the state, and characters that take as long to compare. */
 const bytesPerEntry = 100;
 const charactersPerEntry = 800;
+/** Entries that a read by primary key counts for, as in `weighed`: the query and its row. */
+const getEntries = 2;
 
 function query(state: KernelState, body: Uint8Array, present?: Present<KernelState>): Uint8Array {
   present?.examined(Math.floor(body.length / bytesPerEntry));
+  const get = isCompact(body) ? readCompactGet(body) : null;
+  const direct = get === null ? null : answerGet(state, get);
+  if (direct !== null) {
+    present?.examined(getEntries);
+    return direct;
+  }
   const decoded = decodeQuery(body);
   if (!decoded.ok) {
     return encodeQueryAnswer({ ok: false, error: invalid(`The query cannot be read: ${decoded.error.message}.`) });
