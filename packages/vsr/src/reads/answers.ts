@@ -39,8 +39,13 @@ export function answerNow<S>(r: Replica<S>, { query, at, newestUs, takenUs }: Du
       r.reading.answering.examined += entries;
     },
   });
-  const [op, timestamp] = [toOp(at.op), toTimestamp(at.timestamp)];
-  const base = { type: 'answer', query: query.query, op, timestamp, body } as const;
+  const base = {
+    type: 'answer',
+    query: query.query,
+    op: toOp(at.op),
+    timestamp: toTimestamp(at.timestamp),
+    body,
+  } as const;
   if (newestUs === undefined) return notify(r, query.client, base);
   notify(r, query.client, { ...base, staleForUs: newestUs === null ? null : r.now - newestUs });
 }

@@ -41,10 +41,15 @@ export function answerConfirmed<S>(r: Replica<S>): void {
   // Answer nothing once the epoch's last op is applied. An earlier primary may have committed it long ago, and the next
   // group can proceed without a quorum of this one. Leaving the view will refuse the queries.
   if (r.members.next !== null) return;
+  const before = r.reading.queries.size;
   for (const [key, q] of r.reading.queries) {
     if (q.round > r.reading.confirmedRound) break;
     if (q.captured === null) continue;
     r.reading.queries.delete(key);
     answer(r, q.query, q.captured);
   }
+  // The discarded tables of a long-lived Map keep answered queries alive until a full collection. Copy it when that costs
+  // no more than the answers did.
+  const { queries } = r.reading;
+  if (before > 0 && 2 * queries.size <= before) r.reading.queries = new Map(queries);
 }

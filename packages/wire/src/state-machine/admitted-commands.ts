@@ -7,13 +7,18 @@ const heapBytesMax = 4 * requestQueueBytesMax;
 /** The share of a small heap that the cache may take. */
 const heapShareMax = 1 / 24;
 
+interface Entry {
+  commands: readonly ClientCommand[];
+  readonly heapBytes: number;
+}
+
 /**
  * Commands of the requests admitted here, so that a primary need not decode and validate them again when they commit.
  * By the checksum of the body, which admission has verified: what is found is what decoding would give. The oldest
  * leave first; what is not found is decoded.
  */
 export class AdmittedCommands {
-  private readonly byChecksum = new Map<Checksum, Body<ClientCommand>>();
+  private readonly byChecksum = new Map<Checksum, Entry>();
   private readonly heapBytesMax: number;
   private heapBytes = 0;
 
@@ -23,7 +28,7 @@ export class AdmittedCommands {
 
   keep(checksum: Checksum, admitted: Body<ClientCommand>): void {
     if (this.byChecksum.has(checksum)) return;
-    this.byChecksum.set(checksum, admitted);
+    this.byChecksum.set(checksum, { commands: admitted.commands, heapBytes: admitted.heapBytes });
     this.heapBytes += admitted.heapBytes;
     for (const oldest of this.byChecksum.keys()) {
       if (this.heapBytes <= this.heapBytesMax) return;
@@ -45,6 +50,9 @@ export class AdmittedCommands {
     if (found === undefined) return undefined;
     this.byChecksum.delete(checksum);
     this.heapBytes -= found.heapBytes;
-    return found.commands;
+    const { commands } = found;
+    // The Map's discarded tables keep the entry alive until a full collection.
+    found.commands = [];
+    return commands;
   }
 }
