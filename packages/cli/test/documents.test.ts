@@ -114,8 +114,8 @@ describe('the end of a log', () => {
 
 it('a benchmark counts what was acknowledged and what was not', () => {
   const measure = new Measure();
-  measure.acknowledged('read', performance.now() - 10);
-  measure.acknowledged('write', performance.now() - 20);
+  measure.acknowledged('read', 10);
+  measure.acknowledged('write', 20);
   measure.failed('Overloaded');
   const document = measure.document({ mode: 'mixed', clients: 2, connections: 1, valueBytes: 8, elapsedMs: 500 });
   expect(document).toMatchObject({

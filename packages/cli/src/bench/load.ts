@@ -92,7 +92,7 @@ async function loadTenant(
   const warmUp = new Measure();
   const startMs = performance.now() + options.warmUpSeconds * 1000;
   const endMs = startMs + options.seconds * 1000;
-  const running = (): boolean => performance.now() < endMs && !options.signal.aborted;
+  const running = (atMs: number): boolean => atMs < endMs && !options.signal.aborted;
   const measureAt = (atMs: number): Measure => (atMs < startMs ? warmUp : measure);
   const progress = setInterval(() => {
     const nowMs = performance.now();
@@ -137,7 +137,7 @@ interface Lane {
   readonly mode: BenchMode;
   /** Where a call is counted that is made at this time. */
   readonly measureAt: (atMs: number) => Measure;
-  readonly running: () => boolean;
+  readonly running: (atMs: number) => boolean;
   /** Gives up on calls under way. */
   readonly signal: AbortSignal;
   readonly valueAt: (i: number) => Uint8Array;
@@ -145,20 +145,24 @@ interface Lane {
 
 /** One call after another, as one client of many. Keys are scattered by a multiplier that is prime to their number. */
 async function runLane({ table, lane, mode, measureAt, running, signal, valueAt }: Lane): Promise<void> {
-  for (let turn = 0; running(); turn++) {
+  // One clock reading ends a call and starts the next.
+  let sinceMs = performance.now();
+  for (let turn = 0; running(sinceMs); turn++) {
     const id = (lane * 7919 + turn * 104_729) % keys;
     const kind = mode === 'mixed' ? ((turn + lane) % 2 === 0 ? 'read' : 'write') : mode;
-    const sinceMs = performance.now();
     const measure = measureAt(sinceMs);
     try {
       if (kind === 'read') await table.get({ id }, { signal });
       else await table.upsert({ id, value: valueAt(turn + lane) }, { signal });
-      measure.acknowledged(kind, sinceMs);
+      const nowMs = performance.now();
+      measure.acknowledged(kind, nowMs - sinceMs);
+      sinceMs = nowMs;
     } catch (error) {
       const { code } = reportOf(error);
       measure.failed(code);
       if (isAccessCode(code)) return;
       await pause(pauseAfterErrorMs);
+      sinceMs = performance.now();
     }
   }
 }

@@ -1,4 +1,4 @@
-import { createHistogram, performance } from 'node:perf_hooks';
+import { createHistogram } from 'node:perf_hooks';
 
 export type BenchMode = 'write' | 'read' | 'mixed';
 
@@ -34,11 +34,11 @@ export class Measure {
   readonly errorCodes = new Map<string, number>();
   private readonly latencies = createHistogram();
 
-  acknowledged(kind: 'read' | 'write', sinceMs: number): void {
+  acknowledged(kind: 'read' | 'write', latencyMs: number): void {
     if (kind === 'read') this.reads += 1;
     else this.writes += 1;
     // The histogram takes whole numbers from 1.
-    this.latencies.record(Math.max(1, Math.round((performance.now() - sinceMs) * nanosecondsPerMs)));
+    this.latencies.record(Math.max(1, Math.round(latencyMs * nanosecondsPerMs)));
   }
 
   failed(code: string): void {
