@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import dns from 'node:dns';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { crc32 } from 'node:zlib';
@@ -94,7 +94,7 @@ export function nodePlatform(): Platform {
     dial: paceTlsDials(safely(dial, defer)),
     awaitsDns: (endpoint) => URL.canParse(endpoint) && resolver.isStalled(new URL(endpoint).hostname),
     defer,
-    hasher: (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 32) as ReturnType<Hasher>,
+    hasher: (bytes) => hash('sha256', bytes, 'hex').slice(0, 32) as ReturnType<Hasher>,
     crc32: (bytes, seed) => crc32(bytes, seed),
     origin: null,
   };

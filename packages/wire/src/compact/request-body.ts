@@ -6,6 +6,7 @@ import { ByteReader } from './byte-reader.ts';
 import { checkCells } from './cells.ts';
 import { readRowOptions } from './row-options.ts';
 import { compactMarker, type Heading, headingBytes, isCompact, readHeading } from './shapes.ts';
+import { SlabWriter } from './slab-writer.ts';
 
 // A compact request body is `compactMarker` and 1 to `commandsPerRequestMax` commands, each in one of three forms:
 //   a heading · options · cells
@@ -21,6 +22,8 @@ export const msgpackItemBytes = 5;
 
 /** The newest headings that a command is compared with. An older one is written again. */
 const headingsSearchedMax = 16;
+
+const bodies = new SlabWriter();
 
 function hasSameHeading(a: Uint8Array, b: Uint8Array): boolean {
   for (let i = headingBytes(a) - 1; i > 0; i--) if (a[i] !== b[i]) return false;
@@ -47,7 +50,7 @@ export function joinCompactBody(commands: readonly Uint8Array[]): Uint8Array {
     if (repeat >= 0) end += repeatBytes - headingBytes(command);
     else if (!isCompact(command)) end += msgpackItemBytes;
   }
-  const body = new Uint8Array(end);
+  const body = bodies.allocate(end);
   // Last command first: each is copied with its heading, and earlier commands overwrite a heading that is not needed.
   // Copying only the rest would take a view per command.
   for (let i = commands.length - 1; i >= 0; i--) {
