@@ -290,6 +290,8 @@ export function committed<C extends LoggedCommand>(
       timestamp: state.timestamp + 10 * (op - state.op),
       session: readInternal(command).ok ? 0 : 7,
       command,
+      // A state never returns to an earlier protocol version.
+      version: state.accounting,
     };
   });
 }

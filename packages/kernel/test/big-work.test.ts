@@ -159,7 +159,7 @@ function checkIndexes(state: KernelState): void {
     const expected: string[] = [];
     for (const row = table.rows.ascend(); row.key !== undefined; row.next()) {
       if (!includes(index, row.key, row.value.version)) continue;
-      expected.push(indexEntryKey(table, index, row.key, row.value.cells));
+      expected.push(indexEntryKey(table, index, row.key, row.value));
     }
     const actual: string[] = [];
     for (const entry = index.entries.ascend(); entry.key !== undefined; entry.next()) actual.push(entry.key);

@@ -66,9 +66,9 @@ test('what is beyond the retention goes from the oldest on, in whole chunks; the
     expect(stateHash(state)).toBe(recomputeStateHash(state));
   }
   const log = logOf(state);
-  expect(log.usedBytes).toBeGreaterThan(2 * changeChunkBytes);
-  expect(log.usedBytes).toBeLessThan(6 * changeChunkBytes);
-  expect(state.changeBytes).toBe(log.usedBytes);
+  expect(log.version1Bytes).toBeGreaterThan(2 * changeChunkBytes);
+  expect(log.version1Bytes).toBeLessThan(6 * changeChunkBytes);
+  expect(state.changeBytes).toBe(log.version1Bytes);
   const here = positions(state);
   expect(here[0]).toBe(log.floor + 1);
   expect(here.at(-1)).toBe(state.position);
@@ -133,6 +133,6 @@ test('without a setting a tenant keeps the default', () => {
   let state = start;
   const many = Array.from({ length: 1_500 }, (_, i) => put(i));
   state = after(state, ...many);
-  expect(logOf(state).usedBytes).toBeGreaterThan(changeBytesPerTenantDefault - 2 * changeChunkBytes);
-  expect(logOf(state).usedBytes).toBeLessThan(changeBytesPerTenantDefault + 3 * changeChunkBytes);
+  expect(logOf(state).version1Bytes).toBeGreaterThan(changeBytesPerTenantDefault - 2 * changeChunkBytes);
+  expect(logOf(state).version1Bytes).toBeLessThan(changeBytesPerTenantDefault + 3 * changeChunkBytes);
 });

@@ -16,13 +16,15 @@ import {
   recordBytesMax,
   rowBytesMax,
   stateHash,
+  changesOf,
   outcomesOf,
+  type RowView,
 } from '../src/index.ts';
-import type { OrderedMap } from '../src/collections/ordered-map.ts';
-import type { StoredRow } from '../src/values/value.ts';
+import type { SortedMap } from '../src/collections/sorted-map.ts';
 import { accept, commands, committed } from './arbitrary.ts';
 import { goldenCommands, goldenHash, goldenState } from './golden-state.ts';
-import { intKey, namedKey } from '../src/values/key.ts';
+import { namedKey } from '../src/values/key.ts';
+import { plainEffect, plainRow } from './plain-effects.ts';
 
 const whole = (state: KernelState): Uint8Array => concatBytes(encode(state));
 const after = (list: readonly LoggedCommand[], from = initialState()): KernelState =>
@@ -34,19 +36,6 @@ function cut(bytes: Uint8Array, places: readonly number[]): Uint8Array[] {
   const sorted = places.map((place) => place % (bytes.length + 1)).sort((a, b) => a - b);
   const ends = [...sorted, bytes.length];
   return ends.map((end, i) => bytes.subarray(i === 0 ? 0 : (ends[i - 1] as number), end));
-}
-
-/** The pieces as they come from a disk: given away, with nothing behind them. */
-function decodeGiven(pieces: readonly Uint8Array[]): ReturnType<typeof decode> {
-  const { push, settle, finish } = decoder();
-  for (const piece of pieces) {
-    const pushed = push(new Uint8Array(piece), true);
-    if (!pushed.ok) return pushed;
-  }
-  while (!settle(2)) {
-    // As often as it takes, a few entries of the indexes at a time.
-  }
-  return finish();
 }
 
 /** The pieces as they would come, each in a buffer that is used again for the next. */
@@ -61,16 +50,14 @@ function decodeAll(pieces: readonly Uint8Array[]): ReturnType<typeof decode> {
   return finish();
 }
 
-function entriesOf<V>(map: OrderedMap<V>, show: (value: V) => unknown = (value) => value): unknown[] {
+function entriesOf<V>(map: SortedMap<V>, show: (value: V) => unknown = (value) => value): unknown[] {
   const entries: unknown[] = [];
   for (const at = map.ascend(); at.key !== undefined; at.next()) entries.push([at.key, show(at.value)]);
   return entries;
 }
 
-/** A row as it is, whether its cells were packed or not. */
-const shownRow = ({ version, cells, expiresAt, bytes, a, b, c, d }: StoredRow): unknown => {
-  return { version, cells, expiresAt, bytes, hash: [a, b, c, d] };
-};
+/** A row with its stored hash. */
+const shownRow = (row: RowView): unknown => [plainRow(row), row.memory.bytes.slice(row.to, row.to + 16)];
 
 /** Everything a state holds, the derived included. */
 const contents = (state: KernelState): unknown => ({
@@ -95,12 +82,19 @@ const contents = (state: KernelState): unknown => ({
   idempotency: entriesOf(state.idempotency, (window) => ({
     ...window,
     edit: null,
-    gone: null,
-    replaced: null,
-    runs: [...outcomesOf(window)],
+    ids: entriesOf(window.ids),
+    outcomes: [...outcomesOf(window)].map(({ memory, at, to }) => memory.bytes.slice(at, to + 16)),
   })),
-  changes: entriesOf(state.changes, (log) => ({ ...log, edit: null, open: log.open.slice(0, log.openLength) })),
+  changes: entriesOf(state.changes, (log) => ({
+    ...log,
+    edit: null,
+    full: entriesOf(log.full, ({ link }) => link),
+    open: [...changesOf(log)].map(plainEffect),
+  })),
 });
+
+/** The initial state under either protocol version. */
+const starts = fc.constantFrom(1, 2).map((accounting) => ({ ...initialState(), accounting }) as KernelState);
 
 const places = fc.array(fc.nat(), { maxLength: 40, size: 'max' });
 
@@ -116,39 +110,19 @@ describe('the encoded state', () => {
 
   test('gives an equal state back, however it is split', () => {
     fc.assert(
-      fc.property(commands(40), places, fc.boolean(), (list, at, given) => {
-        const state = after(list);
+      fc.property(commands(40), places, starts, (list, at, start) => {
+        const state = after(list, start);
         const bytes = whole(state);
-        const read = given ? decodeGiven(cut(bytes, at)) : decodeAll(cut(bytes, at));
+        const read = decodeAll(cut(bytes, at));
         expect(read.ok ? '' : read.error).toBe('');
         if (!read.ok) return;
-        // First while the rows are packed, then once their cells have been asked for.
-        for (let i = 0; i < 2; i++) {
-          expect(stateHash(read.value)).toBe(stateHash(state));
-          expect(recomputeStateHash(read.value)).toBe(stateHash(state));
-          expect(whole(read.value)).toEqual(bytes);
-          expect(contents(read.value)).toEqual(contents(state));
-        }
+        expect(stateHash(read.value)).toBe(stateHash(state));
+        expect(recomputeStateHash(read.value)).toBe(stateHash(state));
+        expect(whole(read.value)).toEqual(bytes);
+        expect(contents(read.value)).toEqual(contents(state));
       }),
       { numRuns: 80 },
     );
-  });
-
-  test('lives on in the pieces that were given away, and makes no copy of them', () => {
-    const text = '~'.repeat(1_000);
-    const state = made(
-      { type: 'CreateTenant', tenantId: 1, name: 'one' },
-      { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
-      { type: 'Insert', tenantId: 1, table: 't', row: { id: 1, text } },
-      { type: 'Insert', tenantId: 1, table: 't', row: { id: 2, text } },
-    );
-    const given = new Uint8Array(whole(state));
-    const { push, finish } = decoder();
-    push(given, true);
-    given[given.indexOf(126)] = 125;
-    const read = finish();
-    const table = read.ok ? read.value.tables.get(namedKey(1, 't')) : undefined;
-    expect(table?.rows.get(intKey(1))?.cells[1]).toBe(`}${text.slice(1)}`);
   });
 
   test('has indexes whose entries are in order, however many rows there are and in whatever order they come', () => {
@@ -165,7 +139,7 @@ describe('the encoded state', () => {
       { type: 'CreateIndex', ...table, index: 'by_text', columns: ['text', 'n'] },
       ...inserts,
     );
-    const read = decodeGiven(cut(whole(state), [70_000]));
+    const read = decodeAll(cut(whole(state), [70_000]));
     const expected = entriesOf(state.indexes, (index) => entriesOf(index.entries));
     expect(read.ok && entriesOf(read.value.indexes, (index) => entriesOf(index.entries))).toEqual(expected);
     const found = read.ok ? read.value.indexes.get(namedKey(1, 'by_n')) : undefined;
@@ -296,26 +270,29 @@ describe('damaged bytes', () => {
   test('are an error or another well-formed state, the same however they are split, and never throw', () => {
     let refused = 0;
     fc.assert(
-      fc.property(commands(25), fc.array(damage, { minLength: 1, maxLength: 3 }), places, (list, hurts, at) => {
-        const bytes = hurts.reduce(
-          (each, hurt) => (each.length === 0 ? each : damaged(each, hurt)),
-          whole(after(list)),
-        );
-        const read = decodeAll(cut(bytes, at));
-        const once = decode([bytes]);
-        expect(read.ok).toBe(once.ok);
-        if (!read.ok || !once.ok) {
-          refused += 1;
-          expect(read.ok ? '' : read.error).toBe(once.ok ? '' : once.error);
-          return;
-        }
-        // First while the rows are packed, then once their cells have been asked for.
-        for (let i = 0; i < 2; i++) {
+      fc.property(
+        commands(25),
+        fc.array(damage, { minLength: 1, maxLength: 3 }),
+        places,
+        starts,
+        (list, hurts, at, start) => {
+          const bytes = hurts.reduce(
+            (each, hurt) => (each.length === 0 ? each : damaged(each, hurt)),
+            whole(after(list, start)),
+          );
+          const read = decodeAll(cut(bytes, at));
+          const once = decode([bytes]);
+          expect(read.ok).toBe(once.ok);
+          if (!read.ok || !once.ok) {
+            refused += 1;
+            expect(read.ok ? '' : read.error).toBe(once.ok ? '' : once.error);
+            return;
+          }
           expect(whole(read.value)).toEqual(bytes);
           expect(stateHash(read.value)).toBe(recomputeStateHash(read.value));
           expect(contents(read.value)).toEqual(contents(once.value));
-        }
-      }),
+        },
+      ),
       { numRuns: 300 },
     );
     expect(refused).toBeGreaterThan(150);

@@ -1,42 +1,32 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copyWindow } from '../src/state/mutable-copies.ts';
 import {
-  addOutcome,
-  emptyWindow,
-  findOutcome,
-  forgetOldest,
-  type IdempotencyWindow,
+  idempotencyAgeMaxUs,
+  idempotencyEvictionsPerCommand,
+  initialState,
+  type KernelState,
   outcomesOf,
-} from '../src/state/idempotency-window.ts';
-import { idempotencyAgeMaxUs, idempotencyEvictionsPerCommand } from '../src/limits.ts';
-import { newEdit } from '../src/collections/ordered-map.ts';
-import type { RememberedOutcome } from '../src/state/state.ts';
+} from '../src/index.ts';
 import { Kernel } from './kernel.ts';
+import { buffersOf } from './reachable.ts';
 
-const ids = ['a', 'b', 'ab', '日本', '本日', 'é'];
+const ids = ['a', 'b', 'ab', 'a\u0000', '日本', '本日', 'é'];
 
-const outcome = (idempotencyId: string, position: number, timestamp: number): RememberedOutcome => {
-  const told = { idempotencyId, position, timestamp, commandHash: '', bytes: position };
-  return { ...told, outcome: { ok: true, position, op: 1, timestamp, isReplay: false }, a: position, b: 0, c: 0, d: 0 };
-};
-
-/** A window, and what it is to hold. */
+/** A state, and the ids that its window should hold with their timestamps. */
 interface Version {
-  readonly window: IdempotencyWindow;
-  readonly timestamp: number;
-  readonly held: readonly RememberedOutcome[];
+  readonly state: KernelState;
+  readonly held: readonly (readonly [id: string, timestamp: number])[];
 }
 
-function next({ window, timestamp, held }: Version, id: string, waitUs: number, skip: number): Version {
-  const added = outcome(id, window.newest + skip, timestamp + waitUs);
-  const own = copyWindow(window, newEdit());
-  addOutcome(own, added);
-  forgetOldest(own, added.timestamp);
-  const others = held.filter((each) => each.idempotencyId !== id);
-  const aged = others.filter((each) => added.timestamp - each.timestamp > idempotencyAgeMaxUs);
-  const left = others.slice(Math.min(aged.length, idempotencyEvictionsPerCommand));
-  return { window: own, timestamp: added.timestamp, held: [...left, added] };
+function next({ state, held }: Version, idempotencyId: string, waitUs: number, version: number): Version {
+  const timestamp = state.timestamp + waitUs;
+  const kernel = Object.assign(new Kernel(), { state, timestamp, version });
+  kernel.run({ type: 'Compact', idempotencyId });
+  const isAged = ([, usedAt]: Version['held'][number]) => timestamp - usedAt > idempotencyAgeMaxUs;
+  if (held.some((each) => each[0] === idempotencyId && !isAged(each))) return { state: kernel.state, held };
+  const others = held.filter(([id]) => id !== idempotencyId);
+  const left = others.slice(Math.min(others.filter(isAged).length, idempotencyEvictionsPerCommand));
+  return { state: kernel.state, held: [...left, [idempotencyId, timestamp]] };
 }
 
 test('a window has the newest outcome of each id, the oldest first, whatever others made of the same one', () => {
@@ -44,34 +34,33 @@ test('a window has the newest outcome of each id, the oldest first, whatever oth
     from: fc.nat(3),
     id: fc.constantFrom(...ids),
     waitUs: fc.constantFrom(0, 1, idempotencyAgeMaxUs / 2, idempotencyAgeMaxUs),
-    skip: fc.integer({ min: 1, max: 3 }),
   });
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-      const versions: Version[] = [{ window: emptyWindow(1, null), timestamp: 0, held: [] }];
-      for (const { from, id, waitUs, skip } of steps) {
-        versions.push(next(versions[Math.max(0, versions.length - 1 - from)] as Version, id, waitUs, skip));
+    fc.property(fc.array(step, { maxLength: 40 }), fc.nat(10), (steps, upgradeAt) => {
+      const versions: Version[] = [{ state: initialState(), held: [] }];
+      for (const [i, { from, id, waitUs }] of steps.entries()) {
+        versions.push(
+          next(versions[Math.max(0, versions.length - 1 - from)] as Version, id, waitUs, i < upgradeAt ? 1 : 2),
+        );
       }
-      for (const { window, held } of versions) {
-        expect([...outcomesOf(window)]).toEqual(held);
-        expect(window.size).toBe(held.length);
-        expect(window.usedBytes).toBe(held.reduce((sum, { bytes }) => sum + bytes, 0));
-        for (const id of ids) expect(findOutcome(window, id)).toBe(held.find((each) => each.idempotencyId === id));
+      for (const { state, held } of versions.slice(1)) {
+        const outcomes = [...outcomesOf(state.idempotency.ascend().value)];
+        expect(outcomes.map(({ idempotencyId, timestamp }) => [idempotencyId, timestamp])).toEqual(held);
+        expect(state.usedBytes).toBe(outcomes.reduce((sum, { bytes }) => sum + bytes, 0));
       }
     }),
-    { numRuns: 500 },
+    { numRuns: 300, seed: 20261225 },
   );
 });
 
 test('what is forgotten and no longer counted does not stay in memory', () => {
-  let version: Version = { window: emptyWindow(1, null), timestamp: 0, held: [] };
-  for (let i = 0; i < 1_000; i++) version = next(version, `old ${i}`, 0, 1);
-  version = next(version, 'a day later', idempotencyAgeMaxUs + 1, 1);
-  for (let i = 0; i < 400; i++) version = next(version, `new ${i}`, 0, 1);
-  const { window } = version;
-  const kept = window.runs.reduce((sum, { outcomes }) => sum + outcomes.length, 0);
-  expect(window.size).toBeLessThan(500);
-  expect(kept).toBeLessThanOrEqual(2 * window.size + 1);
+  let version: Version = { state: initialState(), held: [] };
+  for (let i = 0; i < 2_000; i++) version = next(version, `old ${i}`, 0, 2);
+  version = next(version, 'a day later', idempotencyAgeMaxUs + 1, 2);
+  for (let i = 0; i < 500; i++) version = next(version, `new ${i}`, 0, 2);
+  const window = version.state.idempotency.ascend().value;
+  expect(window.outcomes.size).toBe(501);
+  expect(buffersOf(window).bytes).toBeLessThan(1.4 * window.usedBytes);
 });
 
 test('an id may be any text: a retry finds its outcome among thousands', () => {

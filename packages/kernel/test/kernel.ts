@@ -7,19 +7,31 @@ import {
   type KernelState,
   type Outcome,
   query,
+  restoreOutcome,
   type Row,
+  type StoredOutcome,
   validateQuery,
 } from '../src/index.ts';
 import { accept, committed } from './arbitrary.ts';
+import { Prepacked } from '../src/codec/packed.ts';
+
+/** An outcome as a replica reads it back from its idempotency window. */
+export const asReadBack = (outcome: StoredOutcome): Outcome =>
+  restoreOutcome(new Prepacked(outcome as never).value() as never);
 
 /** A state with a short way to change it and look at it. */
 export class Kernel {
   state: KernelState = initialState();
   timestamp = 1_000;
+  version = 1;
   effects: readonly Effect[] = [];
 
   run(...inputs: readonly CommandInput[]): Outcome {
-    const entries = committed(this.state, inputs.map(accept)).map((entry) => ({ ...entry, timestamp: this.timestamp }));
+    const entries = committed(this.state, inputs.map(accept)).map((entry) => ({
+      ...entry,
+      timestamp: this.timestamp,
+      version: this.version,
+    }));
     const applied = applyBatch(this.state, entries);
     this.state = applied.state;
     this.effects = applied.effects[applied.effects.length - 1] ?? [];

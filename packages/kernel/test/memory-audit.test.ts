@@ -8,10 +8,12 @@ import {
   initialState,
   type KernelState,
   type LoggedCommand,
-  outcomesOf,
+  changesOf,
+  type RowView,
 } from '../src/index.ts';
-import type { OrderedMap } from '../src/collections/ordered-map.ts';
-import type { RememberedOutcome } from '../src/state/state.ts';
+import { newEdit } from '../src/collections/ordered-map.ts';
+import type { SortedMap } from '../src/collections/sorted-map.ts';
+import { addEntry } from '../src/pages/entry-map.ts';
 import { accept, commands, committed } from './arbitrary.ts';
 import { reachableFrom } from './reachable.ts';
 
@@ -31,8 +33,8 @@ const schema: readonly CommandInput[] = [
   { type: 'CreateTable', tenantId: 1, table: 'patients', columns, primaryKey: ['id'] },
   { type: 'CreateIndex', tenantId: 1, table: 'patients', index: 'by_name', columns: ['name'] },
 ];
-const grown = (rows: number): KernelState =>
-  after([...schema, ...Array.from({ length: rows }, (_, id) => row(id + 1))].map(accept));
+const grown = (rows: number, from?: KernelState): KernelState =>
+  after([...schema, ...Array.from({ length: rows }, (_, id) => row(id + 1))].map(accept), from);
 
 /** Calls until it has something to say, and what that is. */
 function lookThrough(state: KernelState): { readonly calls: number; readonly where: string | null } {
@@ -66,7 +68,7 @@ test('what is in a table is looked at as it is now: to make old maps again takes
     accept({ type: 'Insert', tenantId: 1, table: 'written', row: { id }, ttlMs: 1_000 });
   const first = after([...[schema[0] as CommandInput, ...create].map(accept), expiring(0)]);
   const old = first.tables.descend().value;
-  const looks = [vi.spyOn(old.expiries, 'tree'), vi.spyOn(old.rows, 'tree')];
+  const looks = [vi.spyOn(old.expiries, 'records'), vi.spyOn(old.rows, 'records')];
   const auditor = new Auditor();
   let state = first;
   let step = auditor.next(first);
@@ -95,9 +97,19 @@ test('a large state takes many slices, and goes on where it was though rows come
   expect(calls).toBeGreaterThan(10);
 });
 
-const first = <V>(map: OrderedMap<V>): V => map.ascend().value;
-const firstOutcome = (state: KernelState): RememberedOutcome =>
-  [...outcomesOf(first(state.idempotency))][0] as RememberedOutcome;
+const first = <V>(map: SortedMap<V>): V => map.ascend().value;
+const firstRow = (state: KernelState): RowView => first(first(state.tables).rows);
+
+function flipByte({ bytes }: { readonly bytes: Uint8Array }, at: number, bit = 1): void {
+  bytes[at] ^= bit;
+}
+
+/** A negative offset counts from the end of the outcome's hash. */
+function flipOutcome(state: KernelState, offset: number): void {
+  const { memory, from, to } = first(first(state.idempotency).outcomes);
+  flipByte(memory, offset < 0 ? to + 16 + offset : from + offset);
+}
+
 /** A value changes by itself, in place, as in damaged memory. */
 const set = (target: object, values: Readonly<Record<string, unknown>>): void => void Object.assign(target, values);
 
@@ -125,68 +137,80 @@ const flips: readonly { readonly what: string; readonly where: RegExp; readonly 
   { what: 'the sum of a table', where: /hash of the whole/, flip: (s) => set(first(s.tables).digest, { a: 1 }) },
   { what: 'the sum of the state', where: /hash of the whole/, flip: (s) => set(s.digest, { d: 1 }) },
   { what: 'the columns of an index', where: /index definition/, flip: (s) => set(first(s.indexes), { unique: true }) },
-  { what: 'a cell', where: /a row/, flip: (s) => set(first(first(s.tables).rows).cells, { 1: 'patient 2' }) },
-  { what: 'the version of a row', where: /a row/, flip: (s) => set(first(first(s.tables).rows), { version: 3 }) },
-  { what: 'the hash of a row', where: /a row/, flip: (s) => set(first(first(s.tables).rows), { b: 3 }) },
+  { what: 'a cell', where: /a row/, flip: (s) => flipByte(firstRow(s).memory, firstRow(s).locate(1) + 5) },
+  { what: 'the version of a row', where: /a row/, flip: (s) => flipByte(firstRow(s).memory, firstRow(s).from + 7) },
+  { what: 'the hash of a row', where: /a row/, flip: (s) => flipByte(firstRow(s).memory, firstRow(s).to) },
+  { what: 'the length of a row', where: /a row/, flip: (s) => flipByte(firstRow(s).memory, firstRow(s).from - 4, 128) },
+  { what: 'the length of a key', where: /cannot be read/, flip: (s) => flipByte(firstRow(s).memory, 0, 32) },
+  {
+    what: 'a slot',
+    where: /tree position/,
+    flip: (s) => flipByte(firstRow(s).memory, firstRow(s).memory.bytes.length - 8),
+  },
   {
     what: 'an index entry',
     where: /index by_name/,
     flip: (s) => {
       const index = first(s.indexes);
       const at = index.entries.ascend();
-      set(index, { entries: index.entries.set(at.key ?? '', `${at.value}x`) });
+      set(index, { entries: addEntry(index.entries, at.key ?? '', at.value.slice(1), newEdit()) });
     },
   },
   {
     what: 'a lost index entry',
     where: /index by_name/,
     flip: (s) =>
-      set(first(s.indexes), { entries: first(s.indexes).entries.delete(first(s.indexes).entries.ascend().key ?? '') }),
+      set(first(s.indexes), {
+        entries: first(s.indexes).entries.delete(first(s.indexes).entries.ascend().key ?? '', newEdit()),
+      }),
   },
   {
     what: 'a remembered outcome',
     where: /remembered outcome/,
-    flip: (s) => set(firstOutcome(s).outcome, { position: 99 }),
+    flip: (s) => flipOutcome(s, -17),
   },
   {
     what: 'the hash of a remembered command',
     where: /remembered outcome/,
-    flip: (s) => set(firstOutcome(s), { commandHash: '0'.repeat(32) }),
+    flip: (s) => flipOutcome(s, 9),
   },
   // What is subtracted when the outcome is forgotten: the sums are right until then.
   {
     what: 'the hash of a remembered outcome',
     where: /remembered outcome/,
-    flip: (s) => set(firstOutcome(s), { b: 3 }),
+    flip: (s) => flipOutcome(s, -1),
   },
   {
-    what: 'the size of a remembered outcome',
+    what: 'a remembered id',
     where: /remembered outcome/,
-    flip: (s) => set(firstOutcome(s), { bytes: 3 }),
+    flip: (s) => flipByte(first(s.idempotency).ids.newestTree.pages.ascend().value.block, 3),
   },
   { what: 'the sum of a window', where: /hash of the whole/, flip: (s) => set(first(s.idempotency).digest, { c: 5 }) },
   {
     what: 'the key of a change',
     where: /a change in the log/,
-    flip: (s) => set(first(s.changes).open[1] ?? {}, { key: '' }),
+    flip: (s) => flipByte(first(s.changes).open.block, 40),
   },
   {
     what: 'who made a change',
     where: /a change in the log/,
-    flip: (s) => set(first(s.changes).open[1] ?? {}, { session: 8 }),
+    flip: (s) => flipByte(first(s.changes).open.block, 30, 4),
   },
   { what: 'the end of a change log', where: /hash of the whole/, flip: (s) => set(first(s.changes).link, { c: 5 }) },
 ];
 
 test.each(flips)('$what that changes by itself is found, and said where', ({ flip, where }) => {
-  const state = grown(20);
-  expect(lookThrough(state).where).toBe(null);
-  flip(state);
-  expect(lookThrough(state).where).toMatch(where);
+  for (const accounting of [1, 2] as const) {
+    const state = grown(20, { ...initialState(), accounting });
+    expect(lookThrough(state).where).toBe(null);
+    flip(state);
+    expect(lookThrough(state).where).toMatch(where);
+  }
 });
 
 test('a cell is looked at when only the change log has it left', () => {
   const state = after([accept({ type: 'Delete', tenantId: 1, table: 'patients', key: { id: 1 } })], grown(2));
-  set(first(state.changes).open[2]?.before?.cells ?? [], { 1: 'patient 2' });
+  const row = [...changesOf(first(state.changes))][2]?.before as RowView;
+  flipByte(row.memory, row.locate(1) + 5);
   expect(lookThrough(state).where).toMatch(/a change in the log/);
 });

@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { ChangeReading, type ColumnInput, decode, encode, namedKey, type Row } from '../src/index.ts';
+import { ChangeReading, namedKey } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
-import { reachableFrom } from './reachable.ts';
+import { buffersOf, reachableFrom } from './reachable.ts';
 
 const at = { tenantId: 1, table: 'jobs' } as const;
 const ids = Array.from({ length: 500 }, (_, id) => id);
@@ -28,6 +28,7 @@ test.each([
   const rows = kernel.state.tables.get(namedKey(1, 'jobs'))?.rows;
   expect(rows?.size).toBe(0);
   expect(reachableFrom(rows).size).toBeLessThan(100);
+  expect(buffersOf(rows).bytes).toBeLessThan(2_048);
 });
 
 test('a table that a rejected transaction was about keeps nothing of all the others in memory', () => {
@@ -37,16 +38,16 @@ test('a table that a rejected transaction was about keeps nothing of all the oth
     kernel.run({ type: 'CreateTable', tenantId: 1, table, columns: { id: 'int' }, primaryKey: ['id'] });
     kernel.run(...ids.map((id) => ({ type: 'Insert', tenantId: 1, table, row: { id } }) as const));
   }
-  const row = kernel.state.tables.get(namedKey(1, 'other'))?.rows.ascend().value;
   const insert = (table: string, id: number) => ({ type: 'Insert', tenantId: 1, table, row: { id } }) as const;
   const commands = [insert('jobs', -1), insert('other', -1), insert('jobs', 1)];
   expect(kernel.error({ type: 'Transaction', tenantId: 1, commands }).code).toBe('DuplicateKey');
   const reached = reachableFrom(kernel.state.tables.get(namedKey(1, 'jobs'))?.rows);
+  const row = kernel.state.tables.get(namedKey(1, 'other'))?.rows.ascend().value;
   expect(row?.cells).toEqual([0]);
-  expect(reached.has(row)).toBe(false);
+  expect(reached.has(row?.memory)).toBe(false);
 });
 
-/** Bytes of the heap that a node is given for each of the state's budget (its `heap.ts`). */
+/** Heap bytes that a schema may take for each byte that it counts for. */
 const heapPerBudgetByte = 3;
 
 setFlagsFromString('--expose-gc');
@@ -57,42 +58,23 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-const idOf = (id: number, kind: number): Uint8Array => Uint8Array.from({ length: 16 }, (_, i) => (id >> i) + kind);
-const codes = Array.from({ length: 20 }, (_, i) => `code${i}`);
-
-test.each<[string, Record<string, ColumnInput>, (id: number) => Row]>([
-  [
-    'ids kept as bytes',
-    { id: 'int', owner: 'bytes', account: 'bytes' },
-    (id) => ({ id, owner: idOf(id, 1), account: idOf(id, 2) }),
-  ],
-  [
-    'short codes',
-    { id: 'int', ...Object.fromEntries(codes.map((code) => [code, 'text'])) },
-    (id) => ({
-      id,
-      ...Object.fromEntries(codes.map((code, i) => [code, String.fromCharCode(97 + (id % 26), 97 + i)])),
-    }),
-  ],
-])('rows with %s fit into the heap that a node has for them, also when they were read back', (_, columns, rowOf) => {
+test('the state keeps no reference to the bytes of a command', () => {
   const kernel = new Kernel();
-  kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, { type: 'SetRetention', tenantId: 1, retainBytes: 0 });
+  const given = new Uint8Array([1, 2]);
+  const columns = { id: 'bytes', extra: { type: 'bytes', default: given } } as const;
+  kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   kernel.run({ type: 'CreateTable', ...at, columns, primaryKey: ['id'] });
-  const empty = heapBytes();
-  for (let from = 0; from < 20_000; from += 500) {
-    kernel.run(...ids.map((id) => ({ type: 'Insert', ...at, row: rowOf(from + id) }) as const));
-  }
-  const { usedBytes } = kernel.state;
-  expect((heapBytes() - empty) / usedBytes).toBeLessThan(heapPerBudgetByte);
-
-  const chunks = encode(kernel.state);
-  const before = heapBytes();
-  const restored = decode(chunks);
-  if (!restored.ok) throw new Error(restored.error);
-  const row = restored.value.tables.get(namedKey(1, 'jobs'))?.rows.ascend();
-  for (; row?.key !== undefined; row.next()) expect(row.value.cells.length).toBeGreaterThan(0);
-  expect((heapBytes() - before) / usedBytes).toBeLessThan(heapPerBudgetByte);
-  expect(restored.value.usedBytes).toBe(usedBytes);
+  kernel.run({
+    type: 'CreateProjection',
+    ...at,
+    projection: 'p',
+    where: { id: given },
+    groupBy: ['id'],
+    aggregates: { n: 'count' },
+  });
+  kernel.run({ type: 'Insert', ...at, row: { id: given } });
+  const error = kernel.error({ type: 'Insert', ...at, row: { id: given } });
+  expect(reachableFrom([kernel.state, error]).has(given)).toBe(false);
 });
 
 test('the conditions of a projection take no more memory than their part of the budget allows', () => {

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { type ColumnType, storeOutcome, type Value, validate } from '../src/index.ts';
-import { asReadBack } from '../src/state/idempotency.ts';
-import { Kernel } from './kernel.ts';
+import { asReadBack, Kernel } from './kernel.ts';
 import { before } from './rejections.ts';
 
 const at = { tenantId: 1, table: 't' };

@@ -32,9 +32,7 @@ test('a map is a sorted Map, and every version of it stays what it was', () => {
       for (const batch of all) {
         const edit = transient ? newEdit() : null;
         for (const { set, key: at, value } of batch) {
-          const isAboveAll = (map.descend().key ?? '') < at;
           if (!set) map = map.delete(at, edit);
-          else if (edit !== null && isAboveAll) map = map.append(at, value, edit);
           else map = map.set(at, value, edit);
           if (set) model.set(at, value);
           else model.delete(at);

@@ -23,6 +23,7 @@ import { indexEntryKey } from '../src/derived/index-entry.ts';
 import { namedKey } from '../src/values/key.ts';
 import { commands, committed, crowdedCommand, crowdedState, rawCommand, seeding } from './arbitrary.ts';
 import { rejections } from './rejections.ts';
+import { plainEffect } from './plain-effects.ts';
 
 const bytes = (state: KernelState): string => Buffer.from(concatBytes(encode(state))).toString('hex');
 
@@ -62,7 +63,7 @@ test('a batch is its commands one by one: states, effects, outcomes, bytes and h
       expect(stateHash(state)).toBe(stateHash(last(single.states)));
       expect(state.usedBytes).toBe(last(single.states).usedBytes);
       expect(state.metrics).toEqual(last(single.states).metrics);
-      expect(effects).toEqual(single.effects);
+      expect(effects.map((each) => each.map(plainEffect))).toEqual(single.effects.map((each) => each.map(plainEffect)));
       const told = effects.map((each) => last(each));
       expect(told).toEqual(
         outcomes.map((outcome, i) => ({ type: 'NotifyClient', session: entries[i]?.session, outcome })),
@@ -155,7 +156,7 @@ function checkDerived(state: KernelState): void {
     if (table === undefined) return;
     const expected: [string, string][] = [];
     for (const row = table.rows.ascend(); row.key !== undefined; row.next()) {
-      expected.push([indexEntryKey(table, index, row.key, row.value.cells), row.key]);
+      expected.push([indexEntryKey(table, index, row.key, row.value), row.key]);
     }
     const actual: [string, string][] = [];
     for (const entry = index.entries.ascend(); entry.key !== undefined; entry.next())

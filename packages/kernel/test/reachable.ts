@@ -7,3 +7,9 @@ export function reachableFrom(start: object | undefined): ReadonlySet<unknown> {
   }
   return reachable;
 }
+
+/** The buffers that are kept in memory with it. */
+export function buffersOf(start: object | undefined): { readonly bytes: number; readonly count: number } {
+  const buffers = new Set([...reachableFrom(start)].filter(ArrayBuffer.isView).map(({ buffer }) => buffer));
+  return { bytes: [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0), count: buffers.size };
+}

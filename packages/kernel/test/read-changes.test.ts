@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { changesOf } from '../src/changes/change-log.ts';
+import { appendChange, changesOf, emptyChangeLog } from '../src/changes/change-log.ts';
 import {
   applyBatch,
   type Change,
@@ -98,8 +98,11 @@ test('changes of one position are never taken for all of them', () => {
   const log = state.changes.get(tenantKey(1));
   if (log === undefined) throw new Error('no log');
   // As a transaction leaves them: all at the last position.
-  const together = [...changesOf(log)].map((change) => ({ ...change, position: state.position }));
-  const joined = { ...log, full: [], open: together, openLength: together.length };
+  const joined = emptyChangeLog(1, log.floor, null);
+  for (const { op, timestamp, session, table, columns, key, before, after } of changesOf(log)) {
+    const change = { key, before, after, beforeHash: log.link, afterHash: log.link };
+    appendChange(joined, { position: state.position, op, timestamp, session }, table, columns, change);
+  }
   const crowded = { ...state, changes: state.changes.set(tenantKey(1), joined) };
   const reading = new ChangeReading(at);
   const first = reading.next(crowded, { through: start.position, taken: 0 });

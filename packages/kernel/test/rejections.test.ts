@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import { asReadBack } from '../src/state/idempotency.ts';
 import { type CommandInput, storeOutcome, validate } from '../src/index.ts';
-import { Kernel } from './kernel.ts';
+import { asReadBack, Kernel } from './kernel.ts';
 import { before, rejections } from './rejections.ts';
 
 const entries = Object.entries(rejections).flatMap(([type, provoked]) =>

@@ -23,7 +23,12 @@ vi.mock('../src/limits.ts', async (original) => ({
   changeChunkBytes: 1_000,
   changeBytesPerTenantDefault: 4_000,
   changeBytesMax: 10_000,
-  idempotencyWindowMax: 2,
+  idempotencyWindowMin: 2,
+  idempotencyWindowDefault: 5,
+  reclaimSliceBytes: 100,
+  reclaimedIdsPerOp: 2,
+  trimmedChunksMax: 2,
+  catchUpRecordsMin: 1,
   idempotencyAgeMaxUs: 100,
   idempotencyEvictionsPerCommand: 1,
   expiredRowsMax: 1,
@@ -60,10 +65,11 @@ function lookedThrough(state: KernelState): unknown {
 test('a state that is read back again and again goes on as one that never was, also amid work that is done in slices', () => {
   let amidWork = 0;
   fc.assert(
-    fc.property(history, fc.integer({ min: 1, max: 5 }), (list, every) => {
+    fc.property(history, fc.integer({ min: 1, max: 5 }), fc.nat(60), (list, every, upgradeAt) => {
       let kept = initialState();
       let restored = initialState();
-      for (const [i, entry] of committed(kept, list).entries()) {
+      for (const [i, made] of committed(kept, list).entries()) {
+        const entry = { ...made, version: i < upgradeAt ? 1 : 2 };
         const applied = applyCommitted(kept, entry);
         const again = applyCommitted(restored, entry);
         // The notification, which has the outcome. Changes are in the state.
@@ -76,7 +82,11 @@ test('a state that is read back again and again goes on as one that never was, a
         if (i % 2 === 0 || (i >> 1) % every !== 0) continue;
         if (kept.work.size > 0) amidWork += 1;
         restored = readBack(restored);
-        expect([restored.usedBytes, restored.changeBytes]).toEqual([kept.usedBytes, kept.changeBytes]);
+        expect([restored.usedBytes, restored.changeBytes, restored.spareOutcomeBytes]).toEqual([
+          kept.usedBytes,
+          kept.changeBytes,
+          kept.spareOutcomeBytes,
+        ]);
       }
       expect(bytes(restored) === bytes(kept)).toBe(true);
       expect(stateHash(kept)).toBe(recomputeStateHash(kept));

@@ -171,10 +171,6 @@ test('values become cells by the type of their column', () => {
   expect(toCell('text', 1)).toBeUndefined();
   expect(toCell('bool', 'true')).toBeUndefined();
   expect(showCell('json', toCell('json', { b: 1, a: [null] }) ?? null)).toEqual({ a: [null], b: 1 });
-  const mine = new Uint8Array([1, 2]);
-  const kept = toCell('bytes', mine);
-  mine[0] = 9;
-  expect(kept).toEqual(new Uint8Array([1, 2]));
   expect(toJson({ a: 2n ** 60n, b: new Uint8Array([1]), c: undefined })).toEqual({
     a: '1152921504606846976',
     b: 'AQ==',

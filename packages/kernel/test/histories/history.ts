@@ -43,13 +43,15 @@ export class History {
   /** What the last command threw, which none may. Kept for the check: thrown here, nobody would see the commands. */
   readonly thrown: unknown;
 
-  constructor(way: Way, seed: number, length: number) {
+  /** Unless `version` fixes it, half of the histories move to protocol version 2 at some command. */
+  constructor(way: Way, seed: number, length: number, version?: number) {
     this.seed = seed;
     this.states = [...way];
     this.start = this.last;
     const draw = new Draw(seed);
+    const upgradeAt = version === undefined && seed % 2 === 0 ? (seed >> 1) % 30 : Number.POSITIVE_INFINITY;
     try {
-      for (let i = 0; i < length; i++) this.goOn(someCommand(draw, this.last));
+      for (let i = 0; i < length; i++) this.goOn(someCommand(draw, this.last), version ?? (i < upgradeAt ? 1 : 2));
     } catch (error) {
       this.thrown = error;
     }
@@ -59,8 +61,8 @@ export class History {
     return this.states[this.states.length - 1] as KernelState;
   }
 
-  private goOn(command: AnyCommand): void {
-    const entries = entriesFor(this.last, [command]);
+  private goOn(command: AnyCommand, version: number): void {
+    const entries = entriesFor(this.last, [command]).map((entry) => ({ ...entry, version }));
     if (entries.length === 0) return;
     this.entries.push(...entries);
     this.states.push(applyBatch(this.last, entries).state);
