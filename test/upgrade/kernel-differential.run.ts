@@ -30,9 +30,11 @@ function decoded(kernel: typeof current, bytes: Uint8Array): current.KernelState
   return read.value;
 }
 
-/** Alert texts are not replicated state, and have been reworded. */
+/** Notices are not replicated state. They have been reworded, and now name their tenant. */
 const comparable = (effects: readonly current.Effect[]) =>
-  effects.filter(({ type }) => type !== 'NotifyClient').map((effect) => ({ ...plainEffect(effect), message: null }));
+  effects
+    .filter(({ type }) => type !== 'NotifyClient')
+    .map((effect) => ({ ...plainEffect(effect), message: null, ...('notice' in effect && { tenantId: null }) }));
 
 function compare(way: Way, seed: number, length: number, seen: Set<string>): void {
   const { start, entries, thrown } = new History(way, seed, length, 1);

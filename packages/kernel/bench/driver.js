@@ -2,6 +2,7 @@
 import { applyBatch, initialState, validate } from '../dist/index.js';
 
 export const batchSize = 512;
+export const version = 2;
 
 /** xorshift32: the same numbers in every run. */
 function generator(seed) {
@@ -52,11 +53,19 @@ export class Driver {
   }
 
   entries(raw) {
+    return this.entriesOf(
+      raw.map((each) => {
+        const command = validate(each);
+        if (!command.ok) throw new Error(command.error.message);
+        return command.value;
+      }),
+    );
+  }
+
+  entriesOf(commands) {
     const { position, op, timestamp } = this.state;
-    return raw.map((each, i) => {
-      const command = validate(each);
-      if (!command.ok) throw new Error(command.error.message);
-      return { position: position + 1 + i, op: op + 1, timestamp: timestamp + 1, session: 1, command: command.value };
+    return commands.map((command, i) => {
+      return { position: position + 1 + i, op: op + 1, timestamp: timestamp + 1, session: 1, command, version };
     });
   }
 
@@ -76,7 +85,14 @@ export class Driver {
     while (this.state.work.size > 0) {
       const { position, op, timestamp } = this.state;
       this.applyEntries([
-        { position: position + 1, op: op + 1, timestamp: timestamp + 1, session: 0, command: { type: 'ContinueWork' } },
+        {
+          position: position + 1,
+          op: op + 1,
+          timestamp: timestamp + 1,
+          session: 0,
+          command: { type: 'ContinueWork' },
+          version,
+        },
       ]);
     }
   }

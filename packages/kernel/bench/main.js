@@ -12,7 +12,7 @@ batches of 512, effects, change log and state hash on, each previous state kept 
 
 Rates are per second of processor time, of all threads: what else runs on the machine changes them less than those by the
 clock, which stand beside them. The ratio is to a bare mutable B+tree that does the same key writes in the same run.
-Bytes a row are those on the heap, with the change log (which has a bound, and so counts for more on a small table).
+Bytes a row are those on the heap and in buffers, with the change log (which has a bound, and so counts for more on a small table).
 `;
 
 const { values } = parseArgs({
@@ -27,7 +27,8 @@ const sameKeyWrites = {
   'insert with id, window full': 'insert',
   'update with id, window full': 'update',
   'insert from the wire': 'insert',
-  replay: 'insert',
+  'update from the wire': 'update',
+  'insert, validated before': 'insert',
   'point query': 'get',
 };
 
@@ -65,7 +66,7 @@ const records = ({ rows, bytesPerRow, longestPauseMs, figures }) =>
 
 function print({ rows, bytesPerRow, countedPerRow, longestPauseMs, figures }) {
   console.log(
-    `${rows} rows: ${bytesPerRow} bytes a row on the heap, ${countedPerRow} counted; longest GC pause ${longestPauseMs} ms`,
+    `${rows} rows: ${bytesPerRow} bytes a row allocated, ${countedPerRow} counted; longest GC pause ${longestPauseMs} ms`,
   );
   console.log(`${' '.repeat(30)}  a CPU second   by the clock   of the bare B+tree`);
   for (const { name, perCpuSecond, perSecond, ofBareTree } of figures) {

@@ -2,8 +2,9 @@
 // Started by main.js with the number of rows; prints its figures as JSON.
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
-import { decodeCommands, encodeCommands } from '../../wire/dist/index.js';
-import { decode, encode, idempotencyWindowMax, query, stateHash } from '../dist/index.js';
+import { encodeCompactCommand, joinCommands } from '../../wire/dist/client/index.js';
+import { readCommands } from '../../wire/dist/index.js';
+import { decode, encode, idempotencyWindowDefault, query, stateHash } from '../dist/index.js';
 import { intKey } from '../dist/values/key.js';
 import { newEdit, OrderedMap } from '../dist/collections/ordered-map.js';
 import {
@@ -32,9 +33,12 @@ const observer = new PerformanceObserver((list) => {
   }
 });
 
-function heapBytes() {
+function memoryBytes() {
+  // Buffers are freed in the background after a collection, and at the latest by the next one.
   globalThis.gc();
-  return process.memoryUsage().heapUsed;
+  globalThis.gc();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
 }
 
 const watches = new Map();
@@ -76,27 +80,20 @@ function writes(driver, name, items, make) {
 }
 
 /** Decodes, validates and applies, as a backup does with a request. */
-function fromWire(driver, keys) {
-  inBatches(keys, insert, (raw) => {
-    const body = encodeCommands(raw);
-    watch('insert from the wire').run(raw.length, () => driver.apply(decodeCommands(body).value));
+function fromWire(driver, name, keys, make) {
+  inBatches(keys, make, (raw) => {
+    const body = joinCommands(raw.map(encodeCompactCommand));
+    watch(name).run(raw.length, () => driver.applyEntries(driver.entriesOf(readCommands(body).value.commands)));
   });
 }
 
-/** Applies validated commands to the state they were applied to before, and compares. */
-function replay(driver, keys) {
-  const before = driver.state;
-  const log = [];
+/** Applies commands that were validated before, as a primary does at commit. */
+function validatedBefore(driver, keys) {
   inBatches(keys, insert, (raw) => {
-    log.push(driver.entries(raw));
-    driver.applyEntries(log[log.length - 1]);
+    const entries = driver.entries(raw);
+    watch('insert, validated before').run(raw.length, () => driver.applyEntries(entries));
   });
-  const hash = stateHash(driver.state);
-  driver.state = before;
-  watch('replay').run(keys.length, () => {
-    for (const entries of log) driver.applyEntries(entries);
-  });
-  if (stateHash(driver.state) !== hash) throw new Error('a replay gives the same state');
+  writes(driver, 'delete', keys, remove);
 }
 
 function roundOfWrites(driver, bare, keys, fresh, round) {
@@ -110,10 +107,10 @@ function roundOfWrites(driver, bare, keys, fresh, round) {
   writes(driver, 'insert with id, window full', fresh, insertOnce);
   writes(driver, 'delete', fresh, remove);
   writes(driver, 'update with id, window full', existing, updateOnce);
-  fromWire(driver, fresh);
+  fromWire(driver, 'insert from the wire', fresh, insert);
+  fromWire(driver, 'update from the wire', existing, update);
   writes(driver, 'delete', fresh, remove);
-  replay(driver, fresh);
-  writes(driver, 'delete', fresh, remove);
+  validatedBefore(driver, fresh);
   const threes = existing.filter((_, i) => i % 8 === 0).map((key, i) => [key, existing[i], keys[i]]);
   writes(driver, 'transaction of 2 updates', threes, transaction);
 }
@@ -155,9 +152,11 @@ function indexed(driver, keys, fresh) {
   writes(driver, 'delete with an index', fresh, remove);
 }
 
-/** So many outcomes are remembered that each new one takes the place of another. */
-function fillWindow(driver, [key]) {
-  inBatches(new Array(idempotencyWindowMax).fill(key), updateOnce, (raw) => driver.apply(raw));
+/** Fills a window of one id per row, so that each new id evicts another. */
+function fillWindow(driver, keys) {
+  const idempotencyWindow = Math.min(keys.length, idempotencyWindowDefault);
+  driver.apply([{ type: 'SetQuota', tenantId: 1, idempotencyWindow }]);
+  inBatches(new Array(idempotencyWindow).fill(keys[0]), updateOnce, (raw) => driver.apply(raw));
 }
 
 function warmUp() {
@@ -180,11 +179,11 @@ async function main() {
   const all = randomKeys(rows + spare);
   const [keys, fresh] = [all.slice(0, rows), all.slice(rows)];
   warmUp();
-  const heapBefore = heapBytes();
+  const bytesBefore = memoryBytes();
   const driver = new Driver();
   inBatches(keys, insert, (raw) => driver.apply(raw));
-  const bytesPerRow = Math.round((heapBytes() - heapBefore) / rows);
-  const countedPerRow = Math.round(driver.state.usedBytes / rows);
+  const bytesPerRow = Math.round((memoryBytes() - bytesBefore) / rows);
+  const countedPerRow = Math.round((driver.state.usedBytes + driver.state.changeBytes) / rows);
   observer.observe({ entryTypes: ['gc'] });
   const bare = new Bare();
   bare.set(keys, 'fill');

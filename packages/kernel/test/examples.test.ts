@@ -210,7 +210,7 @@ describe('idempotency', () => {
         if (at.value.tenantId === tenant) return new Set([...outcomesOf(at.value)].map((each) => each.idempotencyId));
       return undefined;
     });
-    expect(window[0]?.outcomes.size).toBe(idempotencyWindowMax);
+    expect(window[0]?.size).toBe(idempotencyWindowMax);
     expect(window[0]?.has('id-0')).toBe(false);
     expect(window[0]?.has('id-1')).toBe(true);
     expect(window[1]?.has('id-0')).toBe(true);
