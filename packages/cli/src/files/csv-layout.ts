@@ -1,0 +1,143 @@
+import { CliFailure, fail } from '../failure.ts';
+import { type CsvDialect, type CsvLine, csvLines } from './csv-lines.ts';
+import { quoted } from './field.ts';
+import { headerLinesMax } from './limits.ts';
+
+/** The flags that describe a CSV file. Each overrides what would be detected. */
+export interface CsvFlags {
+  readonly delimiter?: string;
+  readonly quotes?: boolean;
+  readonly header?: boolean;
+  readonly headerLine?: number;
+  readonly firstLine?: number;
+  readonly lastLine?: number;
+  readonly allowShortRows?: boolean;
+}
+
+export interface CsvLayout extends CsvDialect {
+  /** Null with --no-header. */
+  readonly header: CsvLine | null;
+  /** The number of values in a row. */
+  readonly width: number;
+  /** True if the file quotes only some values, so that quotes mark a value as text. */
+  readonly quotesMarkText: boolean;
+}
+
+/** In order of preference: a comma is the most likely of them to be part of a value. */
+const delimiters = ['\t', ';', '|', ','];
+
+const filled = ({ values }: CsvLine): number => values.filter((value) => value !== '').length;
+
+/** Whether a value is a number or a numeric date. */
+export const looksLikeData = (value: string): boolean => /^[-+−(]?[.,]?\d[\d\s.,:/TZ+)-]*$/.test(value);
+
+/** A detail such as `Exported:,today`, or the start of a code fence. */
+const isLabel = ({ values: [first = '', second = ''] }: CsvLine): boolean =>
+  first.startsWith('```') || (first.endsWith(':') && !second.endsWith(':'));
+
+/** Years are common column names. */
+const dataIn = ({ values }: CsvLine): string | undefined =>
+  values.find((value) => looksLikeData(value) && !/^(19|20)\d\d$/.test(value));
+
+async function sampleLines(sample: string, dialect: CsvDialect, firstLine: number): Promise<readonly CsvLine[]> {
+  const lines: CsvLine[] = [];
+  // In pieces, to stop early: the parser is slow on records of unequal width.
+  const pieces = sample.match(/.{1,2048}/gsu) ?? [];
+  try {
+    for await (const group of csvLines(pieces, dialect, firstLine)) {
+      const early = group.filter(({ line }) => line < firstLine + headerLinesMax);
+      lines.push(...early);
+      if (early.length < group.length) break;
+    }
+  } catch (error) {
+    // The sample may end inside a value, or the delimiter may be wrong. Reading the file reports real errors.
+    if (!(error instanceof CliFailure)) throw error;
+  }
+  return lines;
+}
+
+interface Shape {
+  readonly delimiter: string;
+  readonly lines: readonly CsvLine[];
+  /** The most common number of values, and how many lines such records cover. */
+  readonly width: number;
+  readonly count: number;
+}
+
+function shapeOf(delimiter: string, lines: readonly CsvLine[]): Shape {
+  const counts = new Map<number, number>();
+  for (const line of lines) {
+    // Count lines, because a wrong delimiter makes several records of one that has a line break in a value.
+    const covered = line.values.join('').split(/\r\n|\n|\r/).length;
+    if (filled(line) > 0) counts.set(line.values.length, (counts.get(line.values.length) ?? 0) + covered);
+  }
+  const [width = 0, count = 0] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [];
+  return { delimiter, lines, width, count };
+}
+
+/** Prefers the delimiter that splits the most records evenly. Short rows must not make a table look like one column. */
+function bestShape(shapes: readonly Shape[]): Shape | undefined {
+  const split = shapes.filter(({ width }) => width > 1).sort((a, b) => b.count - a.count || b.width - a.width);
+  const splitsFirst = ({ lines }: Shape): boolean => (lines.find((line) => filled(line) > 0)?.values.length ?? 0) > 1;
+  return split[0] ?? shapes.find(splitsFirst) ?? shapes.at(-1);
+}
+
+/** Skips titles and export details, which fill few columns. Fails if two lines could be the header. */
+function findHeader({ lines, width: commonWidth }: Shape): CsvLine | undefined {
+  const used = lines.map(({ values }) => values.findLastIndex((value) => value !== '') + 1);
+  const width = Math.min(commonWidth, Math.max(...used));
+  // Tools that write an index column leave its name empty.
+  const isComplete = ({ values }: CsvLine): boolean =>
+    values.length >= width && values.slice(1, width).every((value) => value !== '');
+  const isCandidate = (line: CsvLine): boolean =>
+    filled(line) > 0 && !isLabel(line) && (isComplete(line) || filled(line) * 2 > width);
+  const at = lines.findIndex(isCandidate);
+  const first = lines[at];
+  if (first === undefined) return lines.find((line) => filled(line) > 0);
+  if (isComplete(first)) return first;
+  const nextAt = lines.findIndex((line, i) => i > at && filled(line) > 0 && isComplete(line));
+  const next = lines[nextAt];
+  if (next === undefined || dataIn(next) !== undefined) return first;
+  if (lines.slice(at, nextAt).some((line) => filled(line) === 0)) return next;
+  throw fail(
+    'AmbiguousHeader',
+    `Line ${first.line} does not name all ${width} columns, so line ${next.line} could be the header instead.`,
+    `Pass --header-line ${first.line} or --header-line ${next.line}.`,
+  );
+}
+
+function checkedHeader(shape: Shape, { headerLine }: CsvFlags): CsvLine {
+  const header = headerLine === undefined ? findHeader(shape) : shape.lines[0];
+  if (header === undefined || filled(header) === 0) {
+    const where = headerLine === undefined ? `in the first ${headerLinesMax} lines` : `on line ${headerLine}`;
+    const fix = 'Give its line with --header-line. If quotes are ordinary characters in this file, pass --no-quotes.';
+    throw fail('NoHeader', `There is no readable header ${where}.`, fix);
+  }
+  const data = headerLine === undefined ? dataIn(header) : undefined;
+  if (data === undefined) return header;
+  throw fail(
+    'AmbiguousHeader',
+    `Line ${header.line} should name the columns, but ${quoted(data)} looks like a value.`,
+    'Give the line of the column names with --header-line, or pass --no-header if there is none.',
+  );
+}
+
+/** Finds the delimiter and the header from the start of a file. */
+export async function detectLayout(sample: string, flags: CsvFlags): Promise<CsvLayout> {
+  const quotes = flags.quotes !== false;
+  const declared = /^"?sep=([^\r\n"])"?[,;\t]*[\r\n]/i.exec(sample)?.[1];
+  const given = flags.delimiter ?? declared;
+  const hasHeader = flags.header !== false;
+  const from = (hasHeader ? flags.headerLine : flags.firstLine) ?? (declared === undefined ? 1 : 2);
+  const shapes: Shape[] = [];
+  for (const delimiter of given === undefined ? delimiters : [given]) {
+    shapes.push(shapeOf(delimiter, await sampleLines(sample, { delimiter, quotes }, from)));
+  }
+  const shape = bestShape(shapes) ?? shapeOf(',', []);
+  const header = hasHeader ? checkedHeader(shape, flags) : null;
+  const rows = shape.lines.filter(({ line }) => line > (header?.line ?? 0));
+  const hasBare = ({ values, quoted }: CsvLine): boolean => values.some((value, i) => value !== '' && !quoted?.[i]);
+  // A single column has no other values to compare with, so its unquoted header decides.
+  const quotesMarkText = header !== null && header.values.length === 1 ? hasBare(header) : rows.some(hasBare);
+  return { delimiter: shape.delimiter, quotes, header, width: header?.values.length ?? shape.width, quotesMarkText };
+}

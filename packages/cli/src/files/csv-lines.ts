@@ -1,0 +1,142 @@
+import { finished } from 'node:stream/promises';
+import { CsvError, parse } from 'csv-parse';
+import { type CliFailure, fail } from '../failure.ts';
+import { recordBytesMax } from './limits.ts';
+
+/** One CSV record, before headers and types apply. */
+export interface CsvLine {
+  /** The line on which it starts. A quoted value may continue on further lines. */
+  readonly line: number;
+  /** Unquoted values are trimmed. */
+  readonly values: readonly string[];
+  /** Which values were quoted; null if none was. */
+  readonly quoted: readonly boolean[] | null;
+}
+
+const lineEnds = /\r\n|\n|\r/g;
+
+/** Drops the first `count` lines. They are not parsed, because a title may contain a stray quote. */
+async function* afterLines(text: AsyncIterable<string> | Iterable<string>, count: number): AsyncGenerator<string> {
+  let left = count;
+  let endedInCr = false;
+  for await (const chunk of text) {
+    let at: number = endedInCr && chunk.startsWith('\n') ? 1 : 0;
+    for (const match of left === 0 ? [] : chunk.matchAll(lineEnds)) {
+      if (match.index < at) continue;
+      at = match.index + match[0].length;
+      if (--left === 0) break;
+    }
+    endedInCr = at === chunk.length && chunk.endsWith('\r');
+    if (left === 0) yield chunk.slice(at);
+  }
+}
+
+const unclosedQuote = (line: number): CliFailure =>
+  fail(
+    'NotCsv',
+    `Line ${line} opens a quote that is not closed at the end of a value.`,
+    'Close it, and double any quote inside the value. If quotes are ordinary characters in this file, pass --no-quotes.',
+  );
+
+/** The index of the quote that closes the one at `from`. */
+function closingQuote(raw: string, from: number): number {
+  let at = raw.indexOf('"', from + 1);
+  while (at !== -1 && raw[at + 1] === '"') at = raw.indexOf('"', at + 2);
+  return at === -1 ? raw.length : at;
+}
+
+/**
+ * Finds the quoted values of a record in its source text. The parser reports quoting only through a callback for each
+ * value, which is several times slower.
+ */
+function withQuoting(line: number, record: readonly string[], raw: string, delimiter: string): CsvLine {
+  const endOfValue = (from: number): number => {
+    const at = raw.indexOf(delimiter, from);
+    return at === -1 ? raw.length : at;
+  };
+  const quoted: boolean[] = [];
+  let at = 0;
+  const values = record.map((value) => {
+    const end = endOfValue(at);
+    // The parser's source text has U+FFFD in place of a trimmed no-break space.
+    const start = at + raw.slice(at, end).search(/[^\s\ufffd]|$/);
+    if (raw[start] !== '"') {
+      quoted.push(false);
+      at = end + 1;
+      return value.trimEnd();
+    }
+    const close = closingQuote(raw, start);
+    at = endOfValue(close) + 1;
+    const isQuoted = raw.slice(close + 1, at - 1).trim() === '';
+    quoted.push(isQuoted);
+    if (isQuoted) return raw.slice(start + 1, close).replaceAll('""', '"');
+    // `"Weird" Al` is plain text. Across lines, such a value has swallowed other rows.
+    if (/[\r\n]/.test(value)) throw unclosedQuote(line);
+    return raw.slice(start, at - 1).trimEnd();
+  });
+  return { line, values, quoted };
+}
+
+function parseFailure(error: unknown, line: number): unknown {
+  if (!(error instanceof CsvError)) return error;
+  if (error.code === 'CSV_QUOTE_NOT_CLOSED') return unclosedQuote(line);
+  if (error.code !== 'CSV_MAX_RECORD_SIZE') return fail('NotCsv', `Line ${line} is not valid CSV: ${error.message}`);
+  const fix = 'Check that line for a quote that is not closed.';
+  return fail('RowTooLarge', `The row on line ${line} is longer than ${recordBytesMax} bytes.`, fix);
+}
+
+export interface CsvDialect {
+  readonly delimiter: string;
+  /** False if quotes are ordinary characters. */
+  readonly quotes: boolean;
+}
+
+/** Parses CSV text from `firstLine` on. Records before a syntax error are yielded before it is thrown. */
+export async function* csvLines(
+  text: AsyncIterable<string> | Iterable<string>,
+  { delimiter, quotes }: CsvDialect,
+  firstLine = 1,
+): AsyncGenerator<readonly CsvLine[]> {
+  const parser = parse({
+    delimiter,
+    quote: quotes ? '"' : false,
+    record_delimiter: ['\r\n', '\n', '\r'],
+    raw: true,
+    ltrim: true,
+    relax_quotes: true,
+    relax_column_count: true,
+    max_record_size: recordBytesMax,
+  });
+  const parsed: { readonly record: string[]; readonly raw: string }[] = [];
+  parser.on('data', (record: (typeof parsed)[number]) => parsed.push(record));
+  const ended = finished(parser).catch((error: unknown) => error);
+  let line = firstLine;
+  function* take(error: unknown): Generator<readonly CsvLine[]> {
+    const lines: CsvLine[] = [];
+    try {
+      for (const { record, raw } of parsed.splice(0)) {
+        const hasQuotes = quotes && raw.includes('"');
+        lines.push(
+          hasQuotes
+            ? withQuoting(line, record, raw, delimiter)
+            : { line, values: record.map((v) => v.trimEnd()), quoted: null },
+        );
+        line += 1 + (hasQuotes ? (raw.trimEnd().match(lineEnds)?.length ?? 0) : 0);
+      }
+    } finally {
+      yield lines;
+    }
+    if (error !== undefined && error !== null) throw parseFailure(error, line);
+  }
+  try {
+    // Start the flow now, so that each write emits its records before it completes.
+    await new Promise((resolve) => parser.once('resume', resolve));
+    for await (const chunk of afterLines(text, firstLine - 1)) {
+      yield* take(await new Promise((resolve) => parser.write(chunk, resolve)));
+    }
+    parser.end();
+    yield* take(await ended);
+  } finally {
+    parser.destroy();
+  }
+}

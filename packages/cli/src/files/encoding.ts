@@ -1,0 +1,102 @@
+import { isUtf8 } from 'node:buffer';
+import iconv from 'iconv-lite';
+import { type CliFailure, fail, UsageFailure } from '../failure.ts';
+import type { Input } from './input.ts';
+import { wideEncodingOf } from './transcode.ts';
+
+// Decoding uses iconv-lite because Node 20's TextDecoder reads Windows-1252 as Latin-1, which loses € and curly quotes.
+
+/** For `argParser`. */
+export function encodingName(name: string): string {
+  if (/^utf-?8$/i.test(name)) return 'utf-8';
+  if (!/^(hex|base64|binary)$/i.test(name) && iconv.encodingExists(name)) return name;
+  throw new UsageFailure(`--encoding must name an encoding such as utf-8, windows-1252 or shift_jis, not "${name}".`);
+}
+
+const saveAsCsv = 'Save or export the table as CSV, and import that file.';
+const unpack = (program: string): string => `Pipe it through ${program}: ${program} FILE | kimberlite import - …`;
+
+/** The first bytes, as Latin-1, of formats that are easily mistaken for importable ones. */
+const binaryFormats: readonly (readonly [start: RegExp, what: string, fix: string])[] = [
+  [/^PK\x03\x04/, 'a spreadsheet or ZIP archive', saveAsCsv],
+  [/^\xd0\xcf\x11\xe0/, 'an Excel 97 workbook', saveAsCsv],
+  [/^PAR1\x15/, 'a Parquet file', saveAsCsv],
+  [/^SQLite format 3\0/, 'a SQLite database', saveAsCsv],
+  [/^%PDF-/, 'a PDF document', saveAsCsv],
+  [/^\s*<(\?xml|!doctype html|html)/i, 'an XML or HTML document', saveAsCsv],
+  [/^\x1f\x8b/, 'compressed with gzip', unpack('zcat')],
+  [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', unpack('zstdcat')],
+];
+
+/** The length of `bytes` without a UTF-8 sequence that may continue in the next chunk. */
+function completeLength(bytes: Uint8Array): number {
+  for (let at = bytes.length - 1; at >= Math.max(0, bytes.length - 3); at--) {
+    if ((bytes[at] ?? 0) >= 0xc0) return at;
+  }
+  return bytes.length;
+}
+
+const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/;
+/** Bytes that Windows-1252 does not define, or more non-ASCII letters in a row than Western languages have. */
+const notWestern = /[\x81\x8d\x8f\x90\x9d]|[\xc0-\xff]{4}|[\x80-\xff]{6}/;
+
+/** The first line with each kind of byte. */
+interface Evidence {
+  invalid?: number;
+  utf8?: number;
+  foreign?: number;
+}
+
+async function gatherEvidence(input: Input): Promise<Evidence> {
+  const found: Evidence = {};
+  let line = 1;
+  const examine = (bytes: Buffer): void => {
+    const text = bytes.toString('latin1');
+    const isPlain = isUtf8(bytes) && (found.utf8 !== undefined || !utf8Sequence.test(text));
+    for (const [i, part] of isPlain ? [] : text.split('\n').entries()) {
+      if (!/[\x80-\xff]/.test(part)) continue;
+      if (isUtf8(Buffer.from(part, 'latin1'))) found.utf8 ??= line + i;
+      else found.invalid ??= line + i;
+      if (notWestern.test(part)) found.foreign ??= line + i;
+    }
+    for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) line += 1;
+  };
+  let rest = Buffer.alloc(0);
+  for await (const chunk of input.chunks()) {
+    const bytes = Buffer.concat([rest, chunk]);
+    const length = completeLength(bytes);
+    examine(bytes.subarray(0, length));
+    rest = bytes.subarray(length);
+  }
+  examine(rest);
+  return found;
+}
+
+const notUtf8 = (line: number, rest: string, fix: string): CliFailure =>
+  fail('NotText', `Line ${line} is not UTF-8 text${rest}.`, fix);
+
+/** Determines a file's encoding. It reads the whole file, because the first accent may be on the last line. */
+export async function detectEncoding(input: Input, given: string | undefined): Promise<string> {
+  for await (const head of input.chunks()) {
+    const start = Buffer.from(head.subarray(0, 64)).toString('latin1');
+    const binary = binaryFormats.find(([pattern]) => pattern.test(start));
+    if (binary !== undefined) throw fail('NotText', `The file is ${binary[1]}.`, binary[2]);
+    const known = given ?? wideEncodingOf(head);
+    if (known !== null && known !== 'utf-8') return known;
+    break;
+  }
+  const { invalid, utf8, foreign } = await gatherEvidence(input);
+  if (invalid === undefined) return 'utf-8';
+  const name = 'Name its encoding with --encoding, such as windows-1252, windows-1251, shift_jis or gbk.';
+  if (given !== undefined) throw notUtf8(invalid, '', name);
+  if (utf8 !== undefined) throw notUtf8(invalid, `, but line ${utf8} is`, `Correct the line. Or: ${name}`);
+  if (foreign !== undefined) throw notUtf8(foreign, ', and does not look like Windows-1252', name);
+  return 'windows-1252';
+}
+
+/** Decodes chunks, and drops a byte order mark. */
+export async function* decode(chunks: AsyncIterable<Uint8Array>, encoding: string): AsyncGenerator<string> {
+  const decoder = iconv.getDecoder(encoding);
+  for await (const chunk of chunks) yield decoder.write(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length));
+  yield decoder.end() ?? '';
+}

@@ -1,0 +1,46 @@
+/** An unquoted CSV value. Its column decides whether it is a number, a date, text or null. */
+export class Bare {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/**
+ * A value as a file gives it. A string is known to be text, as in JSON. A bigint is a JSON integer that a number cannot
+ * hold. Undefined means that a JSON row omits the column.
+ */
+export type Field = Bare | string | number | bigint | boolean | object | null | undefined;
+
+/** One row of a file. */
+export interface FileRecord {
+  /** The line on which it starts, from 1. */
+  readonly line: number;
+  /** In the order of the file's headers. May be shorter than that list. */
+  readonly fields: readonly Field[];
+}
+
+/** The rows of a file, which can be read any number of times. */
+export interface RecordSource {
+  /** The file's column names. JSON rows add to the list while they are read. */
+  readonly headers: readonly string[];
+  /** The field separator, or null for JSON. */
+  readonly delimiter: string | null;
+  /** Yields rows in groups, because one promise per row would dominate the run time. */
+  readonly read: () => AsyncIterable<readonly FileRecord[]>;
+}
+
+/** The text of a field that has one, without surrounding spaces. */
+export const trimmedText = (field: Field): string | null =>
+  field instanceof Bare ? field.text : typeof field === 'string' ? field.trim() : null;
+
+/** Characters of a value that a message shows. */
+const quotedLengthMax = 60;
+
+/** Quotes a value for a message. */
+export function quoted(field: Field): string {
+  const value = field instanceof Bare ? field.text : field;
+  const text = JSON.stringify(value ?? null, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part));
+  return text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}…` : text;
+}

@@ -1,0 +1,62 @@
+import { fail } from '../failure.ts';
+import { type CsvFlags, detectLayout } from './csv-layout.ts';
+import { csvSource } from './csv-source.ts';
+import { decode, detectEncoding } from './encoding.ts';
+import type { RecordSource } from './field.ts';
+import type { Input } from './input.ts';
+import { jsonSource } from './json-source.ts';
+import { fileColumnsMax } from './limits.ts';
+
+export const fileFormats = ['csv', 'tsv', 'json', 'jsonl'] as const;
+
+export interface FileFlags extends CsvFlags {
+  readonly format?: (typeof fileFormats)[number];
+  readonly encoding?: string;
+}
+
+/** Characters from which the format, delimiter and header are detected. Holds a header and the largest row. */
+const sampleLength = 524_288;
+
+const delimiterNames: Readonly<Record<string, string>> = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' };
+
+async function sampleOf(text: AsyncIterable<string>): Promise<string> {
+  let sample = '';
+  for await (const chunk of text) {
+    sample += chunk;
+    if (sample.length >= sampleLength) break;
+  }
+  return sample;
+}
+
+/** The content decides, because pipes have no name and `.txt` says nothing. The name only selects the error message. */
+function isJson(sample: string, path: string | null, { format, delimiter }: FileFlags): boolean {
+  if (format !== undefined) return format.startsWith('json');
+  if (delimiter !== undefined) return false;
+  return /^\s*(\{\s*["}]|\[\s*[{[\]])/.test(sample) || /\.(jsonl?|ndjson)$/i.test(path ?? '');
+}
+
+/** Detects a file's encoding and format. `columns` names the columns of a CSV file without a header. */
+export async function openRecords(
+  input: Input,
+  flags: FileFlags,
+  columns: readonly string[],
+): Promise<{ readonly source: RecordSource; readonly description: string }> {
+  const encoding = await detectEncoding(input, flags.encoding);
+  const text = (): AsyncIterable<string> => decode(input.chunks(), encoding);
+  const sample = await sampleOf(text());
+  if (sample.trim() === '') throw fail('EmptyFile', 'The file is empty.', 'Check the program that wrote it.');
+  if (isJson(sample, input.path, flags)) {
+    return { source: jsonSource(text, flags.format !== undefined), description: `JSON in ${encoding}` };
+  }
+  const layout = await detectLayout(sample, flags.format === 'tsv' ? { delimiter: '\t', ...flags } : flags);
+  const { delimiter, header, width } = layout;
+  if (width > fileColumnsMax) {
+    throw fail('TooManyColumns', `The file has ${width} columns; at most ${fileColumnsMax} can be read.`);
+  }
+  const separator = delimiterNames[delimiter] ?? JSON.stringify(delimiter);
+  const where = header === null ? 'no header' : `header on line ${header.line}`;
+  return {
+    source: csvSource(text, layout, flags, columns),
+    description: `CSV in ${encoding}, separated by ${separator}, ${where}`,
+  };
+}

@@ -1,0 +1,138 @@
+import { isWellFormed, nestingMax, unreachable } from '@kimberlite/base';
+import { type ColumnType, type JsonValue, rowBytesMax, type Value } from '@kimberlite/kernel';
+import { Bare, type Field, trimmedText } from '../files/field.ts';
+import { type DecimalMark, plainNumber, wholeNumberOf } from './numbers.ts';
+import { Problem } from './problem.ts';
+import { type DateOrder, readTimestamp, type TimeFlags } from './timestamps.ts';
+
+/** The flags that say how values are written. */
+export interface ValueFlags extends TimeFlags {
+  readonly decimal?: DecimalMark;
+  readonly null?: readonly string[];
+}
+
+/** One way to read the values of a column. */
+export interface Reading {
+  readonly type: ColumnType;
+  readonly decimal: DecimalMark;
+  readonly dateOrder: DateOrder;
+  /** True for CSV, where a json column holds JSON text. In a JSON file a string is the value itself. */
+  readonly isCsv: boolean;
+}
+
+const correctOrNull = 'Correct it, or pass --null with that text if it stands for a missing value.';
+const notNumber = new Problem('is not a number', correctOrNull);
+export const notWhole = new Problem('is not a whole number of at most 64 bits', 'Correct it, or use a float column.');
+const notBool = new Problem('is not true or false', correctOrNull);
+const notText = new Problem('is not text', 'Correct it, or use a json column.');
+const notUnicode = new Problem('contains half of a surrogate pair', 'Correct it.');
+const notBase64 = new Problem('is not base64', 'Write bytes as base64 with padding.');
+const notJson = new Problem('is not JSON', 'Correct it. JSON text needs its own quotes.');
+const unusableJson = new Problem(
+  `nests deeper than ${nestingMax} levels, or has a "__proto__" key, an infinite number or broken Unicode`,
+  'Correct it, or leave the column out with --ignore-columns.',
+);
+const tooLarge = new Problem(
+  `is larger than a row can be (${rowBytesMax} bytes)`,
+  'Shorten it, or leave the column out with --ignore-columns.',
+);
+
+/** What programs write for a missing number, date or truth value. In a text column these are ordinary text. */
+const nullWords = /^(|null|none|nil|na|n\/a|#n\/a|nan|nat|\\n|-|–|—)$/i;
+
+export const isNullWord = (text: string): boolean => text.length <= 4 && nullWords.test(text);
+
+/** Whether a field has no value in a column of any type. */
+export const isMissing = (field: Field, flags: ValueFlags): boolean =>
+  field === null || field === undefined || (flags.null?.includes(trimmedText(field) ?? '\0') ?? false);
+
+/** Whether a field has no value in a column of this type, although it would have one in a text column. */
+export function isNullIn(type: ColumnType, field: Field): boolean {
+  const text = type === 'text' || type === 'bytes' || type === 'json' ? null : trimmedText(field);
+  return text !== null && isNullWord(text);
+}
+
+/** A number in JavaScript's notation, or null if the field is not a number. */
+export function numberText(field: Field, mark: DecimalMark): string | null {
+  if (typeof field === 'number' || typeof field === 'bigint') return String(field);
+  const text = trimmedText(field);
+  return text === null ? null : plainNumber(text, mark);
+}
+
+function readFloat(field: Field, mark: DecimalMark): Value | Problem {
+  const value = Number(numberText(field, mark) ?? Number.NaN);
+  return Number.isFinite(value) ? value + 0 : notNumber;
+}
+
+function readInt(field: Field, mark: DecimalMark): Value | Problem {
+  const text = numberText(field, mark);
+  return text === null ? notNumber : (wholeNumberOf(text) ?? notWhole);
+}
+
+const scalarText = (field: Field): string => trimmedText(field) ?? (typeof field === 'object' ? '' : String(field));
+
+function readBool(field: Field): Value | Problem {
+  const text = scalarText(field);
+  if (/^(true|t|yes|y|on|1|wahr)$/i.test(text)) return true;
+  return /^(false|f|no|n|off|0|falsch)$/i.test(text) ? false : notBool;
+}
+
+function readText(field: Field): Value | Problem {
+  if (typeof field === 'object' && !(field instanceof Bare)) return notText;
+  const text = field instanceof Bare ? field.text : String(field);
+  if (text.length * 3 > rowBytesMax && Buffer.byteLength(text) > rowBytesMax) return tooLarge;
+  return isWellFormed(text) ? text : notUnicode;
+}
+
+function readBytes(field: Field): Value | Problem {
+  const text = trimmedText(field);
+  const bytes = Buffer.from(text ?? '', 'base64');
+  if (bytes.length > rowBytesMax) return tooLarge;
+  return bytes.toString('base64') === text ? text : notBase64;
+}
+
+/** A value as a json column stores it, or undefined if it cannot. Integers beyond 2^53 become decimal strings. */
+function storable(value: unknown, depth: number): JsonValue | undefined {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value === 'number') return Number.isFinite(value) ? value + 0 : undefined;
+  if (typeof value === 'string') return isWellFormed(value) ? value : undefined;
+  if (typeof value !== 'object' || value === null) return value as boolean | null;
+  if (depth >= nestingMax || Object.hasOwn(value, '__proto__')) return undefined;
+  const entries = Object.entries(value).map(([key, member]) => [key, storable(member, depth + 1)] as const);
+  if (entries.some(([key, member]) => member === undefined || !isWellFormed(key))) return undefined;
+  return (Array.isArray(value) ? entries.map(([, member]) => member) : Object.fromEntries(entries)) as JsonValue;
+}
+
+function readJson(field: Field, isCsv: boolean): Value | Problem {
+  let value: unknown = field;
+  try {
+    if (isCsv) value = JSON.parse(trimmedText(field) ?? '');
+  } catch {
+    return notJson;
+  }
+  const stored = storable(value, 0);
+  if (stored === undefined) return unusableJson;
+  return Buffer.byteLength(JSON.stringify(stored)) > rowBytesMax ? tooLarge : stored;
+}
+
+/** Reads a field that is not missing. */
+export function readValue(field: Field, reading: Reading, flags: ValueFlags): Value | Problem {
+  switch (reading.type) {
+    case 'int':
+      return readInt(field, reading.decimal);
+    case 'float':
+      return readFloat(field, reading.decimal);
+    case 'bool':
+      return readBool(field);
+    case 'timestamp':
+      return readTimestamp(scalarText(field), reading.dateOrder, flags);
+    case 'text':
+      return readText(field);
+    case 'bytes':
+      return readBytes(field);
+    case 'json':
+      return readJson(field, reading.isCsv);
+    default:
+      return unreachable(reading.type);
+  }
+}
