@@ -23,7 +23,7 @@ const slow = [
   'packages/log/test/{*crash,checkpoint,damage,erasure,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
   'packages/kernel/test/{big-work,bounds,checkpoint,flipped-state,histories/*,memory,properties}.test.ts',
   'packages/client/test/{lost-answers,session-chaos}.test.ts',
-  'packages/cli/test/{lines,members,rejected-work,sim-failure}.test.ts',
+  'packages/cli/test/{import-rows,lines,members,output,rejected-work,sim-failure}.test.ts',
   'packages/host/test/{health,heap-guard,watches}.test.ts',
   'packages/node/test/{client-network,peer-network,start-node}.test.ts',
   'packages/wire/test/{bodies,frames,kernel-state-machine}.test.ts',

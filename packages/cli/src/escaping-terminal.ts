@@ -10,7 +10,7 @@ const colouredLayout = /(\n|\u001b\[(?:1|2|22|3[1-69])m)/;
  * Escapes control characters in everything that a command writes. It cannot tell a user's newline or colour from the CLI's
  * own, so code that prints a value also passes it through `escapeControls` or `JSON.stringify`.
  */
-export function escapingTerminal(raw: Terminal): Terminal {
+export function escapingTerminal(raw: Omit<Terminal, 'outVerbatim'>): Terminal {
   const layout = raw.colors.isColorSupported ? colouredLayout : plainLayout;
   const escaped = (text: string): string =>
     text
@@ -20,6 +20,7 @@ export function escapingTerminal(raw: Terminal): Terminal {
   return {
     ...raw,
     out: (text) => raw.out(escaped(text)),
+    outVerbatim: raw.out,
     err: (text) => {
       const redraw = raw.interactive && text.startsWith(clearLine) ? clearLine : '';
       raw.err(redraw + escaped(text.slice(redraw.length)));

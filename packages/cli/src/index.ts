@@ -3,7 +3,7 @@ import { line, processTerminal } from './terminal.ts';
 
 export type { BenchDocument } from './bench/measure.ts';
 export type { ExecRow } from './commands/exec.ts';
-export type { QueryDocument } from './commands/query.ts';
+export type { QueryDocument } from './ask.ts';
 export type { StatusDocument } from './status-document.ts';
 
 /** Runs the CLI and sets `process.exitCode`. `argv` holds the arguments after the program name. */

@@ -85,12 +85,12 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
       },
       {
         name: 'export',
-        summary: 'export tables as JSON lines',
+        summary: 'export a snapshot of tables as JSON lines or CSV',
         load: async () => (await import('./commands/export.ts')).addExport,
       },
       {
         name: 'import',
-        summary: 'import commands from JSON lines',
+        summary: 'import rows from CSV or JSON, or the commands of an export',
         load: async () => (await import('./commands/import.ts')).addImport,
       },
       {

@@ -1,16 +1,38 @@
 import { escapeControls } from '@kimberlite/base';
 import CliTable from 'cli-table3';
+import { fitColumns, stackedRows } from './fit-table.ts';
+import type { ColumnTypes } from './table-schema.ts';
 import type { Terminal } from './terminal.ts';
+import { timestampText } from './values/timestamps.ts';
 
-/** Rows shown as a table: a column for every name that occurs, in order of appearance. */
-export function rowsTable(terminal: Terminal, rows: readonly Readonly<Record<string, unknown>>[]): string {
-  const names: string[] = [];
-  for (const row of rows) for (const name of Object.keys(row)) if (!names.includes(name)) names.push(name);
-  return table(
-    terminal,
-    names,
-    rows.map((row) => names.map((name) => shown(row[name]))),
+type Row = Readonly<Record<string, unknown>>;
+
+/** Replaces the microseconds in a row's timestamp columns by ISO 8601 text. */
+export const withIsoTimestamps = (row: Row, types: ColumnTypes): Row =>
+  Object.fromEntries(
+    Object.entries(row).map(([name, value]) => {
+      // The types come from a separate query, so the column may have been replaced since.
+      const isTime = types.get(name) === 'timestamp' && /^-?\d+$/.test(String(value));
+      return [name, isTime ? timestampText(String(value)) : value];
+    }),
   );
+
+/**
+ * Rows shown as a table: a column for every name that occurs, in order of appearance. Long text is cut to fit the
+ * terminal. If that is not enough, or there is only one row, each value gets a line of its own.
+ */
+export function rowsTable(terminal: Terminal, rows: readonly Row[], types: ColumnTypes = new Map()): string {
+  const names = [...new Set(rows.flatMap((row) => Object.keys(row)))];
+  const cells = rows.map((row) => withIsoTimestamps(row, types)).map((row) => names.map((name) => shown(row[name])));
+  const canCut = names.map(
+    (name) =>
+      rows.length > 1 &&
+      types.get(name) !== 'timestamp' &&
+      types.get(name) !== 'int' &&
+      rows.every((row) => typeof row[name] !== 'number'),
+  );
+  const fitted = fitColumns(names, cells, canCut, terminal.width);
+  return fitted === null ? stackedRows(terminal, names, cells) : table(terminal, names, fitted);
 }
 
 export function table(terminal: Terminal, head: readonly string[], rows: readonly (readonly string[])[]): string {

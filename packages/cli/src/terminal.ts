@@ -11,12 +11,14 @@ import { escapingTerminal } from './escaping-terminal.ts';
  */
 export interface Terminal {
   readonly out: (text: string) => void;
+  /** Writes to stdout without escaping, for CSV. The caller must have escaped all controls but tabs and line ends. */
+  readonly outVerbatim: (text: string) => void;
   readonly err: (text: string) => void;
   /** Why nothing reaches stdout any more, or null: its reader has left (EPIPE), as `head` does, or a disk is full. */
   readonly lost: () => NodeJS.ErrnoException | null;
   /** True when a person looks at stderr: a progress line may be drawn over itself. */
   readonly interactive: boolean;
-  /** Columns of the terminal on stdout; 100 when there is none. */
+  /** Columns of the terminal on stdout; Infinity when there is none, so that piped values are never cut. */
   readonly width: number;
   readonly colors: Colors;
 }
@@ -37,7 +39,7 @@ export function processTerminal(): Terminal {
     err: (text) => void process.stderr.write(text),
     lost: () => lost,
     interactive: process.stderr.isTTY === true,
-    width: process.stdout.columns ?? 100,
+    width: process.stdout.columns || Infinity,
     colors: picocolors.createColors(process.stdout.isTTY === true && !noColor && process.env['TERM'] !== 'dumb'),
   });
 }
@@ -68,3 +70,6 @@ export async function drained(stream: Writable): Promise<void> {
 }
 
 export const line = (write: (text: string) => void, text = ''): void => write(`${text}\n`);
+
+/** `1 row`, `2 rows`. */
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -1,6 +1,6 @@
 import { readUnverifiedToken } from '@kimberlite/auth';
 import type { Grant } from '@kimberlite/base';
-import type { Reader } from './commands/query.ts';
+import type { Reader } from './ask.ts';
 import type { Endpoints } from './endpoints.ts';
 
 /** What the token claims to allow. It only selects what to list; the cluster enforces it. */

@@ -139,6 +139,7 @@ it('a benchmark counts what was acknowledged and what was not', () => {
 it('a table shows control characters as what they are', () => {
   const terminal = {
     out: () => undefined,
+    outVerbatim: () => undefined,
     err: () => undefined,
     lost: () => null,
     interactive: false,

@@ -19,6 +19,8 @@ export async function run(
     directory?: string;
     /** Leaves once it has that much. */
     readerLeavesAfter?: number;
+    /** Columns of the terminal. Without it, stdout is a pipe. */
+    width?: number;
   } = {},
 ): Promise<Ran> {
   let out = '';
@@ -33,7 +35,7 @@ export async function run(
       },
       lost: () => (out.length > (options.readerLeavesAfter ?? Infinity) ? new Error('write EPIPE') : null),
       interactive: false,
-      width: 100,
+      width: options.width ?? Infinity,
       colors: picocolors.createColors(false),
     }),
     env: options.env ?? {},

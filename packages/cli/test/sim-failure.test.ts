@@ -27,6 +27,7 @@ function collecting(): Written {
   let err = '';
   const terminal = {
     out: (text: string) => void (out += text),
+    outVerbatim: (text: string) => void (out += text),
     err: (text: string) => void (err += text),
     lost: () => null,
     interactive: false,

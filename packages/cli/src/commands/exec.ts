@@ -37,9 +37,9 @@ export function addExec(program: Command, context: Context): void {
       'Submit one command, or an array of commands in order. An array is not atomic: later commands still run after a\n' +
         'rejection. Use a Transaction for atomic changes. The exit code is 1 if any command failed.',
     )
-    .argument('<json>', 'submit this command or array of commands; - reads stdin')
+    .argument('<json>', 'submit this command or array of commands; - reads stdin, which may also hold JSON lines')
     .action(async (argument: string, options: ClusterOptions) => {
-      const commands = commandsOf(await readArgument(context, argument));
+      const commands = commandsOf(await readArgument(context, argument, true));
       const rows = await withClient(endpointsOf(context, options), (client) => untilInterrupted(client, commands));
       if (options.json === true) printJson(context, rows);
       else for (const row of rows) printRow(context.terminal, row);

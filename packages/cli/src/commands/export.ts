@@ -1,7 +1,6 @@
-import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { withClient } from '../cluster.ts';
 import {
   type ClusterOptions,
@@ -12,52 +11,55 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
+import { byteOrderMark, csvHeader, csvRows } from '../csv-output.ts';
 import { type CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
 import { graceAfter, onInterrupt } from '../interrupt.ts';
-import { readProgress, removeProgress, writeProgress } from '../import-export/progress-file.ts';
+import { fileSink, type Progress, type Sink, stdoutSink } from '../import-export/export-sink.ts';
 import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
-import { type ExportedTable, readSchema } from '../import-export/schema-commands.ts';
-import { drained, line } from '../terminal.ts';
+import { type ExportedTable, readStableSchema } from '../import-export/schema-commands.ts';
+import { snapshotPage } from '../import-export/snapshot.ts';
+import { schemaOf, typesOf } from '../table-schema.ts';
+import { counted, line } from '../terminal.ts';
 import { grantOf, scopedReader } from '../token-scope.ts';
-import { ask, type Reader } from './query.ts';
+import { ask, type Reader } from '../ask.ts';
 
 interface Flags extends ClusterOptions {
   readonly tenant?: number;
   readonly out?: string;
   readonly resume?: boolean;
+  readonly format?: 'jsonl' | 'csv';
+  readonly bom?: boolean;
+  readonly snapshot: boolean;
 }
+
+type Row = Readonly<Record<string, unknown>>;
 
 /** Rows asked for at a time. */
 const pageRows = 1_000;
 
-/** Where an export is: everything before `bytes` of the file is written, and `cursor` of that table comes next. */
-interface Progress {
-  readonly tables: readonly ExportedTable[];
-  readonly table: number;
-  readonly cursor: string | null;
-  readonly bytes: number;
-  readonly rows: number;
-  /** Positions of the first and the last page: with writes in between, the rows are not of one moment. */
-  readonly from: number;
-  readonly to: number;
-}
-
 export function addExport(program: Command, context: Context): void {
   const command = withCluster(program.command('export'))
-    .summary('export tables as JSON lines')
+    .summary('export a snapshot of tables as JSON lines or CSV')
     .description(
       'Export tenants, tables, rows, indexes and projections as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
-        'Rows are read page by page while writes continue, so an export is not a snapshot. The summary shows the range of\n' +
-        'positions that were read. Use `kimberlite backup` for a consistent copy.',
+        'With --format csv, export the rows of one table instead.\n' +
+        'All rows are read as of one position while writes continue. The export fails if that position leaves the retained history.',
     )
     .argument('[tables...]', 'export only these tables (default: all)')
     .option('--tenant <n>', 'export only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
     .option('--out <file>', 'write to this file (default: stdout)')
+    .addOption(new Option('--format <format>', 'write this format (default: jsonl)').choices(['jsonl', 'csv']))
+    .option('--bom', 'start CSV with a byte order mark, which Excel needs to read UTF-8')
+    .option('--no-snapshot', 'read each page at the newest position; this needs no history, but is not consistent')
     .option('--resume', 'continue an interrupted export')
     .action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
   examples(command, [
     ['export all tenants', 'kimberlite export --out all.jsonl'],
     ['continue after an interruption', 'kimberlite export --out all.jsonl --resume'],
+    [
+      'export one table for a spreadsheet',
+      'kimberlite export patients --tenant 1 --format csv --bom --out patients.csv',
+    ],
     ['preview one table', 'kimberlite export patients --tenant 1 | head'],
   ]);
 }
@@ -66,6 +68,10 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   const { out, resume } = flags;
   if (out === undefined && (resume === true || flags.json === true)) {
     throw new UsageFailure('--resume and --json need --out <file>: without it the rows go to stdout.');
+  }
+  if (flags.bom === true && flags.format !== 'csv') throw new UsageFailure('--bom needs --format csv.');
+  if (flags.format === undefined && resume !== true && /\.csv$/i.test(out ?? '')) {
+    line(context.terminal.err, 'Writing JSON lines. Pass --format csv to write CSV.');
   }
   const file = out === undefined ? null : resolve(context.directory, out);
   const sink = file === null ? stdoutSink(context) : fileSink(file, resume === true);
@@ -84,8 +90,8 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
     }
     const done = await withClient(endpoints, async (client) => {
       const reader: Reader = { query: (query, options) => client.query(query, { ...options, signal: patience }) };
-      const wanted = { tenantId: flags.tenant, tables };
-      const from = sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), wanted, sink), 0));
+      const from =
+        sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), tables, flags, sink), 0));
       return exportRows(reader, from, { sink, progressLine, signal: abort.signal });
     });
     progressLine.end();
@@ -97,104 +103,32 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   }
 }
 
-/** Where the lines go. */
-interface Sink {
-  /** Of the export that is gone on with. */
-  readonly progress: Progress | null;
-  /** Gives the length so far, in bytes. */
-  readonly write: (lines: readonly object[]) => number;
-  /** From here an interrupted export goes on. */
-  readonly keep: (progress: Progress) => void;
-  /** Waits for a slow reader: what it has not read would pile up in memory. */
-  readonly drained: () => Promise<void>;
-  /** The reader has left, as `head` does. */
-  readonly isLeft: () => boolean;
-  readonly finish: () => void;
-  readonly close: () => void;
+const jsonLines = (commands: readonly object[]): string =>
+  commands.map((each) => `${escapeControls(JSON.stringify(each))}\n`).join('');
+
+const columnNames = ({ create }: ExportedTable): string[] => schemaOf(create).columns.map(({ name }) => name);
+
+function csvStart(tables: readonly ExportedTable[], { bom }: Flags): string {
+  const [only] = tables;
+  if (only !== undefined && tables.length === 1)
+    return (bom === true ? byteOrderMark : '') + csvHeader(columnNames(only));
+  throw new UsageFailure(
+    `A CSV file holds one table, but ${tables.length} match. Name one, as in: kimberlite export TABLE --tenant N --format csv`,
+  );
 }
 
-const textOf = (lines: readonly object[]): string =>
-  lines.map((each) => `${escapeControls(JSON.stringify(each))}\n`).join('');
-
-function stdoutSink({ terminal }: Context): Sink {
-  const nothing = (): void => undefined;
-  const write = (lines: readonly object[]): number => {
-    terminal.out(textOf(lines));
-    return 0;
-  };
-  const isLeft = (): boolean => terminal.lost() !== null;
-  const caughtUp = async (): Promise<void> => {
-    if (process.stdout.writableNeedDrain) await drained(process.stdout);
-  };
-  return { progress: null, write, keep: nothing, drained: caughtUp, isLeft, finish: nothing, close: nothing };
-}
-
-function fileSink(file: string, resume: boolean): Sink {
-  const left = existsSync(file) ? (readProgress(file, 'export') as Progress | null) : null;
-  const progress = resume ? left : null;
-  if (resume && progress === null) {
-    const fix = existsSync(file)
-      ? 'To start a new export, omit --resume and choose another file.'
-      : 'Omit --resume to start from the beginning.';
-    throw fail('NothingToResume', `No interrupted export to ${file} was found.`, fix);
-  }
-  if (progress !== null && statSync(file).size < progress.bytes) {
-    throw fail(
-      'NothingToResume',
-      `${file} is shorter than when the export stopped.`,
-      'Export to another file without --resume.',
-    );
-  }
-  if (!resume && existsSync(file)) {
-    const fix = left === null ? 'Choose another file.' : 'Continue that export with --resume, or choose another file.';
-    throw fail('FileExists', `${file} already exists.`, fix);
-  }
-  // Of a file that had this name before: nothing may go on from there.
-  if (!resume) removeProgress(file);
-  const handle = openSync(file, resume ? 'r+' : 'wx');
-  let bytes = progress?.bytes ?? 0;
-  let isWorthKeeping = resume;
-  // What a page that was cut short has left.
-  ftruncateSync(handle, bytes);
-  return {
-    progress,
-    write: (lines) => {
-      const text = Buffer.from(textOf(lines));
-      for (let done = 0; done < text.length; ) done += writeSync(handle, text, done, text.length - done, bytes + done);
-      bytes += text.length;
-      return bytes;
-    },
-    keep: (now) => {
-      fsyncSync(handle);
-      writeProgress(file, now);
-      isWorthKeeping = true;
-    },
-    drained: async () => undefined,
-    isLeft: () => false,
-    finish: () => {
-      removeProgress(file);
-      isWorthKeeping = true;
-    },
-    close: () => {
-      closeSync(handle);
-      // Without a note of how far it came nothing goes on with it, and it would be in the way of the next attempt.
-      if (!isWorthKeeping) rmSync(file, { force: true });
-    },
-  };
-}
-
-async function begin(
-  client: Reader,
-  wanted: { readonly tenantId: number | undefined; readonly tables: readonly string[] },
-  sink: Sink,
-): Promise<Progress> {
-  const schema = await readSchema(client, wanted);
-  const missing = wanted.tables.find((name) => !schema.tables.some(({ table }) => table === name));
+async function begin(client: Reader, names: readonly string[], flags: Flags, sink: Sink): Promise<Progress> {
+  const { tenants, tables, position } = await readStableSchema(client, { tenantId: flags.tenant, tables: names });
+  const missing = names.find((name) => !tables.some(({ table }) => table === name));
   if (missing !== undefined) {
     throw fail('TableNotFound', `There is no table "${missing}".`, 'Run `kimberlite tables` to list the tables.');
   }
-  const bytes = sink.write([...schema.tenants, ...schema.tables.map(({ create }) => create)]);
-  return { tables: schema.tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0 };
+  const isCsv = flags.format === 'csv';
+  const bytes = sink.write(
+    isCsv ? csvStart(tables, flags) : jsonLines([...tenants, ...tables.map(({ create }) => create)]),
+  );
+  const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv };
+  return flags.snapshot ? { ...start, at: position } : start;
 }
 
 async function exportRows(
@@ -229,38 +163,47 @@ const interrupted = (rows: number): CliFailure =>
         'If you used --out, repeat the command with --resume to continue.',
       );
 
-function columnNames({ create }: ExportedTable): string[] {
-  const { columns } = create;
-  return Array.isArray(columns) ? columns.map((column: { readonly name: string }) => column.name) : [];
-}
+const snapshotFix =
+  'The output is incomplete; start a new export. Run it while the tenant writes less, keep more history with SetRetention, ' +
+  'export from a `kimberlite fork`, or pass --no-snapshot to accept rows from different moments.';
 
-async function exportPage(client: Reader, source: ExportedTable, now: Progress, sink: Sink): Promise<Progress> {
+function pageText(rows: readonly Row[], source: ExportedTable, isLast: boolean, { isCsv }: Progress): string {
+  if (isCsv === true) return csvRows(rows, columnNames(source), typesOf(schemaOf(source.create)));
   const { tenantId, table, behind } = source;
-  const page = await ask(client, {
-    tenantId,
-    table,
-    select: [...columnNames(source), '$expiresAt'],
-    limit: pageRows,
-    ...(now.cursor === null ? {} : { cursor: now.cursor }),
-  });
-  const lines = page.rows.map(({ $expiresAt: expiresAt, ...row }) => {
+  const lines = rows.map(({ $expiresAt: expiresAt, ...row }) => {
     const line = { type: 'Upsert', tenantId, table, row };
     return expiresAt === null ? line : { ...line, expiresAt };
   });
-  const isLast = page.cursor === undefined;
+  return jsonLines(isLast ? [...lines, ...behind] : lines);
+}
+
+async function exportPage(client: Reader, source: ExportedTable, now: Progress, sink: Sink): Promise<Progress> {
+  const query = {
+    tenantId: source.tenantId,
+    table: source.table,
+    select: [...columnNames(source), '$expiresAt'],
+    limit: pageRows,
+    ...(now.cursor === null ? {} : { cursor: now.cursor }),
+  };
+  const { rows, cursor, position } = await (now.at === undefined
+    ? ask(client, query)
+    : snapshotPage(client, query, now.at, snapshotFix));
+  const expiring = now.isCsv === true ? rows.filter((row) => row['$expiresAt'] !== null).length : 0;
   return {
     ...now,
-    table: isLast ? now.table + 1 : now.table,
-    cursor: page.cursor ?? null,
-    bytes: sink.write(isLast ? [...lines, ...behind] : lines),
-    rows: now.rows + lines.length,
-    from: now.from === 0 ? page.position : now.from,
-    to: page.position,
+    table: cursor === undefined ? now.table + 1 : now.table,
+    cursor: cursor ?? null,
+    bytes: sink.write(pageText(rows, source, cursor === undefined, now)),
+    rows: now.rows + rows.length,
+    expiring: (now.expiring ?? 0) + expiring,
+    from: now.from === 0 ? position : now.from,
+    to: position,
   };
 }
 
-function tell(context: Context, flags: Flags, { rows, tables, from, to }: Progress): void {
+function tell(context: Context, flags: Flags, { rows, tables, from, to, expiring = 0 }: Progress): void {
+  if (expiring > 0) line(context.terminal.err, `CSV leaves out the expiry time of ${counted(expiring, 'row')}.`);
   if (flags.json === true) return printJson(context, { ok: true, rows, tables: tables.length, from, to });
   const when = from === to ? `as of position ${to}` : `read from position ${from} to ${to}`;
-  line(context.terminal.err, `${rows} rows of ${tables.length} ${tables.length === 1 ? 'table' : 'tables'}, ${when}`);
+  line(context.terminal.err, `${rows} rows of ${counted(tables.length, 'table')}, ${when}`);
 }

@@ -1,23 +1,19 @@
 import type { Plan } from '@kimberlite/kernel';
-import { toJson } from '@kimberlite/wire';
-import type { Command } from 'commander';
-import { asQuery, type Database, readArgument, withClient } from '../cluster.ts';
+import { type Command, Option } from 'commander';
+import { ask, type QueryDocument, type Reader } from '../ask.ts';
+import { readArgument, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { UsageFailure } from '../failure.ts';
+import { writeQueryCsv } from '../query-csv.ts';
 import { rowsTable } from '../rows-table.ts';
-import { line, type Terminal } from '../terminal.ts';
+import { answerTypes, type ColumnTypes } from '../table-schema.ts';
+import { counted, line, type Terminal } from '../terminal.ts';
 
-/** All that reading needs of a client. */
-export type Reader = Pick<Database, 'query'>;
+type Query = Readonly<Record<string, unknown>>;
 
-/** The output of `query --json`. */
-export interface QueryDocument {
-  readonly rows: readonly Readonly<Record<string, unknown>>[];
-  readonly cursor?: string;
-  readonly position: number;
-  readonly timestamp: number;
-  /** The query plan. Present only if the query sets `explain`. */
-  readonly plan?: Plan;
+interface Flags extends ClusterOptions {
+  readonly format?: 'table' | 'csv';
+  readonly bom?: boolean;
 }
 
 export function addQuery(program: Command, context: Context): void {
@@ -30,11 +26,25 @@ export function addQuery(program: Command, context: Context): void {
       '<json>',
       'run { tenantId, table, where?, groupBy?, aggregates?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
     )
-    .action(async (argument: string, options: ClusterOptions) => {
+    .addOption(
+      new Option(
+        '--format <format>',
+        'print a table, or CSV with every page unless the query sets a limit (default: table)',
+      )
+        .choices(['table', 'csv'])
+        .conflicts('json'),
+    )
+    .option('--bom', 'start CSV with a byte order mark, which Excel needs to read UTF-8')
+    .action(async (argument: string, flags: Flags) => {
+      const { terminal } = context;
+      if (flags.bom === true && flags.format !== 'csv') throw new UsageFailure('--bom needs --format csv.');
       const query = queryOf(await readArgument(context, argument));
-      const document = await withClient(endpointsOf(context, options), (client) => ask(client, query));
-      if (options.json === true) printJson(context, document);
-      else printAnswer(context.terminal, document);
+      await withClient(endpointsOf(context, flags), async (client) => {
+        if (flags.json === true) return printJson(context, await ask(client, query));
+        if (flags.format !== 'csv') return printQuery(terminal, client, query);
+        const { count, last } = await writeQueryCsv(terminal, client, query, flags.bom === true);
+        if (terminal.lost() === null) printSummary(terminal, count, last);
+      });
     });
   examples(command, [
     ['read the first 1000 rows', `kimberlite query '{"tenantId":1,"table":"patients"}'`],
@@ -48,6 +58,10 @@ export function addQuery(program: Command, context: Context): void {
       'show which index the query uses',
       `kimberlite query '{"tenantId":1,"table":"patients","where":{"name":"Ada"},"explain":true}'`,
     ],
+    [
+      'save all matching rows as CSV',
+      `kimberlite query '{"tenantId":1,"table":"patients"}' --format csv > patients.csv`,
+    ],
     ['list the tenants', `kimberlite query '{"tenantId":0,"table":"$tenants"}'`],
   ]);
 }
@@ -57,29 +71,26 @@ export function queryOf(value: unknown): Readonly<Record<string, unknown>> {
   throw new UsageFailure('A query must be a JSON object such as {"tenantId":1,"table":"patients"}.');
 }
 
-export async function ask(client: Reader, query: unknown): Promise<QueryDocument> {
-  const { rows, ...rest } = await client.query(asQuery(query));
-  // Through JSON's edge: an int beyond 2^53 becomes a decimal string, bytes base64.
-  return { ...rest, rows: rows.map((row) => jsonRow(row)) };
-}
-
-function jsonRow(row: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, toJson(value)]));
-}
-
 function describePlan({ access, index, sorted, examined }: Plan): string {
   const how = { 'primary-key': 'by the primary key', index: `by the index ${index}`, scan: 'by a full scan' };
   return `Found ${how[access]}: ${examined} examined${sorted ? ', then sorted' : ''}`;
 }
 
-export function printAnswer(terminal: Terminal, document: QueryDocument): void {
-  const { rows, cursor, position, timestamp, plan } = document;
-  if (rows.length > 0) line(terminal.out, rowsTable(terminal, rows));
+/** Runs a query and prints its answer for a person. */
+export async function printQuery(terminal: Terminal, client: Reader, query: Query): Promise<void> {
+  const document = await ask(client, query);
+  printAnswer(terminal, document, document.rows.length > 0 ? await answerTypes(client, query) : undefined);
+}
+
+export function printAnswer(terminal: Terminal, document: QueryDocument, types?: ColumnTypes): void {
+  const { rows } = document;
+  if (rows.length > 0) line(terminal.out, rowsTable(terminal, rows, types));
+  printSummary(terminal, rows.length, document);
+}
+
+function printSummary(terminal: Terminal, count: number, { cursor, position, timestamp, plan }: QueryDocument): void {
   const when = timestamp > 0 ? `, ${new Date(timestamp / 1000).toISOString()}` : '';
-  line(
-    terminal.err,
-    terminal.colors.dim(`${rows.length} ${rows.length === 1 ? 'row' : 'rows'}, as of position ${position}${when}`),
-  );
+  line(terminal.err, terminal.colors.dim(`${counted(count, 'row')}, as of position ${position}${when}`));
   if (plan !== undefined) line(terminal.err, terminal.colors.dim(describePlan(plan)));
   if (cursor !== undefined)
     line(terminal.err, terminal.colors.dim(`More rows may follow. Repeat the query with "cursor":"${cursor}"`));

@@ -13,7 +13,9 @@ import { fail } from '../failure.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 import { grantOf, scopedReader } from '../token-scope.ts';
-import { ask, printAnswer, type QueryDocument, type Reader } from './query.ts';
+import { timestampText } from '../values/timestamps.ts';
+import { ask, type QueryDocument, type Reader } from '../ask.ts';
+import { printAnswer } from './query.ts';
 
 interface Flags extends ClusterOptions {
   readonly tenant?: number;
@@ -163,6 +165,9 @@ export function shortTable(row: Row): Row {
   return { ...row, columns: columns.join(' '), primaryKey: key };
 }
 
+const defaultText = ({ type, default: value }: ColumnShape): string =>
+  type.startsWith('timestamp') && value !== null ? timestampText(String(value)) : JSON.stringify(value);
+
 export function printDescription(context: Context, { tenantId, table, indexes, projections }: Description): void {
   const { terminal } = context;
   const { primaryKey } = table;
@@ -172,7 +177,7 @@ export function printDescription(context: Context, { tenantId, table, indexes, p
     column: column.name,
     type: column.type.replace('?', ''),
     nullable: column.type.endsWith('?') ? 'yes' : 'no',
-    default: column.default === undefined ? '' : JSON.stringify(column.default),
+    default: column.default === undefined ? '' : defaultText(column),
   }));
   line(terminal.out, rowsTable(terminal, columns));
   for (const derived of [indexes, projections]) {

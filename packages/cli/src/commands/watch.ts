@@ -2,10 +2,13 @@ import type { Database, RowChange, Watch } from '@kimberlite/client';
 import type { Where } from '@kimberlite/kernel';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
+import type { Reader } from '../ask.ts';
 import { readArgument, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
 import { UsageFailure } from '../failure.ts';
 import { onInterrupt } from '../interrupt.ts';
+import { withIsoTimestamps } from '../rows-table.ts';
+import { type ColumnTypes, tableTypes } from '../table-schema.ts';
 import { drained, line, type Terminal } from '../terminal.ts';
 
 interface Flags extends ClusterOptions {
@@ -13,6 +16,8 @@ interface Flags extends ClusterOptions {
   readonly from?: number;
   readonly where?: string;
 }
+
+const typesTimeoutMs = 2_000;
 
 export function addWatch(program: Command, context: Context): void {
   const whole = (flag: string, min: number) => wholeNumber(flag, min, Number.MAX_SAFE_INTEGER);
@@ -38,7 +43,11 @@ export function addWatch(program: Command, context: Context): void {
       // What is in it is checked by the client.
       const where = flags.where === undefined ? undefined : ((await readArgument(context, flags.where)) as Where);
       await withClient(endpointsOf(context, flags), (client) =>
-        follow(context.terminal, open(client, { table, tenant, from, where }), flags.json === true),
+        follow(
+          context.terminal,
+          open(client, { table, tenant, from, where }),
+          flags.json === true ? jsonLine : textLines(context.terminal, client, tenant),
+        ),
       );
     });
   examples(command, [
@@ -66,14 +75,16 @@ function open(client: Database, { table, tenant, from, where }: Wanted): Watch {
   return of.table(table).watch(where === undefined ? options : { ...options, where });
 }
 
-async function follow(terminal: Terminal, watch: Watch, isJson: boolean): Promise<void> {
+type LineOf = (change: RowChange) => string | Promise<string>;
+
+async function follow(terminal: Terminal, watch: Watch, lineOf: LineOf): Promise<void> {
   const stop = (): void => watch.close();
   const letGo = onInterrupt(stop);
   // The reader has left, as `head` does.
   process.stdout.once('close', stop);
   try {
     for await (const change of watch) {
-      line(terminal.out, isJson ? JSON.stringify(documentOf(change)) : textOf(terminal, change));
+      line(terminal.out, await lineOf(change));
       // A slow reader is waited for: what it has not read stays in the cluster.
       if (process.stdout.writableNeedDrain) await drained(process.stdout);
       if (terminal.lost() !== null) break;
@@ -95,10 +106,33 @@ const documentOf = (change: RowChange) => ({
   after: jsonRow(change.after),
 });
 
-function textOf({ colors }: Terminal, { position, timestamp, change, table, before, after }: RowChange): string {
+const jsonLine: LineOf = (change) => JSON.stringify(documentOf(change));
+
+/** Looks up a table's column types for its first change, and again whenever its columns differ. */
+function textLines(terminal: Terminal, client: Database, tenant: number): LineOf {
+  const known = new Map<string, { readonly columns: string; readonly types: ColumnTypes }>();
+  return async (change) => {
+    const { table, before, after } = change;
+    const columns = Object.keys(after ?? before ?? {}).join();
+    let entry = known.get(table);
+    if (entry?.columns !== columns) {
+      // A watch also works without a primary. Timestamps then stay numbers.
+      const reader: Reader = { query: (query) => client.query(query, { timeoutMs: typesTimeoutMs }) };
+      entry = { columns, types: await tableTypes(reader, tenant, table).catch(() => new Map()) };
+      known.set(table, entry);
+    }
+    return textOf(terminal, change, entry.types);
+  };
+}
+
+function textOf(
+  { colors }: Terminal,
+  { position, timestamp, change, table, before, after }: RowChange,
+  types: ColumnTypes,
+): string {
   const when = new Date(timestamp / 1000).toISOString();
   const paint = change === 'insert' ? colors.green : change === 'update' ? colors.yellow : colors.red;
-  const row = after ?? before;
-  const shown = row === null ? '' : ` ${JSON.stringify(jsonRow(row))}`;
+  const row = jsonRow(after ?? before);
+  const shown = row === null ? '' : ` ${JSON.stringify(withIsoTimestamps(row, types))}`;
   return `${colors.dim(`${position} ${when}`)} ${paint(change)} ${table}${shown}`;
 }

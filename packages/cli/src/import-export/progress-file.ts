@@ -5,8 +5,8 @@ import { fail } from '../failure.ts';
 
 export const progressFileOf = (file: string): string => `${file}.progress`;
 
-/** What each of the two counts. Their notes lie in the same place, and neither may go on with the other's. */
-const counted = { export: 'bytes', import: 'lines' } as const;
+/** What each kind of work counts. Their progress files have the same name, and none may resume from another's. */
+const counted = { export: 'bytes', import: 'lines', rows: 'records' } as const;
 
 /** What that command has written there, or null when there is nothing of it. Anything that is no JSON object is an error. */
 export function readProgress(file: string, of: keyof typeof counted): Readonly<Record<string, unknown>> | null {
@@ -34,3 +34,20 @@ export function writeProgress(file: string, progress: object): void {
 }
 
 export const removeProgress = (file: string): void => rmSync(progressFileOf(file), { force: true });
+
+/** Writes an import's progress if possible. A read-only directory, as on a disk of backups, must not prevent an import. */
+export function noteProgress(file: string, progress: object): boolean {
+  try {
+    writeProgress(file, progress);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** `name` is the file as the user typed it. */
+export function refuseUnfinishedExport(file: string, name: string): void {
+  if (readProgress(file, 'export') === null) return;
+  const fix = `Finish it with: kimberlite export --out ${name} --resume. To import the partial export, remove ${progressFileOf(name)}`;
+  throw fail('ExportUnfinished', `${file} is an export that was interrupted: rows are missing.`, fix);
+}

@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import { parseJson } from '@kimberlite/wire';
-import type { Reader } from '../commands/query.ts';
+import type { Reader } from '../ask.ts';
 import { askWhole, listTables, listTenants } from '../commands/tables.ts';
+import { fail } from '../failure.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -45,22 +47,47 @@ function withDefault(column: Row): Row {
   return nested?.ok === true ? { ...column, default: nested.value } : column;
 }
 
+interface Wanted {
+  readonly tenantId: number | undefined;
+  readonly tables: readonly string[];
+}
+
+interface Schema {
+  readonly tenants: readonly Row[];
+  readonly tables: readonly ExportedTable[];
+  readonly position: number;
+}
+
+/** Times that the schema is read again before an export gives up on a cluster whose schema keeps changing. */
+const rereadsMax = 10;
+
+/**
+ * The schema, and a position at which it was in force. Catalogues cannot be read at a past position, so the schema is read
+ * until two readings agree.
+ */
+export async function readStableSchema(client: Reader, wanted: Wanted): Promise<Schema> {
+  let before = await readSchema(client, wanted);
+  for (let i = 0; i < rereadsMax; i++) {
+    const after = await readSchema(client, wanted);
+    if (isDeepStrictEqual({ ...after, position: before.position }, before)) return before;
+    before = after;
+  }
+  throw fail('SchemaChanging', 'The schema kept changing while the export read it.', 'Retry, or export fewer tables.');
+}
+
 /** The tenants and tables that are meant, in the order in which they can be made. */
-export async function readSchema(
-  client: Reader,
-  { tenantId, tables }: { readonly tenantId: number | undefined; readonly tables: readonly string[] },
-): Promise<{ readonly tenants: readonly Row[]; readonly tables: readonly ExportedTable[] }> {
+async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise<Schema> {
   const tenants = (await listTenants(client)).rows.filter(
     (row) => tenantId === undefined || row['tenantId'] === tenantId,
   );
-  const found = (await listTables(client, tenantId)).rows.filter(
-    (row) => tables.length === 0 || tables.includes(String(row['table'])),
-  );
+  const listed = await listTables(client, tenantId);
+  const found = listed.rows.filter((row) => tables.length === 0 || tables.includes(String(row['table'])));
   const lastTables = new Map(found.map((row) => [row['tenantId'], row]));
   const owners = [...lastTables.keys()];
   const derived = (await Promise.all(owners.map((owner) => readDerived(client, Number(owner))))).flat();
   const quotasOf = (tenant: Row): readonly Row[] => setting('SetQuota', tenant, quotas);
   return {
+    position: listed.position,
     // A token for some tables sees only its tenant's id, which is not enough to create it.
     tenants: tenants
       .filter((tenant) => 'name' in tenant)

@@ -2,7 +2,8 @@ import { createInterface, type Interface } from 'node:readline';
 import { unreachable } from '@kimberlite/base';
 import { type Database, statusOf, withClient } from '../cluster.ts';
 import { commandsIn, type ExecRow, executeOne, printRow } from '../commands/exec.ts';
-import { ask, printAnswer, type QueryDocument, type Reader } from '../commands/query.ts';
+import { ask, type QueryDocument, type Reader } from '../ask.ts';
+import { printAnswer, printQuery, queryOf } from '../commands/query.ts';
 import { printStatus } from '../commands/status.ts';
 import { describe, listTables, listTenants, printDescription, shortTable } from '../commands/tables.ts';
 import { type Context, printJson } from '../context.ts';
@@ -158,7 +159,8 @@ async function run(
       await execute(session, statement.commands, signal);
       return refresh(session);
     case 'query':
-      return showRows(await ask(reader, statement.query));
+      if (session.json) return printJson(context, await ask(reader, statement.query));
+      return printQuery(terminal, reader, queryOf(statement.query));
     case 'tenants':
       return showRows(await listTenants(catalogue()));
     case 'tables':

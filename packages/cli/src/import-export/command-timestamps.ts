@@ -1,0 +1,73 @@
+import type { Reader } from '../ask.ts';
+import { isObject } from '../files/json-source.ts';
+import { valueFailure } from '../rows/value-failure.ts';
+import { type ColumnTypes, tableTypes } from '../table-schema.ts';
+import { Problem } from '../values/problem.ts';
+import { readUnambiguousDate, type TimeFlags } from '../values/timestamps.ts';
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** Tables whose column types are cached. */
+const cachedTablesMax = 4_096;
+
+/** Text with the digits of a date, other than the forms that commands accept as they are. */
+const mayNeedRewriting = (value: unknown): value is string =>
+  typeof value === 'string' &&
+  value.length < 80 &&
+  /\d[-/. ].*\d\d/.test(value) &&
+  !/^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d{1,6})?)?(Z|[+-]\d\d:\d\d))?$/.test(value);
+
+const rowFields = ['row', 'set', 'key'];
+
+/** Rewrites the timestamps of row commands, such as PostgreSQL's `2024-01-01 10:00:00+00`, as microseconds. */
+export class CommandTimestamps {
+  private readonly types = new Map<string, ColumnTypes>();
+  private readonly reader: Reader;
+  private readonly flags: TimeFlags;
+
+  constructor(reader: Reader, flags: TimeFlags) {
+    this.reader = reader;
+    this.flags = flags;
+  }
+
+  /** Call it for each command in order, and only after the previous one was submitted. */
+  async rewrite(command: unknown, line: number, outerTenant?: unknown): Promise<unknown> {
+    if (!isObject(command)) return command;
+    const { type, table, commands, tenantId = outerTenant } = command;
+    if (typeof type === 'string' && /Table$|Tenant$/.test(type)) this.types.clear();
+    if (type === 'Transaction' && Array.isArray(commands)) {
+      const parts: unknown[] = [];
+      for (const part of commands) parts.push(await this.rewrite(part, line, tenantId));
+      return { ...command, commands: parts };
+    }
+    let rewritten = command;
+    for (const field of rowFields) {
+      const row = command[field];
+      if (!isObject(row) || !Object.values(row).some(mayNeedRewriting)) continue;
+      const types = await this.typesOf(Number(tenantId), String(table));
+      rewritten = { ...rewritten, [field]: this.rewriteRow(row, types, line) };
+    }
+    return rewritten;
+  }
+
+  private async typesOf(tenantId: number, table: string): Promise<ColumnTypes> {
+    if (!Number.isSafeInteger(tenantId) || tenantId < 1) return new Map();
+    const key = `${tenantId}/${table}`;
+    const types = this.types.get(key) ?? (await tableTypes(this.reader, tenantId, table));
+    if (this.types.size >= cachedTablesMax) this.types.clear();
+    this.types.set(key, types);
+    return types;
+  }
+
+  /** Leaves text that is no date alone, so that the cluster rejects it as usual. */
+  private rewriteRow(row: Row, types: ColumnTypes, line: number): Row {
+    const rewritten = { ...row };
+    for (const [name, field] of Object.entries(row)) {
+      if (types.get(name) !== 'timestamp' || !mayNeedRewriting(field)) continue;
+      const value = readUnambiguousDate(field.trim(), this.flags);
+      if (!(value instanceof Problem)) rewritten[name] = value;
+      else if (value.needsFlag) throw valueFailure(name, { line, field }, value);
+    }
+    return rewritten;
+  }
+}

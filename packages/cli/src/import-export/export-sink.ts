@@ -1,0 +1,106 @@
+import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
+import type { Context } from '../context.ts';
+import { fail } from '../failure.ts';
+import { drained } from '../terminal.ts';
+import { readProgress, removeProgress, writeProgress } from './progress-file.ts';
+import type { ExportedTable } from './schema-commands.ts';
+
+/** Where an export is: everything before `bytes` of the file is written, and `cursor` of that table comes next. */
+export interface Progress {
+  readonly tables: readonly ExportedTable[];
+  readonly table: number;
+  readonly cursor: string | null;
+  readonly bytes: number;
+  readonly rows: number;
+  /** The position of the snapshot. Absent with --no-snapshot, and in the progress files of earlier releases. */
+  readonly at?: number;
+  readonly isCsv?: boolean;
+  /** Rows whose expiry time was left out, because CSV has no place for it. */
+  readonly expiring?: number;
+  /** Positions of the first and the last page. They differ only without a snapshot. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Where the lines go. */
+export interface Sink {
+  /** Of the export that is gone on with. */
+  readonly progress: Progress | null;
+  /** Takes text whose control characters are escaped, and returns the length so far in bytes. */
+  readonly write: (text: string) => number;
+  /** From here an interrupted export goes on. */
+  readonly keep: (progress: Progress) => void;
+  /** Waits for a slow reader: what it has not read would pile up in memory. */
+  readonly drained: () => Promise<void>;
+  /** The reader has left, as `head` does. */
+  readonly isLeft: () => boolean;
+  readonly finish: () => void;
+  readonly close: () => void;
+}
+
+export function stdoutSink({ terminal }: Context): Sink {
+  const nothing = (): void => undefined;
+  const write = (text: string): number => {
+    terminal.outVerbatim(text);
+    return 0;
+  };
+  const isLeft = (): boolean => terminal.lost() !== null;
+  const caughtUp = async (): Promise<void> => {
+    if (process.stdout.writableNeedDrain) await drained(process.stdout);
+  };
+  return { progress: null, write, keep: nothing, drained: caughtUp, isLeft, finish: nothing, close: nothing };
+}
+
+export function fileSink(file: string, resume: boolean): Sink {
+  const left = existsSync(file) ? (readProgress(file, 'export') as Progress | null) : null;
+  const progress = resume ? left : null;
+  if (resume && progress === null) {
+    const fix = existsSync(file)
+      ? 'To start a new export, omit --resume and choose another file.'
+      : 'Omit --resume to start from the beginning.';
+    throw fail('NothingToResume', `No interrupted export to ${file} was found.`, fix);
+  }
+  if (progress !== null && statSync(file).size < progress.bytes) {
+    throw fail(
+      'NothingToResume',
+      `${file} is shorter than when the export stopped.`,
+      'Export to another file without --resume.',
+    );
+  }
+  if (!resume && existsSync(file)) {
+    const fix = left === null ? 'Choose another file.' : 'Continue that export with --resume, or choose another file.';
+    throw fail('FileExists', `${file} already exists.`, fix);
+  }
+  // Of a file that had this name before: nothing may go on from there.
+  if (!resume) removeProgress(file);
+  const handle = openSync(file, resume ? 'r+' : 'wx');
+  let bytes = progress?.bytes ?? 0;
+  let isWorthKeeping = resume;
+  // What a page that was cut short has left.
+  ftruncateSync(handle, bytes);
+  return {
+    progress,
+    write: (lines) => {
+      const text = Buffer.from(lines);
+      for (let done = 0; done < text.length; ) done += writeSync(handle, text, done, text.length - done, bytes + done);
+      bytes += text.length;
+      return bytes;
+    },
+    keep: (now) => {
+      fsyncSync(handle);
+      writeProgress(file, now);
+      isWorthKeeping = true;
+    },
+    drained: async () => undefined,
+    isLeft: () => false,
+    finish: () => {
+      removeProgress(file);
+      isWorthKeeping = true;
+    },
+    close: () => {
+      closeSync(handle);
+      // Without a note of how far it came nothing goes on with it, and it would be in the way of the next attempt.
+      if (!isWorthKeeping) rmSync(file, { force: true });
+    },
+  };
+}

@@ -1,0 +1,377 @@
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
+import { parseJson } from '@kimberlite/wire';
+import { type Database, withClient } from '../cluster.ts';
+import { commandsIn, executeOne, type ExecRow } from '../commands/exec.ts';
+import type { Reader } from '../ask.ts';
+import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
+import { CliFailure, fail, isAccessCode, reportOf, UsageFailure } from '../failure.ts';
+import { asUtf8 } from '../files/transcode.ts';
+import { existingFile } from '../files/input.ts';
+import { isCommand, isObject } from '../files/json-source.ts';
+import { graceAfter, onInterrupt } from '../interrupt.ts';
+import { line } from '../terminal.ts';
+import type { TimeFlags } from '../values/timestamps.ts';
+import { type CommandLine, commandLines } from './command-lines.ts';
+import { CommandTimestamps } from './command-timestamps.ts';
+import { definitionConflict } from './definition-conflict.ts';
+import { noteProgress, readProgress, refuseUnfinishedExport, removeProgress } from './progress-file.ts';
+import { createProgressLine } from './progress-line.ts';
+import { notText, readLines, textOf } from './text.ts';
+
+interface Flags extends ClusterOptions, TimeFlags {
+  readonly resume?: boolean;
+  readonly encoding?: string;
+}
+
+/** Commands under way; they take effect in order all the same. */
+const inFlightMax = 1_024;
+/** Lines between two notes of how far it has come. */
+const keepEvery = 8_192;
+/** What an import finds there already stays as it is. */
+const alreadyThere: ReadonlySet<string> = new Set(['TenantAlreadyExists', 'TableAlreadyExists', 'IndexAlreadyExists']);
+const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
+const rowsFix = 'If the file holds plain rows, such as CSV, name their table with --table.';
+
+/** How far an import has come. */
+interface Progress {
+  /** Lines that are in. */
+  readonly lines: number;
+  /** Ids of the tenants that they would have made, but that were there before. */
+  readonly tenantsThere: readonly unknown[];
+  /** Indexes and projections that may not have all rows yet. */
+  readonly building: readonly Derived[];
+  /** Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array. */
+  readonly ahead: readonly string[];
+}
+
+interface Source {
+  readonly lines: () => AsyncIterable<CommandLine>;
+  readonly from: Progress;
+  /** False: it cannot be noted, so nothing will go on from there. */
+  readonly keep: (progress: Progress) => boolean;
+  readonly finish: () => void;
+}
+
+const beginning: Progress = { lines: 0, tenantsThere: [], building: [], ahead: [] };
+
+function sourceOf(context: Context, name: string, { resume, encoding }: Flags): Source {
+  const linesOf = (input: AsyncIterable<Uint8Array | string>) => commandLines(readLines(asUtf8(input, encoding)));
+  if (name === '-') {
+    if (resume) throw new UsageFailure('--resume needs a file, because stdin cannot be read again.');
+    return { lines: () => linesOf(context.stdin()), from: beginning, keep: () => false, finish: () => undefined };
+  }
+  const file = existingFile(context, name);
+  refuseUnfinishedExport(file, name);
+  const progress = resume ? readProgress(file, 'import') : null;
+  if (resume && progress === null) {
+    throw fail(
+      'NothingToResume',
+      `No interrupted import of ${file} was found.`,
+      'Omit --resume to start from the beginning.',
+    );
+  }
+  return {
+    lines: () => linesOf(createReadStream(file)),
+    from: { ...beginning, ...progress },
+    keep: (now) => noteProgress(file, now),
+    finish: () => removeProgress(file),
+  };
+}
+
+/** The same however the lines above were corrected. */
+const hashOf = (line: Uint8Array): string => createHash('sha256').update(line).digest('base64');
+
+/** Submits the commands of a file in order. */
+export async function importCommands(context: Context, name: string, flags: Flags): Promise<void> {
+  const { terminal } = context;
+  const source = sourceOf(context, name, flags);
+  const abort = new AbortController();
+  const letGo = onInterrupt(() => abort.abort());
+  const progressLine = createProgressLine(terminal);
+  const counted = new Import(source, (lines) => progressLine.update(() => `${lines} lines`));
+  try {
+    await withClient(endpointsOf(context, flags), async (client) => {
+      await counted.run(client, flags, abort.signal);
+      for (const derived of counted.building) {
+        progressLine.update(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
+        await untilBuilt(client, derived, { signal: abort.signal }).catch(allIn);
+      }
+    });
+    source.finish();
+  } catch (error) {
+    // A file of rows that was given without --table leaves nothing to resume.
+    if (counted.hasCommands) counted.keep();
+    throw error;
+  } finally {
+    letGo();
+    progressLine.end();
+  }
+  const { done: lines, there } = counted;
+  if (flags.json === true) return printJson(context, { ok: true, lines, alreadyThere: there });
+  line(terminal.err, `${lines} lines imported${there === 0 ? '' : `; ${there} already existed`}`);
+}
+
+/** A line, or one command of a line that holds an array. */
+interface Item {
+  readonly line: number;
+  /** Its place in the array, from 1, or null if the line is not an array. */
+  readonly place: number | null;
+  readonly endsLine: boolean;
+  /** Identifies it when the import resumes. */
+  readonly bytes: Uint8Array;
+  /** Undefined if the line has nothing to send. */
+  readonly command: unknown;
+}
+
+/** An item whose command is under way. */
+interface Waiting {
+  readonly item: Item;
+  readonly row: Promise<ExecRow>;
+  /** Id of the tenant that it makes, if it does. */
+  readonly makes: unknown;
+}
+
+function itemsOf(line: number, bytes: Uint8Array, value: unknown): readonly Item[] {
+  if (!Array.isArray(value)) return [{ line, place: null, endsLine: true, bytes, command: value }];
+  const commands = commandsIn(value);
+  if (commands.length === 0) return itemsOf(line, bytes, undefined);
+  return commands.map((command, i) => ({
+    line,
+    place: i + 1,
+    endsLine: i === commands.length - 1,
+    bytes: Buffer.from(JSON.stringify(command)),
+    command,
+  }));
+}
+
+/** Submits a command that creates something. A name that is taken by something incompatible is a failure of its own. */
+async function define(client: Database, command: unknown, options: { readonly signal: AbortSignal }): Promise<ExecRow> {
+  const row = await executeOne(client, command, options);
+  if (row.ok || !alreadyThere.has(row.error.code)) return row;
+  const reader: Reader = { query: (query) => client.query(query, options) };
+  try {
+    const message = await definitionConflict(reader, command);
+    return message === null ? row : { ok: false, error: { ...row.error, code: 'DefinitionConflict', message } };
+  } catch (error) {
+    return { ok: false, error: reportOf(error) };
+  }
+}
+
+/** A tenant's token may not create its tenant, but may import into it if it exists. */
+async function createTenant(
+  client: Database,
+  command: unknown,
+  options: { readonly signal: AbortSignal },
+): Promise<ExecRow> {
+  const row = await executeOne(client, command, options);
+  if (row.ok || row.error.code !== 'PermissionDenied') return row;
+  return client.query({ tenantId: Number(tenantOf(command, ['CreateTenant'])), table: '$tenants' }, options).then(
+    () => ({ ok: false, error: { ...row.error, code: 'TenantAlreadyExists' } }),
+    () => row,
+  );
+}
+
+/** The tenant that a command is about, if it is one of these. */
+function tenantOf(command: unknown, types: readonly string[]): unknown {
+  if (typeof command !== 'object' || command === null || !('type' in command && 'tenantId' in command))
+    return undefined;
+  return types.some((type) => type === command.type) ? command.tenantId : undefined;
+}
+
+/** Of a command that makes an index or a projection. */
+function derivedOf(command: unknown): Derived | null {
+  const { type, tenantId, index, projection } = (command ?? {}) as Readonly<Record<string, unknown>>;
+  if (type === 'CreateIndex') return { tenantId: Number(tenantId), kind: 'index', name: String(index) };
+  if (type === 'CreateProjection') return { tenantId: Number(tenantId), kind: 'projection', name: String(projection) };
+  return null;
+}
+
+function allIn(error: unknown): never {
+  const { message, ...report } = reportOf(error);
+  throw new CliFailure({ ...report, message: `All lines were imported, but ${message}.` });
+}
+
+/** Keeps a window of commands under way, and counts the lines up to which all are in. */
+class Import {
+  done: number;
+  there = 0;
+  /** Whether the file has shown that it holds commands. */
+  hasCommands: boolean;
+  readonly building: Derived[];
+  private readonly source: Source;
+  private readonly progressed: (lines: number) => void;
+  private readonly tenantsThere: Set<unknown>;
+  private readonly ahead: string[];
+  private readonly waiting: Waiting[] = [];
+  /** Hashes of the applied commands of the line after `done`. */
+  private partOfLine: string[] = [];
+  private keptAt = 0;
+
+  constructor(source: Source, progressed: (lines: number) => void) {
+    this.source = source;
+    this.done = source.from.lines;
+    this.hasCommands = this.done > 0;
+    this.tenantsThere = new Set(source.from.tenantsThere);
+    this.ahead = [...source.from.ahead];
+    this.building = [...source.from.building];
+    this.progressed = progressed;
+  }
+
+  async run(client: Database, flags: TimeFlags, signal: AbortSignal): Promise<void> {
+    const options = { signal: graceAfter(signal) };
+    const timestamps = new CommandTimestamps({ query: (query) => client.query(query, options) }, flags);
+    try {
+      for await (const { number, bytes } of this.source.lines()) {
+        if (number <= this.source.from.lines) continue;
+        // A progress file from an earlier release names an array by its whole line.
+        const isSent = this.ahead.length > 0 && this.ahead.includes(hashOf(bytes));
+        for (const item of itemsOf(number, bytes, isSent ? undefined : await this.parse(bytes, number))) {
+          this.checkIsCommand(item);
+          if (signal.aborted) {
+            await this.settle(0);
+            throw this.interrupted();
+          }
+          await this.submit(client, { ...item, command: await timestamps.rewrite(item.command, number) }, options);
+        }
+      }
+    } finally {
+      // Also after an unreadable line: a resume must know which of the commands before it were applied.
+      await this.settle(0);
+    }
+  }
+
+  private checkIsCommand({ command, line, place }: Item): void {
+    this.hasCommands ||= isCommand(command) || (isObject(command) && 'type' in command && !('id' in command));
+    if (this.hasCommands || !isObject(command)) return;
+    const message = `Line ${line}${place === null ? '' : `, command ${place}`}: this object is not a command.`;
+    throw new CliFailure({ code: 'InvalidCommand', message, line, ...(place !== null && { command: place }) }, rowsFix);
+  }
+
+  private async submit(client: Database, item: Item, options: { readonly signal: AbortSignal }): Promise<void> {
+    const nothing = this.isAhead(item.bytes) ? sentBefore : leftOut;
+    const command = nothing === sentBefore ? undefined : item.command;
+    const isLeftOut = command === undefined || (await this.isOfTenantThere(command));
+    const isDefinition = tenantOf(command, definitions) !== undefined;
+    const makes = tenantOf(command, ['CreateTenant']);
+    const send = makes !== undefined ? createTenant : isDefinition ? define : executeOne;
+    const row = isLeftOut ? Promise.resolve(nothing) : send(client, command, options);
+    this.waiting.push({ item, row, makes });
+    // Rows must not reach a table before it is known to be the right one.
+    await this.settle(isDefinition ? 0 : inFlightMax - 1);
+  }
+
+  private interrupted(): CliFailure {
+    return fail('Interrupted', `Stopped after line ${this.done}.`, `To finish it, ${this.keep()}.`);
+  }
+
+  /** From here an interrupted import goes on: gives back how. */
+  keep(): string {
+    this.keptAt = this.done;
+    const isKept = this.source.keep({
+      lines: this.done,
+      tenantsThere: [...this.tenantsThere],
+      building: this.building,
+      ahead: [...this.partOfLine, ...this.ahead],
+    });
+    return isKept ? 'continue with --resume' : `import the lines after line ${this.done}`;
+  }
+
+  /** Whether it would change a tenant that was there before. */
+  private async isOfTenantThere(command: unknown): Promise<boolean> {
+    const tenant = tenantOf(command, ['SetQuota', 'SetRetention']);
+    if (tenant === undefined) return false;
+    // The answer to its CreateTenant tells.
+    if (this.waiting.some(({ makes }) => makes === tenant)) await this.settle(0);
+    if (!this.tenantsThere.has(tenant)) return false;
+    this.there += 1;
+    return true;
+  }
+
+  /** Whether the line is in already, from before the one above it was corrected. */
+  private isAhead(bytes: Uint8Array): boolean {
+    const at = this.ahead.length === 0 ? -1 : this.ahead.indexOf(hashOf(bytes));
+    if (at !== -1) this.ahead.splice(at, 1);
+    return at !== -1;
+  }
+
+  /** Undefined: an empty line. What is no JSON ends the import; the lines before it count. */
+  private async parse(bytes: Uint8Array, number: number): Promise<unknown> {
+    const text = textOf(bytes);
+    if (text?.trim() === '') return undefined;
+    const value = text === null ? null : parseJson(text);
+    if (value?.ok === true) return value.value;
+    await this.settle(0);
+    this.hasCommands ||= text?.trimStart().startsWith('{') === true;
+    if (value === null) throw fail('NotText', `Line ${number} ${notText}`, this.hasCommands ? undefined : rowsFix);
+    if (!this.hasCommands) throw fail('NotJson', `Line ${number}: ${value.error}`, rowsFix);
+    throw fail('NotJson', `Line ${number}: ${value.error}`, `Correct it, and ${this.keep()}.`);
+  }
+
+  /** Waits until no more than `max` are under way. */
+  private async settle(max: number): Promise<void> {
+    while (this.waiting.length > max) {
+      const next = this.waiting.shift();
+      if (next === undefined) return;
+      const row = await next.row;
+      if (!row.ok && !alreadyThere.has(row.error.code)) {
+        await this.lookAhead();
+        // Nobody but Ctrl-C gives up on a call.
+        if (row.error.code === 'Aborted') throw this.interrupted();
+        throw rejected(next.item, row, this.keep());
+      }
+      if (!row.ok) this.there += 1;
+      this.noteBuilding(next.item, row);
+      if (row.ok) this.tenantsThere.delete(next.makes);
+      else if (next.makes !== undefined) this.tenantsThere.add(next.makes);
+      if (next.item.endsLine) this.finishLine(next.item.line);
+      else if (row.ok && row !== leftOut) this.partOfLine.push(hashOf(next.item.bytes));
+    }
+  }
+
+  private finishLine(number: number): void {
+    this.done = number;
+    this.partOfLine = [];
+    if (number - this.keptAt >= keepEvery) this.keep();
+    this.progressed(number);
+  }
+
+  private noteBuilding({ command }: Item, row: ExecRow): void {
+    // One that was there may still be built, or have failed.
+    const derived = row.ok && !isBuilding(row.result) ? null : derivedOf(command);
+    if (derived !== null) this.building.push(derived);
+  }
+
+  /** An Insert that is sent again would be rejected, so what is in behind a rejected line is remembered. */
+  private async lookAhead(): Promise<void> {
+    for (const { item, row } of this.waiting.splice(0)) {
+      const there = await row;
+      if (!there.ok || there === leftOut) continue;
+      this.ahead.push(hashOf(item.bytes));
+      this.noteBuilding(item, there);
+    }
+  }
+}
+
+/** Of a line that has nothing to send, and of one that an earlier run has sent. */
+const leftOut: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: false };
+const sentBefore: ExecRow = { ...leftOut, isReplay: true };
+
+function rejected(
+  { line: number, place, command }: Item,
+  { error }: Extract<ExecRow, { ok: false }>,
+  goOn: string,
+): CliFailure {
+  const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
+  // A cluster without a majority, a full disk: there is nothing wrong with the line.
+  const first = isAccessCode(error.code)
+    ? 'With a token that allows it,'
+    : error.retryable === true || error.outcome === 'unknown'
+      ? 'Once the cluster accepts writes,'
+      : 'Correct it, and';
+  const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
+  const hint = isObject(command) && !isCommand(command) ? `\n${rowsFix}` : '';
+  const others = place === null ? '' : ' Other commands on this line may also have been applied.';
+  return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${goOn}.${hint}`);
+}

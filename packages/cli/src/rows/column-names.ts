@@ -1,0 +1,52 @@
+import { nameLengthMax, validate } from '@kimberlite/kernel';
+import { UsageFailure } from '../failure.ts';
+import { quoted } from '../files/field.ts';
+
+/** Whether the cluster accepts this name for a table or column. */
+export const isName = (name: string): boolean => validate({ type: 'DropTable', tenantId: 1, table: name }).ok;
+
+/** Letters that Unicode does not decompose, and those that German spells with an e. */
+const spellings: Readonly<Record<string, string>> = {
+  ...{ ä: 'ae', ö: 'oe', ü: 'ue', Ä: 'Ae', Ö: 'Oe', Ü: 'Ue', ß: 'ss', æ: 'ae', Æ: 'Ae', œ: 'oe', Œ: 'Oe' },
+  ...{ ø: 'o', Ø: 'O', ł: 'l', Ł: 'L', đ: 'd', Đ: 'D', ð: 'd', þ: 'th', ı: 'i', '%': '_percent' },
+};
+
+const withoutAccents = (text: string): string => text.normalize('NFKD').replaceAll(/\p{M}/gu, '');
+
+/** Turns a header into a column name: `US Gross` becomes `US_Gross`, and `Größe` becomes `Groesse`. */
+export function columnNameOf(header: string, place: number): string {
+  if (isName(header)) return header;
+  const spelled = header.normalize('NFC').replaceAll(/./gsu, (letter) => spellings[letter] ?? letter);
+  const name = withoutAccents(spelled)
+    .replaceAll(/[^A-Za-z0-9]+/g, '_')
+    .replaceAll(/^_|_$/g, '')
+    .slice(0, nameLengthMax - 1);
+  if (name === '') return `column_${place + 1}`;
+  return isName(name) ? name : `_${name}`;
+}
+
+/** What remains of a name when case, accents, spaces and punctuation are ignored. */
+const folded = (name: string): string =>
+  withoutAccents(name)
+    .toLowerCase()
+    .replaceAll('ß', 'ss')
+    .replaceAll(/[^\p{L}\p{N}]/gu, '');
+
+/** Whether a name that a user or a table gives refers to this header. */
+export const refersTo = (name: string, header: string, place: number): boolean =>
+  folded(name) === folded(columnNameOf(header, place)) || (folded(name) !== '' && folded(name) === folded(header));
+
+/** Adds `_2`, `_3` and so on until the name is free. */
+export function freeName(name: string, isTaken: (name: string) => boolean): string {
+  let free = name;
+  for (let n = 2; isTaken(free); n++) free = `${name.slice(0, nameLengthMax - `_${n}`.length)}_${n}`;
+  return free;
+}
+
+export function checkName(flag: string, name: string): void {
+  if (isName(name)) return;
+  throw new UsageFailure(
+    `${flag}: ${quoted(name)} is not a valid name. Use up to ${nameLengthMax} ASCII letters, digits, _, - and ., ` +
+      `starting with a letter or _, such as ${columnNameOf(name, 0)}.`,
+  );
+}

@@ -1,0 +1,46 @@
+import type { JsonValue } from '@kimberlite/kernel';
+import type { FileRecord } from '../files/field.ts';
+import { Problem } from '../values/problem.ts';
+import { isMissing, isNullIn, type Reading, readValue, type ValueFlags } from '../values/read-value.ts';
+import { valueFailure } from './value-failure.ts';
+
+/** A row in the JSON form that commands accept and `ask` returns. */
+export type JsonRow = Record<string, JsonValue>;
+
+/** How one column of a file becomes a column of the table. */
+export interface ColumnPlan {
+  readonly header: string;
+  readonly place: number;
+  readonly name: string;
+  readonly reading: Reading;
+  readonly nullable: boolean;
+  readonly hasDefault: boolean;
+  readonly isKey: boolean;
+}
+
+const required = new Problem('is missing, and the column cannot be null', 'Fill it in, or remove the row.');
+const requiredInKey = new Problem('is missing, and the column is part of the primary key', required.fix);
+
+/** Undefined omits the column, so that its default applies. */
+function emptyValue(column: ColumnPlan, { line, fields }: FileRecord): JsonValue | undefined {
+  const field = fields[column.place];
+  if (column.nullable) return field === undefined ? undefined : null;
+  if (column.hasDefault) return undefined;
+  // A spreadsheet saves empty text and no text alike.
+  if (column.reading.type === 'text' && column.reading.isCsv && !column.isKey) return '';
+  throw valueFailure(column.header || column.name, { line, field: null }, column.isKey ? requiredInKey : required);
+}
+
+/** Converts the given columns of a record. */
+export function convertRow(record: FileRecord, columns: readonly ColumnPlan[], flags: ValueFlags): JsonRow {
+  const row: JsonRow = {};
+  for (const column of columns) {
+    const { name, reading } = column;
+    const field = record.fields[column.place];
+    const isEmpty = isMissing(field, flags) || isNullIn(reading.type, field);
+    const value = isEmpty ? emptyValue(column, record) : readValue(field, reading, flags);
+    if (value instanceof Problem) throw valueFailure(column.header || name, { line: record.line, field }, value);
+    if (value !== undefined) row[name] = typeof value === 'bigint' ? String(value) : (value as JsonValue);
+  }
+  return row;
+}

@@ -1,0 +1,70 @@
+import { ask, type Reader } from '../ask.ts';
+import { fail, UsageFailure } from '../failure.ts';
+import { progressFileOf, readProgress } from '../import-export/progress-file.ts';
+import type { RowFlags } from './flags.ts';
+import { changedSinceInterruption, type Stored } from './load-rows.ts';
+import type { ImportPlan } from './plan-import.ts';
+import type { Target } from './target.ts';
+
+/** The content of a progress file. */
+export interface ResumePoint extends Stored {
+  readonly tenantId: number;
+  readonly table: string;
+  /** Tells the table from an earlier one of that name. Absent until the table exists. */
+  readonly created?: number;
+  /** The number of the first row, and the rows of the file. Together they fix each row's number. */
+  readonly firstKey: number;
+  readonly total: number;
+}
+
+async function firstKeyOf(reader: Reader, target: Target, key: string | null, flags: RowFlags): Promise<number> {
+  const { tenantId, table, schema } = target;
+  if (key === null || schema === null || schema.rows === 0) return 1;
+  if (flags.append !== true) {
+    if (flags.resume === true) return 1;
+    throw fail(
+      'KeyMissing',
+      `The file has no column "${key}", and table "${table}" already has rows, so repeated rows could not be recognized.`,
+      'Pass --append to add all rows with new numbers, or --resume to finish an interrupted import.',
+    );
+  }
+  const orderBy = [{ column: key, direction: 'desc' }];
+  const { rows } = await ask(reader, { tenantId, table, select: [key], orderBy, limit: 1 });
+  const next = Number(rows[0]?.[key] ?? 0) + 1;
+  if (next <= 2 ** 52) return Math.max(next, 1);
+  throw fail(
+    'KeyMissing',
+    `The keys of table "${table}" are too high to continue.`,
+    `Add a column "${key}" to the file.`,
+  );
+}
+
+/**
+ * Decides where an import starts. Without a progress file, as with stdin, --resume starts at the first row and accepts
+ * each row that is already stored with the same values.
+ */
+export async function resumePoint(
+  reader: Reader,
+  { path, target, plan, flags }: { path: string | null; target: Target; plan: ImportPlan; flags: RowFlags },
+): Promise<ResumePoint> {
+  const { tenantId, table, schema } = target;
+  const noted = path === null ? null : (readProgress(path, 'rows') as ResumePoint | null);
+  // The note says nothing about another table, or about one that was dropped since.
+  const applies =
+    noted?.tenantId === tenantId && noted.table === table && schema !== null && noted.created === schema.created;
+  if (applies && flags.resume === true) {
+    if (plan.numberedKey !== null && noted.total !== plan.rows) throw changedSinceInterruption();
+    return noted;
+  }
+  if (flags.append === true && plan.numberedKey !== null) {
+    if (applies) {
+      const fix = `Finish it with --resume. To append every row again, remove ${progressFileOf(path ?? '')}`;
+      throw fail('ImportUnfinished', 'An earlier import of this file was interrupted.', fix);
+    }
+    if (flags.resume === true && (schema?.rows ?? 0) > 0) {
+      throw new UsageFailure('--append can resume only from a progress file, and there is none for this input.');
+    }
+  }
+  const firstKey = await firstKeyOf(reader, target, plan.numberedKey, flags);
+  return { tenantId, table, firstKey, total: plan.rows, records: 0, checksum: 0 };
+}

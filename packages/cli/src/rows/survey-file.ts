@@ -1,0 +1,145 @@
+import { columnsMax, rowBytesMax } from '@kimberlite/kernel';
+import { fail, UsageFailure } from '../failure.ts';
+import { type FileRecord, quoted, type RecordSource, trimmedText } from '../files/field.ts';
+import type { TableColumn } from '../table-schema.ts';
+import { columnNameOf, freeName, isName, refersTo } from './column-names.ts';
+import { ColumnSurvey } from './column-survey.ts';
+import type { RowFlags } from './flags.ts';
+import type { Target } from './target.ts';
+
+/** A column of the file, and the table column that it goes to. */
+export interface FileColumn {
+  readonly header: string;
+  /** Its index among a record's fields. */
+  readonly place: number;
+  readonly name: string;
+  /** Null if the table does not have the column yet. */
+  readonly existing: TableColumn | null;
+  readonly survey: ColumnSurvey;
+}
+
+export interface FileSurvey {
+  readonly columns: readonly FileColumn[];
+  readonly rows: number;
+}
+
+/** Matches the headers of a file with table columns, as the headers become known. */
+class Columns {
+  readonly found: FileColumn[] = [];
+  private known = 0;
+  private readonly source: RecordSource;
+  private readonly target: Target;
+  private readonly flags: RowFlags;
+
+  constructor(source: RecordSource, target: Target, flags: RowFlags) {
+    this.source = source;
+    this.target = target;
+    this.flags = flags;
+  }
+
+  update(): void {
+    const { source, target, flags } = this;
+    for (; this.known < source.headers.length; this.known++) {
+      const place = this.known;
+      const header = source.headers[place] ?? '';
+      if (flags.ignoreColumns?.some((given) => refersTo(given, header, place))) continue;
+      const name = this.nameOf(header, place);
+      const existing = target.schema?.columns.find((column) => column.name === name) ?? null;
+      const given = flags.types?.find(([column]) => column === name || refersTo(column, header, place))?.[1];
+      if (existing !== null && given !== undefined && given !== existing.type) {
+        throw new UsageFailure(
+          `--types cannot change the existing column "${name}" from ${existing.type} to ${given}.`,
+        );
+      }
+      const survey = new ColumnSurvey(
+        header || name,
+        existing?.type ?? given ?? null,
+        source.delimiter !== null,
+        flags,
+      );
+      const column = { header, place, name, existing, survey };
+      if (header !== '') checkKnown(column, target, flags);
+      this.found.push(column);
+      checkCount(this.found.filter((each) => each.header !== '').length);
+    }
+  }
+
+  private nameOf(header: string, place: number): string {
+    const { headers } = this.source;
+    const renamed = this.flags.rename?.find(([given]) => refersTo(given, header, place))?.[1];
+    const wanted = renamed ?? columnNameOf(header, place);
+    // A header that is a valid name has the first claim to it.
+    const isTaken = (name: string): boolean =>
+      this.found.some((column) => column.name === name) ||
+      (name !== header && renamed === undefined && headers.includes(name));
+    const names = this.target.schema?.columns.map(({ name }) => name) ?? [];
+    if (names.includes(wanted)) return freeName(wanted, isTaken);
+    const similar = names.filter((name) => !isTaken(name) && refersTo(name, renamed ?? header, place));
+    return (similar.length === 1 ? similar[0] : undefined) ?? freeName(wanted, isTaken);
+  }
+}
+
+export function checkCount(count: number): void {
+  if (count <= columnsMax) return;
+  const fix = 'Leave some out with --ignore-columns.';
+  throw fail('TooManyColumns', `The table would have more than ${columnsMax} columns.`, fix);
+}
+
+function checkKnown({ header, name, existing }: FileColumn, { table, schema }: Target, { create }: RowFlags): void {
+  if (existing !== null || schema === null || create === true) return;
+  const given = isName(header) || header === '' ? name : quoted(header);
+  throw fail(
+    'ColumnNotFound',
+    `Table "${table}" has no column for ${quoted(header || name)}. It has: ${schema.columns.map((each) => each.name).join(', ')}.`,
+    `Pass --rename ${given}=COLUMN to match it, --ignore-columns ${given} to leave it out, or --create to add it.`,
+  );
+}
+
+/** Counts only text, which makes it a lower bound. The cluster rejects a row that is just over the limit. */
+function checkSize({ line, fields }: FileRecord, columns: readonly FileColumn[]): void {
+  let bytes = 0;
+  for (const { place, existing } of columns) {
+    const text = trimmedText(fields[place]) ?? '';
+    if (text.length > 1_024 && (existing?.type ?? 'text') === 'text') bytes += Buffer.byteLength(text);
+  }
+  if (bytes <= rowBytesMax) return;
+  const problem = `The row on line ${line} has ${bytes} bytes of text, but a row holds at most ${rowBytesMax}.`;
+  throw fail('RowTooLarge', problem, 'Shorten it, or leave a column out with --ignore-columns.');
+}
+
+/** A misspelt name must not be ignored silently. */
+function checkFlags({ headers }: RecordSource, columns: readonly FileColumn[], flags: RowFlags): void {
+  const given = {
+    '--ignore-columns': flags.ignoreColumns,
+    '--rename': flags.rename?.map(([header]) => header),
+    '--types': flags.types?.map(([name]) => name).filter((name) => !columns.some((column) => column.name === name)),
+  };
+  for (const [flag, names] of Object.entries(given)) {
+    const unknown = names?.find((name) => !headers.some((header, place) => refersTo(name, header, place)));
+    if (unknown !== undefined) throw noSuchHeader(flag, unknown, headers);
+  }
+}
+
+export const noSuchHeader = (flag: string, name: string, headers: readonly string[]): UsageFailure =>
+  new UsageFailure(`${flag}: the file has no column ${quoted(name)}. It has: ${headers.map(quoted).join(', ')}.`);
+
+/** Reads the whole file once, without writing, and collects what its values show about each column. */
+export async function surveyFile(source: RecordSource, target: Target, flags: RowFlags): Promise<FileSurvey> {
+  const columns = new Columns(source, target, flags);
+  columns.update();
+  if (source.delimiter !== null) checkFlags(source, columns.found, flags);
+  let rows = 0;
+  for await (const records of source.read()) {
+    columns.update();
+    rows += records.length;
+    for (const record of records) {
+      for (const { place, survey } of columns.found) survey.observe(record.fields[place], record.line);
+      checkSize(record, columns.found);
+    }
+  }
+  checkFlags(source, columns.found, flags);
+  // Spreadsheets leave empty columns without a name after the data.
+  const used = columns.found.filter(({ header, survey }) => header !== '' || survey.count > 0);
+  for (const column of used) checkKnown(column, target, flags);
+  return { columns: used, rows };
+}

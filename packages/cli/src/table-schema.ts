@@ -1,0 +1,95 @@
+import type { ColumnType } from '@kimberlite/kernel';
+import { ask, type Reader } from './ask.ts';
+import { isAccessCode, reportOf } from './failure.ts';
+
+type Row = Readonly<Record<string, unknown>>;
+
+export interface TableColumn {
+  readonly name: string;
+  readonly type: ColumnType;
+  readonly nullable: boolean;
+  readonly hasDefault: boolean;
+}
+
+export interface TableSchema {
+  readonly columns: readonly TableColumn[];
+  readonly primaryKey: readonly string[];
+  readonly rows: number;
+  /** The position of its CreateTable. */
+  readonly created: number;
+}
+
+/** The types of an answer's columns, in their order. */
+export type ColumnTypes = ReadonlyMap<string, ColumnType>;
+
+/** Reads a row of `$tables`, or a CreateTable command that was made from one. */
+export function schemaOf(row: Row): TableSchema {
+  const columns = row['columns'] as readonly { readonly name: string; readonly type: string }[];
+  return {
+    columns: columns.map((column) => ({
+      name: column.name,
+      type: column.type.replace('?', '') as ColumnType,
+      nullable: column.type.endsWith('?'),
+      hasDefault: 'default' in column,
+    })),
+    primaryKey: row['primaryKey'] as readonly string[],
+    rows: Number(row['rows'] ?? 0),
+    created: Number(row['created'] ?? 0),
+  };
+}
+
+export const typesOf = ({ columns }: TableSchema): ColumnTypes =>
+  new Map(columns.map(({ name, type }) => [name, type]));
+
+/** The timestamp columns of system tables, which no catalogue lists. */
+const systemTimestamps: ReadonlyMap<string, readonly string[]> = new Map([
+  ['$revocations', ['revokedAt', 'expiresAt']],
+  ['$sessions', ['lastAt']],
+]);
+
+async function catalogueRow(reader: Reader, tenantId: number, kind: string, name: string): Promise<Row | undefined> {
+  try {
+    return (await ask(reader, { tenantId, table: `$${kind}s`, where: { [kind]: name } })).rows[0];
+  } catch (error) {
+    // A token for a projection need not cover its table.
+    const { code } = reportOf(error);
+    if (isAccessCode(code) || code === 'TenantNotFound' || code === 'InvalidCommand') return undefined;
+    throw error;
+  }
+}
+
+/** Whether queries can use `at`. Projections and system tables have no history. */
+export const hasHistory = async (reader: Reader, tenantId: number, table: string): Promise<boolean> =>
+  !table.startsWith('$') && (await catalogueRow(reader, tenantId, 'table', table)) !== undefined;
+
+function groupedTypes(types: ColumnTypes, { groupBy, aggregates }: Row): ColumnTypes {
+  if (groupBy === undefined && aggregates === undefined) return types;
+  const grouped = new Map<string, ColumnType>();
+  for (const name of (groupBy ?? []) as readonly string[]) grouped.set(name, types.get(name) ?? 'text');
+  for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
+    const [fold, column] = Object.entries(aggregate as object)[0] ?? [];
+    const source = types.get(String(column));
+    const keepsType = fold === 'min' || fold === 'max' || (fold === 'sum' && source === 'float');
+    grouped.set(name, keepsType && source !== undefined ? source : fold === 'avg' ? 'float' : 'int');
+  }
+  return grouped;
+}
+
+/** The column types of a table or projection. Empty if there is none, or the token may not read its definition. */
+export async function tableTypes(reader: Reader, tenantId: number, table: string): Promise<ColumnTypes> {
+  if (table.startsWith('$')) return new Map(systemTimestamps.get(table)?.map((name) => [name, 'timestamp']));
+  const row = await catalogueRow(reader, tenantId, 'table', table);
+  if (row !== undefined) return typesOf(schemaOf(row));
+  const projection = await catalogueRow(reader, tenantId, 'projection', table);
+  if (projection === undefined) return new Map();
+  return groupedTypes(await tableTypes(reader, tenantId, String(projection['table'])), projection);
+}
+
+/** The column types of the answer to a valid query. The SDK's answers do not carry them. */
+export async function answerTypes(reader: Reader, query: Row): Promise<ColumnTypes> {
+  const all = groupedTypes(await tableTypes(reader, Number(query['tenantId']), String(query['table'])), query);
+  const { select } = query;
+  if (!Array.isArray(select)) return all;
+  const names = select.flatMap((name) => (name === '*' ? [...all.keys()] : [String(name)]));
+  return new Map(names.map((name) => [name, name === '$expiresAt' ? 'timestamp' : (all.get(name) ?? 'text')]));
+}
