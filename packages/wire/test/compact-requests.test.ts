@@ -1,4 +1,4 @@
-import { commandsPerRequestMax, crc32, type Grant, ok, sha256Hasher } from '@kimberlite/base';
+import { commandsPerRequestMax, crc32, type Grant, ok, requestBodyBytesMax, sha256Hasher } from '@kimberlite/base';
 import { type CommandInput, type KernelState, stateHash } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -14,6 +14,7 @@ import {
   encodeCompactCommand,
   frameHeaderBytes,
   joinCommands,
+  messagesPerFrameMax,
   readCommands,
   validate,
 } from '../src/index.ts';
@@ -167,5 +168,20 @@ describe('frames of calls', () => {
       if (decoded.ok) expect(decode(encode(decoded.value as never, 1))).toEqual(decoded);
     });
     fc.assert(property, { seed, numRuns: 500 });
+  });
+
+  it('keep the bounds of the schema', () => {
+    const ask = (query: number, bytes = 0) =>
+      ({
+        type: 'query',
+        query: { session: 1, query, after: 0, level: { type: 'local' }, body: new Uint8Array(bytes) },
+      }) as ClientMessage;
+    const isAccepted = (messages: readonly ClientMessage[]): boolean =>
+      codec.decodeClientFrame(codec.encodeClientFrame(messages)).ok;
+    const most = Array.from({ length: messagesPerFrameMax }, (_, i) => ask(i));
+    expect([most, [ask(Number.MAX_SAFE_INTEGER, requestBodyBytesMax)]].map(isAccepted)).toEqual([true, true]);
+    for (const messages of [[...most, ask(0)], [ask(-1)], [ask(2 ** 53)], [ask(0, requestBodyBytesMax + 1)]]) {
+      expect(isAccepted(messages)).toBe(false);
+    }
   });
 });
