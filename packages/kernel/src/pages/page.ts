@@ -8,6 +8,9 @@ import { compareKey, copyRange, keyLengthAt, keyOffset, recordBytes } from './re
 // The block is resized to fit, which keeps memory proportional to the data for any record size.
 
 export const slotBytes = 8;
+const cacheLineBytes = 64;
+/** Keeps the compiler from removing the reads of a prefetch. */
+const prefetched = { bits: 0 };
 
 /** Free bytes given to a resized page, so that it is not resized again by the next write. */
 const withSlack = (liveBytes: number): number => liveBytes + Math.min(liveBytes >> 4, 1_024);
@@ -64,6 +67,11 @@ export class Page {
     const head = headOfKey(key, skip);
     let low = 0;
     let high = this.count;
+    if (skip === 0 && high > 0) {
+      // In the first and last page heads rarely differ, and keys that rise over time arrive and leave at the ends.
+      if (compareKey(data, this.offset(high - 1), key, 0) < 0) return ~high;
+      if (compareKey(data, this.offset(0), key, 0) === 0) return 0;
+    } else this.prefetch();
     while (low < high) {
       const middle = (low + high) >> 1;
       const slot = firstSlot - middle * slotBytes;
@@ -74,6 +82,14 @@ export class Page {
       else high = middle;
     }
     return ~low;
+  }
+
+  /** Reads every cache line of the slots. These misses overlap, whereas those of a binary search follow one another. */
+  private prefetch(): void {
+    const { data, firstSlot } = this;
+    let bits = data.getUint8(Math.min(this.used, firstSlot));
+    for (let at = firstSlot - (this.count - 1) * slotBytes; at <= firstSlot; at += cacheLineBytes) bits |= data.getUint8(at);
+    prefetched.bits = bits;
   }
 
   insert(index: number, source: DataView, from: number, sizeBytes: number): void {

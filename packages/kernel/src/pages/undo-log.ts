@@ -9,12 +9,14 @@ const segmentBytesMax = 65_536;
 
 interface Segment {
   readonly data: DataView;
+  readonly sizeBytes: number;
   length: number;
   next: Segment | null;
 }
 
 const newSegment = (sizeBytes: number): Segment => ({
   data: new DataView(new ArrayBuffer(sizeBytes)),
+  sizeBytes,
   length: 0,
   next: null,
 });
@@ -64,7 +66,7 @@ export class UndoLog {
       found === null ? keyOffset + key.length + valueLengthBytes : recordBytes(found.data, tree.foundAt);
     // The newest segment is not counted against the budget, so it stays small beside the tree.
     const usualBytes = Math.min(segmentBytesMax, Math.max(segmentBytesMin, Math.floor(tree.liveBytes / 32)));
-    if (this.tail.length + sizeBytes > this.tail.data.byteLength) this.extend(Math.max(sizeBytes, usualBytes));
+    if (this.tail.length + sizeBytes > this.tail.sizeBytes) this.extend(Math.max(sizeBytes, usualBytes));
     const { data, length } = this.tail;
     if (found === null) writeAbsent(data, length, key);
     else copyRange(data, length, found.data, tree.foundAt, sizeBytes);

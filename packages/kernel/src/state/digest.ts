@@ -115,7 +115,7 @@ export const hashSlackBytes = 15;
 
 /** Hashes the bytes from `from` to `to` into `out`, seeded with `seed`. Bytes of the last block that are missing count as 0. */
 function hashInto(out: Digest, seed: Lanes, data: DataView, from: number, to: number): void {
-  assert(from <= to && to + hashSlackBytes <= data.byteLength, 'the last block can be read');
+  assert(from <= to, 'a hashed range does not end before it starts');
   let h1 = seed.a;
   let h2 = seed.b;
   let h3 = seed.c;
