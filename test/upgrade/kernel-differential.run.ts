@@ -55,7 +55,7 @@ function compare(way: Way, seed: number, length: number, seen: Set<string>): voi
       theirs.changeBytes,
     ]);
     for (const outcome of mine.outcomes) seen.add(outcome.ok ? 'ok' : outcome.error.code);
-    for (let at = ours.tables.ascend(); at.key !== undefined; at.next())
+    for (const at = ours.tables.ascend(); at.key !== undefined; at.next())
       compareQuery(draw, at.value, ours, theirs, where);
     if (from < entries.length && !draw.chance(0.1)) continue;
     const bytes = bytesOf(released, theirs);

@@ -3,7 +3,7 @@ import { commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import {
   columnsMax,
   commandTypes,
-  idempotencyWindowMax,
+  idempotencyWindowDefault,
   indexesPerTableMax,
   keyBytesMax,
   keyColumnsMax,
@@ -43,7 +43,7 @@ it('the reference has every command and the current limits', () => {
   const bounds = [
     [commandsPerRequestMax, requestBodyBytesMax, transactionPartsMax, rowBytesMax, keyBytesMax],
     [columnsMax, keyColumnsMax, indexesPerTableMax, tablesPerTenantMax, tenantsMax],
-    [queryLimitDefault, queryLimitMax, rowsExaminedMax, idempotencyWindowMax],
+    [queryLimitDefault, queryLimitMax, rowsExaminedMax, idempotencyWindowDefault],
   ].flat();
   const text = (bound: number): string => String(bound).replace(/\B(?=(\d{3})+$)/g, ',');
   expect(bounds.map(text).filter((bound) => !new RegExp(`\\b${bound}\\b`).test(table))).toEqual([]);

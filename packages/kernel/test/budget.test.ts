@@ -6,7 +6,6 @@ import {
   type CommandInput,
   idempotencyWindowDefault,
   idempotencyWindowMin,
-  namedKey,
   reclaimableBytes,
   type Row,
   stateHash,
@@ -58,8 +57,8 @@ describe('counted bytes', () => {
     kernel.run(
       ...range(count).map((i): CommandInput => ({ type: 'Insert', ...at, row: { id: (i * 7_919) % 100_003, ...row } })),
     );
-    const { rows, rowBytes } = kernel.state.tables.get(namedKey(1, 't'))!;
-    const { entries, entryBytes } = kernel.state.indexes.get(namedKey(1, 'i'))!;
+    const { rows, rowBytes } = kernel.state.tables.ascend().value;
+    const { entries, entryBytes } = kernel.state.indexes.ascend().value;
     const ratio = buffersOf([rows, entries]).bytes / (rowBytes + entryBytes);
     expect(ratio).toBeGreaterThan(0.8);
     expect(ratio).toBeLessThan(1.2);
@@ -91,13 +90,14 @@ describe('the idempotency window', () => {
     expect(kernel.run(once(0))).toMatchObject({ ok: true, isReplay });
     expect(kernel.rows(at)).toEqual([{ id: 0, v: `${isReplay ? many.at(-1) : 0}` }]);
     const idempotencyIds = Math.min(many.length, idempotencyWindow);
-    expect(coverage(kernel)).toMatchObject({ idempotencyWindow, idempotencyIds, idempotencySeconds: 90 });
+    expect(coverage(kernel)).toMatchObject({ idempotencyIds, idempotencySeconds: 90 });
   });
 
   test('follows the setting of its tenant, which survives a restart', () => {
     const kernel = started(2);
     kernel.run({ type: 'SetQuota', tenantId: 1, idempotencyWindow: 3 });
     kernel.state = restored(kernel.state);
+    expect(coverage(kernel)).toMatchObject({ idempotencyWindow: 3 });
     kernel.run(...range(5).flatMap((n) => [once(n), once(n, 2)]));
     expect([once(2), once(1), once(0, 2)].map((retry) => kernel.run(retry))).toMatchObject([
       { isReplay: true },
@@ -105,7 +105,7 @@ describe('the idempotency window', () => {
       { isReplay: true },
     ]);
     kernel.run({ type: 'SetQuota', tenantId: 1, idempotencyWindow: null });
-    expect(coverage(kernel)).toMatchObject({ idempotencyWindow: idempotencyWindowDefault, idempotencyIds: 3 });
+    expect(coverage(kernel)).toMatchObject({ idempotencyWindow: null, idempotencyIds: 3 });
   });
 
   test('gives budget to rows, down to the window of version 1', () => {

@@ -51,7 +51,7 @@ test('every version stays a sorted map, whichever versions are written, read or 
       const valueBytesMax = draw.oneOf([4, 300, 3_000]);
       const versions = [{ map: empty(), model: new Map<string, string>() }];
       for (let step = 0; step < 25; step++) {
-        const from = draw.chance(0.85) ? versions.at(-1)! : draw.oneOf(versions);
+        const from = draw.chance(0.85) ? versions[versions.length - 1] : draw.oneOf(versions);
         const [edit, model, deleting] = [newEdit(), new Map(from.model), draw.oneOf([0.1, 0.1, 0.95])];
         const keys = [...model.keys()];
         let { map } = from;

@@ -145,7 +145,7 @@ const flips: readonly { readonly what: string; readonly where: RegExp; readonly 
   {
     what: 'a slot',
     where: /tree position/,
-    flip: (s) => flipByte(firstRow(s).memory, firstRow(s).memory.bytes.length - 8),
+    flip: (s) => flipByte(firstRow(s).memory, firstRow(s).memory.bytes.length - 16),
   },
   {
     what: 'an index entry',

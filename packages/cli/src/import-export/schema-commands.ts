@@ -22,7 +22,7 @@ export interface ExportedTable {
 const given = (row: Row, names: readonly string[]): Row =>
   Object.fromEntries(names.filter((name) => (row[name] ?? null) !== null).map((name) => [name, row[name]]));
 
-const quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'];
+const quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond', 'idempotencyWindow'];
 const retention = ['retainBytes', 'retainSeconds'];
 
 /** The command that sets what the tenant has of these, if it has any. */

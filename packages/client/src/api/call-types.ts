@@ -9,7 +9,7 @@ export interface WriteOptions extends CallOptions {
    * Makes the write safe to retry, even from another process: the same command with the same key returns the first
    * outcome, even a rejection. A different command fails with `DuplicateIdempotencyId`.
    *
-   * A key has at most 128 bytes. A tenant remembers its last 16,384 keys, for a day.
+   * A key has at most 128 bytes. A tenant remembers keys for a day, by default up to a million of them.
    */
   readonly idempotencyKey?: string | undefined;
 }

@@ -88,7 +88,8 @@ export class Page {
   private prefetch(): void {
     const { data, firstSlot } = this;
     let bits = data.getUint8(Math.min(this.used, firstSlot));
-    for (let at = firstSlot - (this.count - 1) * slotBytes; at <= firstSlot; at += cacheLineBytes) bits |= data.getUint8(at);
+    for (let at = firstSlot - (this.count - 1) * slotBytes; at <= firstSlot; at += cacheLineBytes)
+      bits |= data.getUint8(at);
     prefetched.bits = bits;
   }
 

@@ -15,7 +15,6 @@ import type { SystemTable } from '../validation/validate-query.ts';
 import { toBase64 } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value.ts';
 import { idempotencyAgeMaxUs } from '../limits.ts';
-import { windowLimit } from '../state/idempotency.ts';
 import { oldestOutcome } from '../state/idempotency-window.ts';
 
 // `$tenants`, `$tables` and the like: built when asked for, as tables of their own, so that they are
@@ -99,7 +98,7 @@ const coverageColumns: readonly Column[] = [
   column('historyBytes', 'int'),
   column('historyFrom', 'int'),
   column('historySeconds', 'int', true),
-  column('idempotencyWindow', 'int'),
+  column('idempotencyWindow', 'int', true),
   column('idempotencyIds', 'int'),
   column('idempotencySeconds', 'int', true),
 ];
@@ -126,7 +125,7 @@ function tenantCells(state: Catalogue, key: string, tenant: TenantState): Cell[]
     log === undefined ? 0 : historyBytes(log, state.accounting),
     log?.floor ?? tenant.created,
     ageSeconds(log && oldestChange(log)),
-    windowLimit(state, tenant),
+    tenant.idempotencyWindow,
     window?.outcomes.size ?? 0,
     idSeconds === null ? null : Math.min(idSeconds, idempotencyAgeMaxUs / 1_000_000),
   ];

@@ -104,10 +104,7 @@ export function recall(draft: Draft, tenantId: number, idKey: string): OutcomeVi
 }
 
 /** The number of ids that a tenant's window may hold. Without a tenant, that of the cluster's own window. */
-export const windowLimit = (
-  { accounting }: Pick<KernelState, 'accounting'>,
-  tenant: TenantState | undefined,
-): number =>
+const windowLimit = ({ accounting }: Pick<KernelState, 'accounting'>, tenant: TenantState | undefined): number =>
   accounting === 1 || tenant === undefined
     ? idempotencyWindowMin
     : (tenant.idempotencyWindow ?? idempotencyWindowDefault);

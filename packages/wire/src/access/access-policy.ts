@@ -29,7 +29,8 @@ export interface AccessPolicy<State> {
 const allowed: Verdict = { allowed: true, audit: [] };
 const verdictOf = (message: string | null): Verdict => (message === null ? allowed : { allowed: false, message });
 
-const auditedFields = /^(type|tenantId|table|index|projection|tokenId|subject|budgetBytes|quota.*|retain.*)$/;
+const auditedFields =
+  /^(type|tenantId|table|index|projection|tokenId|subject|budgetBytes|quota.*|idempotencyWindow|retain.*)$/;
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 
