@@ -91,8 +91,11 @@ class Slice {
 function* auditAll(current: () => KernelState): Audit {
   const slice = new Slice();
   return (
-    (yield* auditEntities(current(), slice)) ??
-    (yield* auditTables(current, slice)) ??
+    (yield* auditEntities(current, slice)) ??
+    (yield* auditEach(
+      () => current().tables,
+      (key) => auditTable(current, key, slice),
+    )) ??
     (yield* auditEach(
       () => current().idempotency,
       (key) => auditWindow(current, key, slice),
@@ -108,7 +111,8 @@ const one = new Digest();
 const stored = new Digest();
 
 /** Tenants, tables and indexes without what is in them, and the sums and counts of everything. */
-function* auditEntities(state: KernelState, slice: Slice): Audit {
+function* auditEntities(current: () => KernelState, slice: Slice): Audit {
+  const state = current();
   const sum = new Digest();
   const used = new Map<number, number>();
   const rows = new Map<number, number>();
@@ -186,44 +190,40 @@ function tableProblem(state: KernelState, key: string, table: TableState): strin
   return isSound ? null : `the schema of table ${table.name} of tenant ${table.tenantId}`;
 }
 
-/** Rows and their index entries, table by table, where they are now. */
-function* auditTables(current: () => KernelState, slice: Slice): Audit {
-  let after = '';
-  for (;;) {
-    const at = current().tables.ascend(after);
-    if (at.key === undefined) return null;
-    const { key, value } = at;
-    const problem =
-      tableProblem(current(), key, value) ?? (yield* auditRows(() => current().tables.get(key), current, slice));
-    if (problem !== null) return problem;
-    if (slice.count(entityOverheadBytes)) yield;
-    // The next key: keys are strings, and none lies between this one and it with a character behind.
-    after = `${key}\u0000`;
-  }
+/** Where an audit continues in its next slice, or how it ended. */
+type Progress = { readonly from: string } | { readonly problem: string | null };
+
+/** Runs `check` once per slice. A suspended generator keeps its variables alive, so only `check` may refer to the state. */
+function* inSlices(check: (from: string) => Progress): Audit {
+  let progress = check('');
+  for (; 'from' in progress; progress = check(progress.from)) yield;
+  return progress.problem;
 }
 
-function* auditRows(find: () => TableState | undefined, current: () => KernelState, slice: Slice): Audit {
-  let after = '';
-  for (;;) {
-    const table = find();
-    if (table === undefined) return null;
-    const indexes = table.indexes.map((key) => current().indexes.get(key));
-    for (const index of indexes) {
-      const isWhole = index?.filled !== null || index.entries.size === table.rows.size;
-      if (index === undefined || !isWhole) return `index ${index?.name ?? '?'} of table ${table.name}`;
-    }
-    const at = table.rows.ascend(after);
-    let full = false;
-    for (; at.key !== undefined && !full; at.next()) {
-      const row = at.value;
-      const problem = rowProblem(table, indexes, at.key, row);
-      if (problem !== null) return `${problem} of table ${table.name} of tenant ${table.tenantId}`;
-      full = slice.count(row.countedBytes(1) * (1 + indexes.length));
-      after = `${at.key}\u0000`;
-    }
-    if (!full) return null;
-    yield;
+/** A table's rows and their index entries, as they are now. */
+function* auditTable(current: () => KernelState, key: string, slice: Slice): Audit {
+  const problem = yield* inSlices((from) => checkRows(current(), key, from, slice));
+  if (problem === null && slice.count(entityOverheadBytes)) yield;
+  return problem;
+}
+
+function checkRows(state: KernelState, key: string, from: string, slice: Slice): Progress {
+  const table = state.tables.get(key);
+  if (table === undefined) return { problem: null };
+  const schemaProblem = from === '' ? tableProblem(state, key, table) : null;
+  if (schemaProblem !== null) return { problem: schemaProblem };
+  const indexes = table.indexes.map((name) => state.indexes.get(name));
+  for (const index of indexes) {
+    const isWhole = index?.filled !== null || index.entries.size === table.rows.size;
+    if (index === undefined || !isWhole) return { problem: `index ${index?.name ?? '?'} of table ${table.name}` };
   }
+  for (const at = table.rows.ascend(from); at.key !== undefined; at.next()) {
+    const row = at.value;
+    const problem = rowProblem(table, indexes, at.key, row);
+    if (problem !== null) return { problem: `${problem} of table ${table.name} of tenant ${table.tenantId}` };
+    if (slice.count(row.countedBytes(1) * (1 + indexes.length))) return { from: `${at.key}\u0000` };
+  }
+  return { problem: null };
 }
 
 function rowProblem(
@@ -259,9 +259,11 @@ function rowProblem(
   return null;
 }
 
-/** Audits each tenant's entry of a map in turn. */
+/** Audits each entry of a map in turn. */
 function* auditEach(current: () => OrderedMap<unknown>, audit: (key: string) => Audit): Audit {
-  for (let { key } = current().ascend(); key !== undefined; { key } = current().ascend(`${key}\u0000`)) {
+  const keyFrom = (from: string): string | undefined => current().ascend(from).key;
+  // No key lies between one and the same with a character appended.
+  for (let key = keyFrom(''); key !== undefined; key = keyFrom(`${key}\u0000`)) {
     const problem = yield* audit(key);
     if (problem !== null) return problem;
   }
@@ -269,25 +271,21 @@ function* auditEach(current: () => OrderedMap<unknown>, audit: (key: string) => 
 }
 
 /** Stops at the position where the pass began, because a busy window grows faster than it is audited. */
-function* auditWindow(current: () => KernelState, key: string, slice: Slice): Audit {
+function auditWindow(current: () => KernelState, key: string, slice: Slice): Audit {
   const last = intKey(current().position);
-  let from = '';
-  for (;;) {
+  return inSlices((from) => {
     const window = current().idempotency.get(key);
-    if (window === undefined) return null;
-    let full = false;
-    for (const at = window.outcomes.ascend(from); at.key !== undefined && at.key <= last && !full; at.next()) {
+    if (window === undefined) return { problem: null };
+    for (const at = window.outcomes.ascend(from); at.key !== undefined && at.key <= last; at.next()) {
       const outcome = at.value;
       digestOutcome(one, window.tenantId, outcome);
       const isIntact = isSameHash(one, stored.read(outcome.memory.data, outcome.to));
       if (!isIntact || window.ids.get(outcome.idKey) !== at.key)
-        return `a remembered outcome of tenant ${window.tenantId}`;
-      full = slice.count(outcome.bytes);
-      from = `${at.key}\u0000`;
+        return { problem: `a remembered outcome of tenant ${window.tenantId}` };
+      if (slice.count(outcome.bytes)) return { from: `${at.key}\u0000` };
     }
-    if (!full) return null;
-    yield;
-  }
+    return { problem: null };
+  });
 }
 
 /** Each chunk must lead from the link before it to its own. Like a window's, the audit stops where it began. */
