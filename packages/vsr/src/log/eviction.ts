@@ -1,8 +1,12 @@
+import { pipelineMax } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 import { isDurableAt, slotAt } from './entries.ts';
 
 /** Applied prepares kept in memory for retransmission. */
 const bodiesKept = 64;
+/** Fewer large ones are kept, so that all of them together take about 24 MiB at most. */
+const largeBodiesKept = 2 * pipelineMax;
+const largeBodyBytes = 131_072;
 /** Committed prepares above the applied op that stay in memory. */
 const bodiesAhead = 256;
 /** Headers below the applied op that stay in memory for peers that ask. */
@@ -38,5 +42,10 @@ export function forgetAhead<S>(r: Replica<S>, op: number): void {
   if (op <= r.commit && op > r.applied + bodiesAhead && isDurableAt(r, op)) r.wal.bodies.delete(op);
 }
 
-/** Evicts the body that left the retention window when `op` was applied. */
-export const forgetBehind = <S>(r: Replica<S>, op: number): void => forgetApplied(r, op - bodiesKept);
+/** Evicts the bodies that left their retention window when `op` was applied. */
+export function forgetBehind<S>(r: Replica<S>, op: number): void {
+  forgetApplied(r, op - bodiesKept);
+  const recent = op - largeBodiesKept;
+  const isLarge = (r.wal.bodies.get(recent)?.header.bodyLengthBytes ?? 0) > largeBodyBytes;
+  if (isLarge && isDurableAt(r, recent)) r.wal.bodies.delete(recent);
+}
