@@ -214,6 +214,7 @@ export class OpenLog implements Log {
     if (this.state !== 'open') return;
     // Its checkpoint is durable, which is more than a prepare could be here.
     if (prepare.header.op < this.trimming.lowest) return this.later(done);
+    this.writer.noteLogged(prepare.header.bodyLengthBytes);
     this.commit.append(prepare, done);
   }
 

@@ -514,3 +514,29 @@ describe('a damaged checkpoint', () => {
     ]);
   });
 });
+
+it('a checkpoint speeds up while the log grows, and keeps its bytes', () => {
+  const long = contentOf(9 * checkpointPartBytes + 1);
+  const [first, ...later] = chain([10, checkpointPartBytes]);
+  const appendsOf = (logged: typeof later) => {
+    const b = formatted();
+    const opened = unwrap(open(b));
+    const at = present(first).header;
+    append(b, opened, [present(first)]);
+    const appended: number[] = [];
+    const appendToDisk = b.disk.append.bind(b.disk);
+    b.disk.append = (file, bytes, done) => {
+      if (file.includes('checkpoint')) appended.push(Math.floor(bytes.length / checkpointPartBytes));
+      appendToDisk(file, bytes, done);
+    };
+    const ref = b.clockwork.await<CheckpointRef | null>((done) => {
+      opened.log.writeCheckpoint(at, pieces(long), done);
+      for (const prepare of logged) opened.log.append(prepare, () => {});
+    });
+    expect(isWhole(b, opened, present(ref), long)).toBe(true);
+    return { ref, partsMax: Math.max(...appended) };
+  };
+  const idle = appendsOf([]);
+  expect(idle.partsMax).toBe(1);
+  expect(appendsOf(later)).toEqual({ ref: idle.ref, partsMax: 8 });
+});

@@ -19,6 +19,13 @@ import { alignToBlock, blockBytes, checkpointFile, type LogIdentity, unfinishedN
 
 /** Parts appended between two syncs: what waits to reach the disk stays small, and so do the appends' own syncs. */
 const partsPerSync = 4;
+/**
+ * Bytes of checkpoint written per byte appended to the log meanwhile. The state keeps the old version of every row that
+ * changes during a checkpoint, so a checkpoint that fell behind the writes would double its memory.
+ */
+const bytesPerLoggedByte = 8;
+/** Maximum parts encoded at once. Bounds the buffer, and how long encoding blocks the event loop. */
+const partsPerAppendMax = 64;
 
 export interface CheckpointWriterOptions extends MarkPort {
   readonly disk: Disk;
@@ -39,10 +46,11 @@ class PartCutter {
     this.content = content;
   }
 
-  /** The next part, shorter at the end, empty behind it. The bytes last until the next call. */
-  next(): Uint8Array {
+  /** The next `count` parts: fewer bytes at the end, none after it. The bytes last until the next call. */
+  next(count: number): Uint8Array {
+    const wantedBytes = count * checkpointPartBytes;
     let length = 0;
-    while (length < checkpointPartBytes) {
+    while (length < wantedBytes) {
       if (this.rest.length === 0) {
         if (this.ended) break;
         const drawn = this.content.next();
@@ -50,8 +58,8 @@ class PartCutter {
         else this.rest = drawn.value;
         continue;
       }
-      const piece = this.rest.subarray(0, checkpointPartBytes - length);
-      this.makeRoom(length, piece.length);
+      const piece = this.rest.subarray(0, wantedBytes - length);
+      this.makeRoom(length, piece.length, wantedBytes);
       this.part.set(piece, length);
       this.rest = this.rest.subarray(piece.length);
       length += piece.length;
@@ -59,10 +67,10 @@ class PartCutter {
     return this.part.subarray(0, length);
   }
 
-  private makeRoom(usedBytes: number, moreBytes: number): void {
+  private makeRoom(usedBytes: number, moreBytes: number, bytesMax: number): void {
     const neededBytes = usedBytes + moreBytes;
     if (neededBytes <= this.part.length) return;
-    const grown = new Uint8Array(Math.min(checkpointPartBytes, Math.max(neededBytes, 2 * this.part.length)));
+    const grown = new Uint8Array(Math.min(bytesMax, Math.max(neededBytes, 2 * this.part.length)));
     grown.set(this.part.subarray(0, usedBytes));
     this.part = grown;
   }
@@ -74,6 +82,7 @@ interface Writing {
   readonly cutter: PartCutter;
   readonly parts: Checksum[];
   contentBytes: number;
+  unsyncedParts: number;
 }
 
 /**
@@ -83,6 +92,8 @@ interface Writing {
 export class CheckpointWriter {
   private readonly options: CheckpointWriterOptions;
   private busy = false;
+  /** Bytes appended to the log since parts were last encoded. */
+  private loggedBytes = 0;
   private stopped = false;
   private closing: (() => void) | null = null;
 
@@ -93,9 +104,17 @@ export class CheckpointWriter {
   write(header: PrepareHeader, content: Iterator<Uint8Array>, done: (ref: CheckpointRef | null) => void): void {
     assert(!this.busy, 'one checkpoint is written at a time');
     this.busy = true;
+    this.loggedBytes = 0;
     const { disk, files } = this.options;
     const file = unfinishedName(checkpointFile(header.op));
-    const writing: Writing = { header, file, cutter: new PartCutter(content), parts: [], contentBytes: 0 };
+    const writing: Writing = {
+      header,
+      file,
+      cutter: new PartCutter(content),
+      parts: [],
+      contentBytes: 0,
+      unsyncedParts: 0,
+    };
     let ref: CheckpointRef | null = null;
     inTurn<DiskError>(
       [
@@ -118,6 +137,11 @@ export class CheckpointWriter {
         else this.options.onFailure(result.error);
       },
     );
+  }
+
+  /** Counts an append to the log, which speeds up the checkpoint in progress. */
+  noteLogged(bytes: number): void {
+    this.loggedBytes += bytes;
   }
 
   /** Nothing completes any more. */
@@ -162,14 +186,20 @@ export class CheckpointWriter {
 
   private appendParts(writing: Writing, done: Done<DiskError>): void {
     const { disk, identity } = this.options;
-    const part = writing.cutter.next();
-    if (part.length === 0) return done(ok(undefined));
-    assert(writing.parts.length < checkpointPartsMax, 'the parts of a checkpoint are within their bound');
-    writing.parts.push(identity.hasher(part));
-    writing.contentBytes += part.length;
+    const dueParts = Math.ceil((this.loggedBytes * bytesPerLoggedByte) / checkpointPartBytes);
+    this.loggedBytes = 0;
+    const bytes = writing.cutter.next(Math.min(partsPerAppendMax, Math.max(1, dueParts)));
+    if (bytes.length === 0) return done(ok(undefined));
+    for (let at = 0; at < bytes.length; at += checkpointPartBytes) {
+      assert(writing.parts.length < checkpointPartsMax, 'the parts of a checkpoint are within their bound');
+      writing.parts.push(identity.hasher(bytes.subarray(at, at + checkpointPartBytes)));
+      writing.unsyncedParts += 1;
+    }
+    writing.contentBytes += bytes.length;
     const goOn: Done<DiskError> = (result) => (result.ok ? this.appendParts(writing, done) : done(result));
-    this.append(writing.file, padded(part), (appended) => {
-      if (!appended.ok || writing.parts.length % partsPerSync !== 0) return goOn(appended);
+    this.append(writing.file, padded(bytes), (appended) => {
+      if (!appended.ok || writing.unsyncedParts < partsPerSync) return goOn(appended);
+      writing.unsyncedParts = 0;
       disk.sync(writing.file, this.step(goOn));
     });
   }
