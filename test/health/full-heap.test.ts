@@ -7,7 +7,7 @@ import { bin, scratch } from '../bad-input/kimberlite.ts';
 
 const timeoutMs = 90_000;
 const within = { timeout: timeoutMs, interval: 100 };
-/** More rows than the heap can hold. */
+/** More projection groups than the heap can hold. */
 const rowsMax = 200_000;
 
 function startSmall(config: string): () => Promise<unknown> {
@@ -36,8 +36,9 @@ test('a node refuses growth before its heap runs out, restarts, and recovers', {
   const db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: timeoutMs });
   context.onTestFinished(() => db.close());
   await db.createTenant({ tenantId: 1, name: 'one' });
-  const nullable = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`c${i}`, 'text?' as const]));
-  await db.tenant(1).createTable('t', { columns: { id: 'int', ...nullable }, primaryKey: ['id'] });
+  await db.tenant(1).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });
+  const aggregates = { n: 'count', least: { min: 'id' }, most: { max: 'id' } } as const;
+  await db.exec({ type: 'CreateProjection', tenantId: 1, table: 't', projection: 'p', groupBy: ['id'], aggregates });
   const table = db.tenant(1).table('t');
   const result = (call: Promise<unknown>) =>
     call.then(
@@ -68,7 +69,6 @@ test('a node refuses growth before its heap runs out, restarts, and recovers', {
   expect(await table.get({ id: 1 }, { timeoutMs })).toMatchObject({ id: 1 });
   expect(await fill()).toBe('QuotaExceeded');
 
-  await db.exec({ type: 'SetRetention', tenantId: 1, retainBytes: 0 }, { timeoutMs });
-  await Promise.all(Array.from({ length: 2000 }, (_, i) => table.delete({ id: i + 1 }, { timeoutMs })));
+  await Promise.all(Array.from({ length: Math.floor(next / 5) }, (_, i) => table.delete({ id: i + 1 }, { timeoutMs })));
   await expect.poll(insert, within).toBe('ok');
 });

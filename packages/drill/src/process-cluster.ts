@@ -3,7 +3,6 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { heapFlags } from '@kimberlite/node';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
@@ -130,7 +129,7 @@ export class ProcessCluster implements StruckCluster {
     if (this.closed) throw new Error('the cluster is closed');
     if (member.process !== null) throw new Error(`node ${replica} is already running`);
     const log = openSync(member.logFile, 'a');
-    const child = spawn(process.execPath, [...heapFlags(), bin, 'start', '--config', member.config], {
+    const child = spawn(process.execPath, [bin, 'start', '--config', member.config], {
       stdio: ['ignore', log, log, 'ipc'],
       env: { ...nodeEnvironment(), ...this.options.environment?.(replica) },
     });

@@ -21,8 +21,7 @@ import { DivergenceLog } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
 import { ErasureMonitor } from './monitors/erasure-monitor.ts';
 import { QuorumHealth } from './monitors/quorum-health.ts';
-import { HeapGuard } from './memory/heap-guard.ts';
-import { HeapMeter } from './memory/heap-meter.ts';
+import { MemoryGuards } from './memory/memory-guards.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
 import { type Loading, loadingOf, ProgressLog, waitsForPeople } from './monitors/progress-log.ts';
@@ -33,7 +32,7 @@ import { WarningLog } from './monitors/warning-log.ts';
 
 /** Bad frames from peers for which one line is written. */
 const badFramesPerLine = 1000;
-/** How often connections, the heap and warnings are checked while no client or operator asks. */
+/** How often connections, memory and warnings are checked while no client or operator asks. */
 const monitorIntervalUs = 250_000;
 
 /**
@@ -59,8 +58,7 @@ export class Host<State> {
   private readonly clock: ClockMonitor;
   private readonly progress: ProgressLog;
   private readonly quorumHealth: QuorumHealth<State>;
-  private readonly heapMeter: HeapMeter<State> | undefined;
-  private readonly heapGuard: HeapGuard<State> | undefined;
+  private readonly memory: MemoryGuards<State> | undefined;
   private readonly warningLog: WarningLog;
   private monitorDueUs = 0;
   private whenStopped: (() => void)[] = [];
@@ -80,8 +78,12 @@ export class Host<State> {
     const { heap, clock } = options.ports;
     const model = options.stateMachine.heapModel;
     if (heap !== undefined && model !== undefined) {
-      this.heapMeter = new HeapMeter({ heap, model, clock, peerLimits: (r) => this.quorumHealth.peerLimits(r) });
-      this.heapGuard = new HeapGuard(this.heapMeter, model);
+      this.memory = new MemoryGuards({
+        heap,
+        model,
+        clock,
+        peerLimits: (r, limit) => this.quorumHealth.peerLimits(r, limit),
+      });
     }
     const log = (): Log | undefined => this.log;
     this.diskSpace = new DiskSpaceMonitor(options.ports, log);
@@ -263,15 +265,15 @@ export class Host<State> {
 
   /** Undefined until the replica has booted. */
   health(): ReplicaHealth | undefined {
-    const isHeapFull = this.heapMeter?.isFull ?? false;
-    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, isHeapFull);
+    const isMemoryFull = this.memory?.isFull ?? false;
+    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, isMemoryFull);
   }
 
   /** The conditions that an operator should act on now, at most one for each code. */
   private warnings(): readonly StatusWarning[] {
     const own = this.options.warnings?.() ?? [];
     if (this.replica === undefined) return own;
-    return [...own, ...(this.heapMeter?.warnings(this.replica) ?? []), ...clockWarnings(this.replica)];
+    return [...own, ...(this.memory?.warnings(this.replica) ?? []), ...clockWarnings(this.replica)];
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */
@@ -345,7 +347,7 @@ export class Host<State> {
     // By place: to take 100,000 off the front one by one takes longer than all else, and as many waiting writes may end at once.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
-      const effects = step(replica, this.guardHeap(replica, event), this.ports.clock.read());
+      const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
       if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
       // Before what it says on sound ground again, and behind what it said when it did not know yet.
       if (this.divergence.isTold) this.divergence.look(replica);
@@ -362,9 +364,9 @@ export class Host<State> {
     if (replica.now >= this.monitorDueUs) this.monitor(replica);
   }
 
-  private guardHeap(replica: Replica<State>, event: Event): Event {
-    if (event.type !== 'client-requests' || this.heapGuard === undefined) return event;
-    const requests = this.heapGuard.filter(replica, event.requests, ({ client, session, number }, refusal) => {
+  private guardMemory(replica: Replica<State>, event: Event): Event {
+    if (event.type !== 'client-requests' || this.memory === undefined) return event;
+    const requests = this.memory.filter(replica, event.requests, ({ client, session, number }, refusal) => {
       if (refusal.reason === 'heap-full') this.ports.metrics.count('heap_refusals_total', 1);
       this.clients.reply(client, { type: 'refused', session, number, refusal });
     });
@@ -374,7 +376,7 @@ export class Host<State> {
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
-    if (replica.intake.serving) this.heapMeter?.read(replica);
+    this.memory?.monitor(replica);
     this.warningLog.update(this.warnings());
   }
 

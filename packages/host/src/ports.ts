@@ -75,10 +75,15 @@ export interface AppliedEffects {
   readonly execute: (applied: AppliedOp) => void;
 }
 
-/** The garbage-collected heap that holds the state. */
+/** The garbage-collected heap, and the limit of the memory around it. */
 export interface Heap {
   /** The process aborts when live data nears this size. */
   readonly limitBytes: number;
+  /**
+   * The system kills the process when its resident size reaches this.
+   * @default Infinity
+   */
+  readonly memoryLimitBytes?: number;
   /** Includes garbage. */
   readonly usedBytes: () => number;
   /** Collects garbage and later reports what survived. The host asks for one collection at a time. */
@@ -95,7 +100,7 @@ export interface Ports {
   readonly metrics: Metrics;
   readonly journal: Journal;
   readonly applied: AppliedEffects;
-  /** Without it the host does not guard the heap. */
+  /** Without it the host does not guard memory. */
   readonly heap?: Heap;
   /** Records which notable branches ran, for test coverage. */
   readonly mark?: (name: ReplicaMark | LogMark) => void;

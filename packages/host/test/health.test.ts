@@ -112,7 +112,10 @@ test('version 1 connections carry none of the new fields', () => {
   const { encodePeerMessage, decodePeerMessage } = createCodec();
   const numbers = { from: 1, view: 0, number: 1, round: 0, commit: 0, applied: 0, newest: 2 };
   const plain = { type: 'heartbeat-ok', ...numbers, checkpoint: null, report: null };
-  const full = { ...plain, vitals: { contacts: [0, 5], isCaughtUp: true, heapLimitBytes: 2 ** 33 } };
+  const full = {
+    ...plain,
+    vitals: { contacts: [0, 5], isCaughtUp: true, heapLimitBytes: 2 ** 33, memoryLimitBytes: 2 ** 34 },
+  };
   const sent = (version: number) => decodePeerMessage(encodePeerMessage(full as never, 0, version));
   expect([sent(1), sent(2)]).toEqual([plain, full].map((value) => ({ ok: true, value })));
 });

@@ -1,7 +1,7 @@
-import { createKernelStateMachine } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { type Commands, Hosts } from './hosts.ts';
 
+const mebibyte = 1_048_576;
 const limitBytes = 10_000_000;
 const table = { tenantId: 1, table: 't' };
 const insert = (id: number) => ({ type: 'Insert', ...table, row: { id, v: 'abc' } }) as const;
@@ -10,11 +10,12 @@ const remove = (id: number) => ({ type: 'Delete', ...table, key: { id } }) as co
 const inserts = (from: number, length: number) => Array.from({ length }, (_, i) => insert(from + i));
 
 /** Three hosts whose heap use the test sets, as shares of replica 2's limit. The other heaps are far larger. */
-function start() {
+function start(memoryLimit = (_replica: number) => 0x100_0000_0000) {
   const heap = { live: 0, garbage: 0, collections: 0 };
   const hosts = new Hosts({
     heap: (replica, later) => ({
       limitBytes: replica === 2 ? limitBytes : 1000 * limitBytes,
+      memoryLimitBytes: memoryLimit(replica),
       usedBytes: () => Math.round((heap.live + heap.garbage) * limitBytes),
       collect: (done) =>
         later(() => {
@@ -97,8 +98,10 @@ test('a request that is in the log or applied is never refused', () => {
 });
 
 test('a burst is admitted as far as it fits, and in order', () => {
-  const { hosts, heap, results } = start();
-  heap.live = 0.63;
+  const { hosts, heap, exec, results } = start();
+  // Each row may add a group to the projection.
+  exec([{ type: 'CreateProjection', ...table, projection: 'p', groupBy: ['id'], aggregates: { n: 'count' } }]);
+  heap.live = 0.495;
   const first = hosts.send(inserts(1000, 500));
   const rest = [inserts(2000, 500), inserts(3000, 500), [remove(3000)]];
   for (const [i, commands] of rest.entries()) hosts.send(commands, first + 1 + i, first);
@@ -107,33 +110,18 @@ test('a burst is admitted as far as it fits, and in order', () => {
   expect(results()).toEqual(['outcome', 'outcome']);
 });
 
-test('an index or projection is refused if its build would not fit', () => {
+test('a projection is refused if its build would not fit into the heap', () => {
   const { hosts, heap, exec } = start();
   exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
-  for (let from = 10; from < 8_000; from += 500) exec(inserts(from, 500));
+  for (let from = 10; from < 4_000; from += 500) exec(inserts(from, 500));
   const index = (column: string) => ({ type: 'CreateIndex', ...table, index: column, columns: [column] }) as const;
   const count = (by: string) =>
     ({ type: 'CreateProjection', ...table, projection: by, groupBy: [by], aggregates: { n: 'count' } }) as const;
   heap.live = 0.63;
-  expect(exec([index('v'), count('id'), count('v'), index('j'), index('missing'), count('j')])).toEqual([0, 1]);
-  heap.live = 0.3;
+  expect(exec([index('v'), count('id'), count('v'), index('j'), index('missing'), count('j')])).toEqual([1]);
+  heap.live = 0;
   hosts.run(2_000);
-  expect(exec([index('v')])).toBe('outcome');
-});
-
-test('rows loaded from a checkpoint count before they are unpacked', () => {
-  const { hosts, exec } = start();
-  exec(inserts(10, 500));
-  const machine = createKernelStateMachine();
-  const decoder = machine.decoder();
-  for (const chunk of machine.encode(hosts.host().inspect()?.state ?? expect.unreachable())) decoder.push(chunk);
-  const loaded = decoder.finish();
-  const state = loaded.ok ? loaded.value : expect.unreachable();
-  const packedBytes = machine.heapModel.pendingBytes(state);
-  expect(packedBytes).toBeGreaterThan(500 * 64);
-  expect(machine.heapModel.pendingBytes(state)).toBe(packedBytes);
-  for (const at = state.tables.ascend().value.rows.ascend(); at.key !== undefined; at.next()) void at.value.cells;
-  expect(machine.heapModel.pendingBytes(state)).toBe(0);
+  expect(exec([count('id')])).toBe('outcome');
 });
 
 test('a version 1 client gets a refusal that it can parse', () => {
@@ -149,7 +137,64 @@ test('a version 1 client gets a refusal that it can parse', () => {
 test('a budget that a heap cannot hold is a warning until it is lowered', () => {
   const { hosts, exec } = start();
   expect(hosts.rows().map((row) => row.warnings?.map(({ code }) => code))).toEqual([[], [], ['budget-exceeds-heap']]);
-  exec([{ type: 'SetBudget', budgetBytes: limitBytes / 4 }]);
+  exec([{ type: 'SetBudget', budgetBytes: limitBytes * 4 }]);
   hosts.run(500);
   expect(hosts.logged).toEqual(['2 warn budget-exceeds-heap', '2 info budget-exceeds-heap']);
+});
+
+/** Replica 2's memory holds a budget of `capacityBytes`. */
+const smallMemory = (replica: number): number => (replica === 2 ? 32 : 1_000_000) * mebibyte;
+const capacityBytes = 2 * mebibyte;
+const large = (id: number) => ({ ...insert(id), row: { id, v: 'v'.repeat(15_000) } });
+const usedBytes = (hosts: Hosts): number => hosts.host().inspect()?.state.usedBytes ?? 0;
+const warningCodes = (hosts: Hosts) => hosts.rows().map((row) => row.warnings?.map(({ code }) => code));
+
+test('growth stops at what the smallest memory holds, until deletes free it', () => {
+  const { hosts, exec } = start(smallMemory);
+  exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
+  let next = 10;
+  while (next < 1_000 && exec([large(next)]) === 'outcome') next++;
+  expect(usedBytes(hosts) / capacityBytes).toBeCloseTo(1, 1);
+  hosts.run(1_500);
+  expect(exec([insert(5_000), update('longer'), update('xyz'), remove(1)])).toEqual([0, 1]);
+  expect(hosts.host().statusRow()).toMatchObject({
+    warnings: [{ code: 'memory-full', message: expect.stringContaining('replica 2') }],
+    health: { writes: { problem: expect.stringContaining('memory') } },
+  });
+  expect(exec([update('xyz'), ...Array.from({ length: 20 }, (_, i) => remove(10 + i))])).toBe('outcome');
+  expect(exec([insert(5_000)])).toBe('outcome');
+});
+
+test('history counts against the smallest memory beyond what the base amount covers', () => {
+  const { hosts, exec } = start(smallMemory);
+  exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 1_024 * mebibyte }]);
+  exec([{ ...large(10), row: { id: 10, v: 'v'.repeat(250_000) } }]);
+  const rewrites = Array.from(
+    { length: 20 },
+    (_, j) => ({ type: 'Update', ...table, key: { id: 10 }, set: { j } }) as const,
+  );
+  for (let i = 0; i < 7; i++) expect(exec(rewrites)).toBe('outcome');
+  expect(exec([insert(11)])).toEqual([0]);
+  expect(usedBytes(hosts)).toBeLessThan(mebibyte);
+});
+
+test('an index is refused if its entries would not fit into the smallest memory', () => {
+  const { exec } = start(smallMemory);
+  exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
+  const rows = (from: number) =>
+    inserts(from, 100).map((each) => ({ ...each, row: { ...each.row, v: 'v'.repeat(900) } }));
+  for (let from = 10; from < 1_400; from += 100) expect(exec(rows(from))).toBe('outcome');
+  const index = (column: string) => ({ type: 'CreateIndex', ...table, index: column, columns: [column] }) as const;
+  expect(exec([index('id'), index('v'), index('missing')])).toEqual([1]);
+});
+
+test('a budget that a memory cannot hold is a warning until it is lowered', () => {
+  const { hosts, exec } = start((replica) => (replica === 2 ? 230 : 1_000_000) * mebibyte);
+  expect(warningCodes(hosts)).toEqual([[], [], ['budget-exceeds-memory', 'budget-exceeds-heap']]);
+  exec([{ type: 'SetBudget', budgetBytes: 20 * mebibyte + 1 }]);
+  hosts.run(500);
+  expect(warningCodes(hosts)[2]).toEqual(['budget-exceeds-memory']);
+  exec([{ type: 'SetBudget', budgetBytes: 20 * mebibyte }]);
+  hosts.run(500);
+  expect(warningCodes(hosts)).toEqual([[], [], []]);
 });

@@ -16,6 +16,7 @@ export type * from './error.ts';
 export { eraseOutcome } from './state/erase-outcomes.ts';
 export { isRevoked } from './state/revocations.ts';
 export { nextExpiry } from './state/expiry.ts';
+export { budgetGrowthBytes, pendingBudgetBytes } from './memory/budget-growth.ts';
 export { pendingHeapBytes } from './memory/heap-estimate.ts';
 export { heapGrowthBytes, keepsSize } from './memory/heap-growth.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
@@ -39,7 +40,7 @@ export { query } from './query/query.ts';
 export type * from './query/query-types.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
-export { branchOf, type KernelState, initialState, reclaimableBytes, spentIn } from './state/state.ts';
+export { branchOf, budgetUseBytes, type KernelState, initialState, reclaimableBytes, spentIn } from './state/state.ts';
 export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject.ts';
 export {
   isStoredRejection,

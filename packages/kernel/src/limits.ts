@@ -81,7 +81,7 @@ export const revocationGraceUs = 604_800_000_000;
 export const revocationsPrunedPerCommand = 4;
 /** Free budget, in bytes, required to store an idempotent outcome. Exceeds the size of an outcome. */
 export const outcomeReserveBytes = 8_192;
-/** The state budget in bytes until SetBudget changes it. A node's heap must hold this plus working memory. */
+/** The state budget in bytes until SetBudget changes it. A node's memory must hold this plus working memory. */
 export const budgetBytesDefault = 1_073_741_824;
 /** The fraction of a budget or quota at which an alert is raised. */
 export const quotaMarkShare = 0.9;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { heapGrowthBytes, keyBytesMax, validate } from '../src/index.ts';
+import { budgetGrowthBytes, keyBytesMax, validate } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 
 const table = { tenantId: 1, table: 't' };
@@ -18,7 +18,7 @@ test.each([
     kernel.run({ type: 'Insert', ...table, row: { id, text: `${id}`.padEnd(50_000, 'é') } });
   const command = validate(input);
   if (!command.ok) throw new Error(command.error.message);
-  const bytesPerRow = heapGrowthBytes(kernel.state, command.value) / rows;
+  const bytesPerRow = budgetGrowthBytes(kernel.state, command.value, 0) / rows;
   expect(bytesPerRow).toBeGreaterThan(keyBytesMax);
   expect(bytesPerRow).toBeLessThan(4 * keyBytesMax);
 });

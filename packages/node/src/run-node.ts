@@ -4,7 +4,6 @@ import type { NodeConfig } from './config/config.ts';
 import type { Pages } from './admin/admin-http.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
 import { optimizeEarly } from './platform/compiler-tiers.ts';
-import { heapProblems } from './platform/heap-limit.ts';
 import { ListenError } from './network/listen.ts';
 import { StartError } from './start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
@@ -36,7 +35,7 @@ const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export async function runNode(options: RunOptions): Promise<number> {
   const { config, say, complain } = options;
   optimizeEarly();
-  const warnings = [...(options.warnings ?? []), ...heapProblems(), ...descriptorProblems(config.clientsMax)];
+  const warnings = [...(options.warnings ?? []), ...descriptorProblems(config.clientsMax)];
   if (warnings.length > 0) complain(explainProblems(warnings));
   // Nobody reads any more: no reason to die.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});

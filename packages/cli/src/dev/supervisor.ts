@@ -1,5 +1,4 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { heapFlags } from '@kimberlite/node';
 import type { DevNode } from './layout.ts';
 
 /** Delays before a dead node is started again; the last one repeats. */
@@ -81,7 +80,7 @@ export class Supervisor {
     slot.startedMs = performance.now();
     // A process group of its own, so that Ctrl-C in the terminal reaches only us; the IPC channel is how the node
     // notices that we are gone, however that came.
-    const child = spawn(process.execPath, [...heapFlags(), bin, 'start', '--config', slot.node.configFile], {
+    const child = spawn(process.execPath, [bin, 'start', '--config', slot.node.configFile], {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: childEnvironment(),

@@ -1,9 +1,11 @@
-import type { Replica } from '@kimberlite/vsr';
-import type { HeapModel, StatusWarning } from '@kimberlite/wire';
+import type { ClientRequest, Replica } from '@kimberlite/vsr';
+import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../ports.ts';
+import { knowsBudget, mebibytes, type MemberLimit, type Meter, type PeerLimits, smallestLimit } from './meter.ts';
+import { PendingEstimate } from './pending-estimate.ts';
 
 /** Shares of the smallest heap in the group. V8 can abort from 80% on, when collections no longer free enough. */
-export const heapShares = {
+const heapShares = {
   /** Live data above this stops growth. */
   full: 0.65,
   /** Use above this, garbage included, starts a collection. The distance from `full` keeps collections apart. */
@@ -15,12 +17,12 @@ export const heapShares = {
 } as const;
 
 /**
- * Heap bytes needed per byte of the state's budget. Small rows take 1.5 times their accounted size; the rest covers
- * data retained during a checkpoint, and garbage collection.
+ * Heap bytes needed per byte of the state's budget. Rows and index entries are outside the heap, but the objects that manage
+ * their pages are on it and must stay below the `full` share. Projections need more, which only the guard accounts for.
  */
-export const heapPerBudgetByte = 3;
+export const heapPerBudgetByte = 0.25;
 
-/** How long an estimate or a measurement is reused at least. */
+/** How long a measurement is reused at least. */
 const reuseUs = 1_000_000;
 /** A measurement is reused for this multiple of the time it took, which bounds the CPU that a full node spends collecting. */
 const reusePerCollection = 5;
@@ -29,46 +31,51 @@ const idleMeasureUs = 30_000_000;
 /** A measurement is void once deletes have shrunk the state to this share. */
 const shrunkShare = 0.98;
 
-const mebibytes = (bytes: number): number => Math.ceil(bytes / 1_048_576);
-
 export interface HeapMeterOptions<State> {
   readonly heap: Heap;
   readonly model: HeapModel<State>;
   readonly clock: Clock;
-  /** The heap limits that the other members last reported, by replica. */
-  readonly peerLimits: (replica: Replica<State>) => Iterable<readonly [number, number]>;
+  readonly peerLimits: PeerLimits<State>;
 }
 
-/**
- * Tells live data from garbage on the primary's heap. All replicas hold the same state, so the primary compares its own
- * use with the smallest limit in the group. That also protects a member that lags or is down.
- */
-export class HeapMeter<State> {
+/** Tells live data from garbage on the primary's heap, which holds schemas, projections, sessions and page objects. */
+export class HeapMeter<State> implements Meter<State> {
   isFull = false;
   /** The smallest limit in the group, as of the last `read`. */
-  limitBytes: number;
-  private smallest = 0;
+  private smallest: MemberLimit;
   private readonly options: HeapMeterOptions<State>;
   private isCollecting = false;
   private last = { liveBytes: 0, stateBytes: 0, applied: -1, expiresUs: Number.NEGATIVE_INFINITY };
-  private pending: { bytes: number; view: number; applied: number; build: string | undefined; atUs: number } | null =
-    null;
+  private readonly pending: PendingEstimate<State>;
 
   constructor(options: HeapMeterOptions<State>) {
     this.options = options;
-    this.limitBytes = options.heap.limitBytes;
+    this.smallest = { replica: 0, bytes: options.heap.limitBytes };
+    this.pending = new PendingEstimate(options.model.pendingBytes, options.model.newestBuild);
+  }
+
+  get fullBytes(): number {
+    return this.smallest.bytes * heapShares.full;
+  }
+
+  get ceilingBytes(): number {
+    return this.smallest.bytes * (this.isFull ? heapShares.updateCeiling : heapShares.ceiling);
+  }
+
+  growth(state: State, request: ClientRequest): RequestGrowth {
+    return this.options.model.growth(state, request);
   }
 
   /** An upper bound on the heap that the state needs. Starts a collection when that bound is too high to rely on. */
   read(replica: Replica<State>): number {
-    this.findSmallest(replica);
+    this.smallest = smallestLimit(replica, this.options.heap.limitBytes, this.options.peerLimits);
     // New garbage must not keep out a request that the last measurement has room for.
     const isUnchanged = replica.applied === this.last.applied && replica.now <= this.last.expiresUs;
-    const usedBytes = isUnchanged ? this.last.liveBytes : this.options.heap.usedBytes() + this.pendingBytes(replica);
-    if (usedBytes < this.limitBytes * heapShares.full) this.isFull = false;
+    const usedBytes = isUnchanged ? this.last.liveBytes : this.options.heap.usedBytes() + this.pending.bytes(replica);
+    if (usedBytes < this.fullBytes) this.isFull = false;
     const isDue = this.isFull
       ? this.hasShrunk(replica) || this.nowUs() > this.last.expiresUs + idleMeasureUs
-      : usedBytes > this.limitBytes * heapShares.collect;
+      : usedBytes > this.smallest.bytes * heapShares.collect;
     if (isDue) this.collect(replica);
     return usedBytes;
   }
@@ -91,8 +98,8 @@ export class HeapMeter<State> {
     model.dropCaches();
     heap.collect((survivedBytes) => {
       this.isCollecting = false;
-      this.pending = null;
-      const liveBytes = survivedBytes + this.pendingBytes(replica);
+      this.pending.forget();
+      const liveBytes = survivedBytes + this.pending.bytes(replica);
       const nowUs = this.nowUs();
       this.last = {
         liveBytes,
@@ -100,16 +107,16 @@ export class HeapMeter<State> {
         stateBytes: Math.max(stateBytes, model.budget(replica.state).usedBytes),
         expiresUs: nowUs + Math.max(reuseUs, reusePerCollection * (nowUs - startedUs)),
       };
-      this.isFull = liveBytes >= this.limitBytes * heapShares.full;
+      this.isFull = liveBytes >= this.fullBytes;
     });
   }
 
   describeShortage(neededBytes = 0): string {
-    const heap = `the heap of replica ${this.smallest}`;
+    const heap = `the heap of replica ${this.smallest.replica}`;
     const problem = this.isFull ? `${heap} is full` : `${heap} cannot hold ${mebibytes(neededBytes)} MiB more`;
     const percent = Math.round(100 * (this.isFull ? heapShares.full : heapShares.ceiling));
-    const use = `data takes ${mebibytes(this.last.liveBytes)} of ${mebibytes(this.limitBytes)} MiB, and growth stops at ${percent}%`;
-    return `${problem}: ${use}; delete rows or restart the nodes with a larger --max-old-space-size`;
+    const use = `data takes ${mebibytes(this.last.liveBytes)} of ${mebibytes(this.smallest.bytes)} MiB, and growth stops at ${percent}%`;
+    return `${problem}: ${use}; delete rows, drop projections or restart the nodes with a larger --max-old-space-size`;
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {
@@ -117,34 +124,11 @@ export class HeapMeter<State> {
       this.isFull && replica.intake.serving ? [{ code: 'heap-full', message: this.describeShortage() }] : [];
     const { limitBytes } = this.options.heap;
     const { budgetBytes } = this.options.model.budget(replica.state);
-    // A replica that is replaying its log may not have reached the current budget.
-    const isReplaying = !replica.execution.stateLoaded || replica.applied < replica.execution.replayUntil;
-    if (isReplaying || budgetBytes * heapPerBudgetByte <= limitBytes) return warnings;
+    if (!knowsBudget(replica) || budgetBytes * heapPerBudgetByte <= limitBytes) return warnings;
     const message =
       `a heap of ${mebibytes(limitBytes)} MiB may not hold the budget of ${mebibytes(budgetBytes)} MiB; ` +
       `set NODE_OPTIONS=--max-old-space-size=${mebibytes(budgetBytes * heapPerBudgetByte)} or lower the budget with SetBudget`;
     return [...warnings, { code: 'budget-exceeds-heap', message }];
-  }
-
-  private findSmallest(replica: Replica<State>): void {
-    this.smallest = replica.self;
-    this.limitBytes = this.options.heap.limitBytes;
-    for (const [peer, limitBytes] of this.options.peerLimits(replica)) {
-      if (limitBytes >= this.limitBytes) continue;
-      this.smallest = peer;
-      this.limitBytes = limitBytes;
-    }
-  }
-
-  private pendingBytes({ state, view, applied, now }: Replica<State>): number {
-    const { model } = this.options;
-    const build = model.newestBuild(state);
-    const known = this.pending;
-    if (known?.view === view && known.build === build && (known.applied === applied || now - known.atUs < reuseUs)) {
-      return known.bytes;
-    }
-    this.pending = { bytes: model.pendingBytes(state), view, applied, build, atUs: now };
-    return this.pending.bytes;
   }
 
   private hasShrunk({ state }: Replica<State>): boolean {

@@ -28,7 +28,7 @@ export class QuorumHealth<State> {
   private readonly answers = new Map<number, HeartbeatOkMessage>();
   /** The latest view that each voter joined. It shows a new primary its quorum until heartbeats are answered. */
   private readonly joined = new Map<number, { readonly view: number; readonly atUs: number }>();
-  private readonly heapLimits = new Map<number, number>();
+  private readonly peerVitals = new Map<number, Vitals | undefined>();
   /** The highest commit number in any heartbeat. A backup's own commit number stops at the end of its log. */
   private announcedCommit = 0;
   /** The heartbeat whose commit number this replica is working towards. */
@@ -43,7 +43,7 @@ export class QuorumHealth<State> {
   /** Call after the replica has handled the message. */
   observe(r: Replica<State>, message: Message): void {
     if (message.type === 'do-view-change') this.joined.set(message.from, { view: message.view, atUs: r.now });
-    if (message.type === 'pong') this.heapLimits.set(message.from, message.vitals?.heapLimitBytes ?? 0);
+    if (message.type === 'pong') this.peerVitals.set(message.from, message.vitals);
     if (message.type === 'heartbeat-ok' && message.view === r.view) this.answers.set(message.from, message);
     if (message.type !== 'heartbeat') return;
     this.announcedCommit = Math.max(this.announcedCommit, message.commit);
@@ -56,16 +56,25 @@ export class QuorumHealth<State> {
 
   /** What this replica adds to its answers to heartbeats and pings. */
   vitals(r: Replica<State>): Vitals {
-    const heapLimitBytes = this.options.ports.heap?.limitBytes ?? 0;
-    return { contacts: this.contacts(r, r.now), isCaughtUp: this.isCaughtUp(r, r.now), heapLimitBytes };
+    const { limitBytes: heapLimitBytes = 0, memoryLimitBytes = 0 } = this.options.ports.heap ?? {};
+    return {
+      contacts: this.contacts(r, r.now),
+      isCaughtUp: this.isCaughtUp(r, r.now),
+      heapLimitBytes,
+      memoryLimitBytes,
+    };
   }
 
-  /** The heap limit that each current member last reported. */
-  peerLimits({ group }: Replica<State>): readonly (readonly [number, number])[] {
-    return [...this.heapLimits].filter(([peer, limitBytes]) => limitBytes > 0 && membersOf(group).includes(peer));
+  /** The limit that each current member last reported. */
+  peerLimits(
+    { group }: Replica<State>,
+    limit: 'heapLimitBytes' | 'memoryLimitBytes',
+  ): readonly (readonly [number, number])[] {
+    const limits = membersOf(group).map((peer) => [peer, this.peerVitals.get(peer)?.[limit] ?? 0] as const);
+    return limits.filter(([, limitBytes]) => limitBytes > 0);
   }
 
-  report(r: Replica<State>, nowUs: number, isHeapFull: boolean): ReplicaHealth {
+  report(r: Replica<State>, nowUs: number, isMemoryFull: boolean): ReplicaHealth {
     const contacts = this.contacts(r, nowUs);
     const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) };
     const voters = contacts.filter((peer) => r.group.voters.includes(peer));
@@ -79,7 +88,9 @@ export class QuorumHealth<State> {
       const answer = this.answers.get(peer);
       return answer?.view === r.view && isRecent(r.members.heard.get(peer)?.atUs, nowUs) ? [answer] : [];
     });
-    const problem = writeProblem(r, answers, nowUs) ?? (isHeapFull ? 'a heap is full, so data cannot grow' : null);
+    const problem =
+      writeProblem(r, answers, nowUs) ??
+      (isMemoryFull ? "a member's heap or memory is full, so data cannot grow" : null);
     const writes = { problem, canLose: problem === null ? canLose(r, answers) : 0 };
     const electors = voters.filter((peer) => {
       const joined = this.joined.get(peer);

@@ -15,7 +15,7 @@ const entryBytes = 128;
 const groupBytes = 384;
 const foldBytes = 512;
 /** Rows sampled to estimate an average size, and a number of groups. Either takes a few milliseconds at most. */
-const sizeSamples = 256;
+export const sizeSamples = 256;
 const groupSamples = 4_096;
 /** Tables of large rows get fewer samples: about this many bytes of them. */
 const sampledBytesMax = 2_097_152;
@@ -35,7 +35,7 @@ function keyPart(cell: Cell, lengthMax: number): string {
 }
 
 /** A stand-in for a row's key. Encoding real keys would stall the primary on long values, which no key can hold anyway. */
-function keyOf(table: TableState, places: readonly number[], row: StoredRow): string {
+export function keyOf(table: TableState, places: readonly number[], row: StoredRow): string {
   if (places.length === 0) return '';
   let key = '';
   for (const place of places)

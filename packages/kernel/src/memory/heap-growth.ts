@@ -16,6 +16,8 @@ import type { Cell, Column } from '../values/value.ts';
 
 /** A written row's share of the objects that manage its page and its change. The row itself is outside the heap. */
 const writeBytes = 64;
+/** An index entry's share of the objects that manage its page, for keys of up to about 100 bytes. */
+const indexEntryBytes = 8;
 /** A tenant, or the schema of a table, index or projection. */
 const schemaBytes = 16_384;
 
@@ -38,6 +40,8 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
       const grouping = compileGrouping(table, command.groupBy, command.aggregates);
       return schemaBytes + (grouping.ok ? Math.ceil(projectionHeapBytes(table, grouping.value, 0)) : 0);
     }
+    case 'CreateIndex':
+      return schemaBytes + (tableOf(state, command)?.rows.size ?? 0) * indexEntryBytes;
     default:
       return needsRoomForOutcome(command) ? schemaBytes : 0;
   }

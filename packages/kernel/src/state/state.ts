@@ -177,6 +177,9 @@ export const branchOf = (state: KernelState): KernelState => ({ ...state, branch
 export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spareOutcomeBytes'>): number =>
   state.spareOutcomeBytes + Math.max(0, state.changeBytes - changeBytesMax);
 
+/** The budget in use, including the part that can be reclaimed. */
+export const budgetUseBytes = (state: KernelState): number => state.usedBytes + reclaimableBytes(state);
+
 const nothingSpent = { examined: 0, answerBytes: 0, filled: 0, reclaimed: 0 } as const;
 
 /** The work already done in this op. */

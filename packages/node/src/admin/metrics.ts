@@ -127,7 +127,10 @@ export class NodeMetrics implements Metrics {
   }
 
   /** Reads quorum contact, lag, warnings and the heap at each scrape. */
-  watchHealth(read: () => StatusRow, heap: { readonly limitBytes: number; readonly liveBytes: number }): void {
+  watchHealth(
+    read: () => StatusRow,
+    heap: { readonly limitBytes: number; readonly liveBytes: number; readonly memoryLimitBytes: number },
+  ): void {
     const { gauge } = this;
     // Registered before the gauges that it sets, as in `watchReplica`.
     new Gauge({
@@ -147,6 +150,7 @@ export class NodeMetrics implements Metrics {
         gauge('cluster_can_lose', health?.writes?.canLose ?? 0);
         gauge('heap_limit_bytes', heap.limitBytes);
         gauge('heap_live_bytes', heap.liveBytes);
+        gauge('memory_limit_bytes', heap.memoryLimitBytes);
       },
     });
     for (const name of Object.keys(healthHelp)) gauge(name, 0);
@@ -214,6 +218,7 @@ const healthHelp: Readonly<Record<string, string>> = {
   cluster_can_lose: 'on the primary, how many more voters may fail while writes go on; 0 on other replicas',
   heap_limit_bytes: 'heap that long-lived data can use before the process aborts',
   heap_live_bytes: 'heap in use after the last major garbage collection',
+  memory_limit_bytes: 'memory of the container or machine',
 };
 
 const otherHelp: Readonly<Record<string, string>> = {
@@ -223,7 +228,7 @@ const otherHelp: Readonly<Record<string, string>> = {
   anonymous_logins_total: 'connections and admin requests accepted without a token',
   tls_certificate_expiry_timestamp_seconds:
     'when the first certificate in use expires, including its CA; absent without TLS',
-  heap_refusals_total: 'requests refused because a replica would run out of heap',
+  heap_refusals_total: 'requests refused because a replica would run out of heap or memory',
   clock_jump_seconds: 'how far an ignored jump has put the wall clock ahead of log time; otherwise 0',
   log_time_ahead_seconds: 'how far log time is ahead of the wall clock, if by more than a minute; otherwise 0',
   clock_offset_seconds:

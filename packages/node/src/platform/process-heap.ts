@@ -3,6 +3,7 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { runInNewContext } from 'node:vm';
 import type { Heap } from '@kimberlite/host';
 import { oldSpaceLimitBytes } from './heap-limit.ts';
+import { memoryLimitBytes } from './memory-limit.ts';
 
 /** V8 starts an incremental collection when memory outside the heap grows by more than 64 MiB. */
 const triggerBytes = 65 * 1_048_576;
@@ -19,6 +20,7 @@ function isMajor(entry: PerformanceEntry): boolean {
 /** The V8 heap of this process. */
 export class ProcessHeap implements Heap {
   readonly limitBytes = oldSpaceLimitBytes();
+  readonly memoryLimitBytes = memoryLimitBytes();
   /** Bytes that survived the last major collection. */
   liveBytes = this.usedBytes();
   private readonly observer = new PerformanceObserver((list) => {

@@ -58,7 +58,7 @@ export type RefusalReason =
   | 'unavailable'
   /** The primary's disk is full. Queries are still answered. */
   | 'disk-full'
-  /** Some commands of the request would exhaust a replica's heap. Since protocol version 2. */
+  /** Some commands of the request would exhaust a replica's heap or memory. Since protocol version 2. */
   | 'heap-full'
   /** The caller's token does not allow it. Since protocol version 2. */
   | 'denied'

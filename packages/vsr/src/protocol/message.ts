@@ -87,6 +87,8 @@ export interface Vitals {
   readonly isCaughtUp: boolean;
   /** 0 if unknown. */
   readonly heapLimitBytes: number;
+  /** The memory of the sender's container or machine. 0 if unknown. */
+  readonly memoryLimitBytes: number;
 }
 
 /** Samples a peer's clock and carries the sender's state reports, in any view and status. */
@@ -108,7 +110,7 @@ export interface PongMessage {
   readonly sentAtUs: number;
   /** The answering replica's wall clock, microseconds since 1970. */
   readonly realtimeUs: number;
-  /** As in `heartbeat-ok`. Every member receives these, so a new primary knows all heap limits from its first request on. */
+  /** As in `heartbeat-ok`. Every member receives these, so a new primary knows all memory limits from its first request on. */
   readonly vitals?: Vitals;
 }
 

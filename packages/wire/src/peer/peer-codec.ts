@@ -125,10 +125,13 @@ function encodeMark(mark: SuffixMark): Uint8Array {
   return writer.bytes.subarray(0, writer.offset);
 }
 
-/** Contacts as a bit set u8 · caught up u8 · heap limit u64. */
-function encodeVitals(writer: FixedWriter, { contacts, isCaughtUp, heapLimitBytes }: Vitals): void {
+/** Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64. */
+function encodeVitals(writer: FixedWriter, { contacts, isCaughtUp, heapLimitBytes, memoryLimitBytes }: Vitals): void {
   writer.u8(contacts.reduce((set, replica) => set | (1 << replica), 0));
-  writer.u8(isCaughtUp ? 1 : 0).u64(heapLimitBytes);
+  writer
+    .u8(isCaughtUp ? 1 : 0)
+    .u64(heapLimitBytes)
+    .u64(memoryLimitBytes);
 }
 
 /** The fixed part, and the bytes that follow it. */
@@ -276,11 +279,12 @@ class MessageReader {
     return flag === 1 ? { op: this.op(), checksum: this.id() } : null;
   }
   vitals(): Vitals {
-    const [set, flag, heapLimitBytes] = [this.fields.u8(), this.fields.u8(), this.fields.u64()];
+    const [set, flag] = [this.fields.u8(), this.fields.u8()];
+    const [heapLimitBytes, memoryLimitBytes] = [this.fields.u64(), this.fields.u64()];
     if (set >> replicasMax !== 0) this.fail('a contact is not a valid replica id');
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
     const contacts = [...Array(replicasMax).keys()].filter((replica) => (set & (1 << replica)) !== 0);
-    return { contacts, isCaughtUp: flag === 1, heapLimitBytes };
+    return { contacts, isCaughtUp: flag === 1, heapLimitBytes, memoryLimitBytes };
   }
   offers(): CheckpointOffer[] {
     const count = this.fields.u8();

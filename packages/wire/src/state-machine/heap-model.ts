@@ -1,9 +1,18 @@
 import type { Checksum } from '@kimberlite/base';
-import { heapGrowthBytes, keepsSize, type KernelState, pendingHeapBytes } from '@kimberlite/kernel';
+import {
+  budgetGrowthBytes,
+  budgetUseBytes,
+  type ClientCommand,
+  heapGrowthBytes,
+  keepsSize,
+  type KernelState,
+  pendingBudgetBytes,
+  pendingHeapBytes,
+} from '@kimberlite/kernel';
 import type { AdmittedCommands } from './admitted-commands.ts';
 import { readCommands } from '../client/commands.ts';
 
-/** What the commands of one request may add to the heap. */
+/** What the commands of one request may add to the heap, or to the budget in use. */
 export interface RequestGrowth {
   /** A high estimate for each command; 0 for one that cannot add anything. */
   readonly bytes: readonly number[];
@@ -11,33 +20,51 @@ export interface RequestGrowth {
   readonly keepsSize: (index: number) => boolean;
 }
 
+type Growth<State> = (
+  state: State,
+  request: { readonly body: Uint8Array; readonly checksum: Checksum },
+) => RequestGrowth;
+
 /** What admission control needs to know about a state machine's memory. None of it is replicated. */
 export interface HeapModel<State> {
-  /** The bytes that count against the state's budget, and that budget. */
+  /** The budget in use, including the part that can be reclaimed, and the budget. */
   readonly budget: (state: State) => { readonly usedBytes: number; readonly budgetBytes: number };
   /** Heap that the state will take without any further write. Takes milliseconds. */
   readonly pendingBytes: (state: State) => number;
-  /** Changes when the state starts a build, which raises `pendingBytes`. */
+  /** The same for the budget. */
+  readonly pendingBudgetBytes: (state: State) => number;
+  /** Changes when the state starts a build, which raises the pending bytes. */
   readonly newestBuild: (state: State) => string | undefined;
-  readonly growth: (state: State, request: { readonly body: Uint8Array; readonly checksum: Checksum }) => RequestGrowth;
+  /** What a request may add to the heap. */
+  readonly growth: Growth<State>;
+  /** What a request may add to the budget in use. */
+  readonly budgetGrowth: Growth<State>;
   /** Frees caches, so that a measurement of the heap does not count them. */
   readonly dropCaches: () => void;
 }
 
-export const kernelHeapModel = (admitted: AdmittedCommands): HeapModel<KernelState> => ({
-  budget: (state) => state,
-  pendingBytes: pendingHeapBytes,
-  newestBuild: ({ work }) => (work.size === 0 ? undefined : work.descend().key),
-  growth: (state, { body, checksum }) => {
-    let commands = admitted.peek(checksum);
-    if (commands === undefined) {
-      const read = readCommands(body);
-      commands = read.ok ? read.value.commands : [];
-    }
-    return {
-      bytes: commands.map((command) => heapGrowthBytes(state, command)),
-      keepsSize: (index) => commands[index] !== undefined && keepsSize(state, commands[index]),
+export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelState> {
+  const growthBy =
+    (estimate: (state: KernelState, command: ClientCommand, sentBytes: number) => number): Growth<KernelState> =>
+    (state, { body, checksum }) => {
+      let commands = admitted.peek(checksum);
+      if (commands === undefined) {
+        const read = readCommands(body);
+        commands = read.ok ? read.value.commands : [];
+      }
+      const sentBytes = body.length / commands.length;
+      return {
+        bytes: commands.map((command) => estimate(state, command, sentBytes)),
+        keepsSize: (index) => commands[index] !== undefined && keepsSize(state, commands[index]),
+      };
     };
-  },
-  dropCaches: () => admitted.clear(),
-});
+  return {
+    budget: (state) => ({ usedBytes: budgetUseBytes(state), budgetBytes: state.budgetBytes }),
+    pendingBytes: pendingHeapBytes,
+    pendingBudgetBytes,
+    newestBuild: ({ work }) => (work.size === 0 ? undefined : work.descend().key),
+    growth: growthBy(heapGrowthBytes),
+    budgetGrowth: growthBy(budgetGrowthBytes),
+    dropCaches: () => admitted.clear(),
+  };
+}

@@ -1,24 +1,18 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { heapFlags, heapProblems, oldSpaceLimitBytes } from '../src/platform/heap-limit.ts';
+import { heapFlags, oldSpaceLimitBytes } from '../src/platform/heap-limit.ts';
+import { memoryLimitBytes } from '../src/platform/memory-limit.ts';
 
 const limitWith = (flags: readonly string[]): number => {
   const script = 'require("v8").getHeapStatistics().heap_size_limit';
   return Number(execFileSync(process.execPath, [...flags, '-p', script], { encoding: 'utf8', env: {} })) / 1_048_576;
 };
 
-test('a node that is started with the flags has the heap it needs, and says nothing', () => {
-  const flags = heapFlags(2_048);
+test('a node that is started with the flags has the heap it needs', () => {
+  const flags = heapFlags(128);
   expect(flags).toHaveLength(1);
   const limit = limitWith(flags);
-  expect(heapProblems(limit)).toEqual([]);
   expect(heapFlags(limit)).toEqual([]);
-});
-
-test('one with less says what to set', () => {
-  const [problem] = heapProblems(2_048);
-  expect(problem?.message).toContain('2048 MiB');
-  expect(problem?.fix).toContain(heapFlags(2_048)[0]);
 });
 
 test.each([
@@ -28,4 +22,12 @@ test.each([
   ['', 4_144, 3_952],
 ])('the limit for data leaves out the young generation: "%s" of %i MiB', (flags, totalMiB, limitMiB) => {
   expect(oldSpaceLimitBytes(flags, totalMiB * 1_048_576)).toBe(limitMiB * 1_048_576);
+});
+
+test.each([
+  [512, 512],
+  [0, 8_192],
+  [2 ** 64, 8_192],
+])('a control group limit of %i on a machine with 8192 gives %i', (groupBytes, limitBytes) => {
+  expect(memoryLimitBytes(groupBytes, 8_192)).toBe(limitBytes);
 });

@@ -8,8 +8,8 @@ import {
   requestStage,
   settledView,
 } from '@kimberlite/vsr';
-import type { HeapModel, RequestGrowth } from '@kimberlite/wire';
-import { type HeapMeter, heapShares } from './heap-meter.ts';
+import type { RequestGrowth } from '@kimberlite/wire';
+import type { Meter } from './meter.ts';
 
 /** Entries after which the guard cleans up its lists: more than a primary can have queued. */
 const entriesMax = 4 * requestQueueMax;
@@ -20,21 +20,19 @@ type Verdict = Pick<Refusal, 'reason' | 'message' | 'heap'>;
 const later: Verdict = { reason: 'overloaded' };
 
 /**
- * Refuses growth at the primary, before consensus, when a member could run out of heap. A committed op has to be applied by
- * every replica and again after every restart, so admission is the last place to stop it.
+ * Refuses growth at the primary, before consensus, when a member could run out of what the meter measures. A committed op has
+ * to be applied by every replica and again after every restart, so admission is the last place to stop it.
  */
-export class HeapGuard<State> {
-  private readonly meter: HeapMeter<State>;
-  private readonly model: HeapModel<State>;
-  /** Admitted requests, which the heap does not show until they are applied. May still list applied ones. */
+export class GrowthGuard<State> {
+  private readonly meter: Meter<State>;
+  /** Admitted requests, which the meter does not show until they are applied. May still list applied ones. */
   private reservations: (RequestId & { readonly bytes: number })[] = [];
   private reservedBytes = 0;
   /** Each client's earliest request that the guard refused and has not admitted since. */
   private readonly gaps = new Map<ClientId, RequestId>();
 
-  constructor(meter: HeapMeter<State>, model: HeapModel<State>) {
+  constructor(meter: Meter<State>) {
     this.meter = meter;
-    this.model = model;
   }
 
   /** Returns the requests that may go on to the replica, and calls `refuse` for the rest. */
@@ -43,10 +41,13 @@ export class HeapGuard<State> {
     requests: readonly ClientRequest[],
     refuse: (request: ClientRequest, refusal: Refusal) => void,
   ): readonly ClientRequest[] {
-    if (!replica.intake.serving) return requests;
     const usedBytes = this.meter.read(replica);
+    if (this.meter.ceilingBytes === Number.POSITIVE_INFINITY) {
+      this.gaps.clear();
+      return requests;
+    }
     this.releaseApplied(replica, usedBytes);
-    const admitted = requests.filter((request) => {
+    return requests.filter((request) => {
       // A request that the replica already has is left to it: a refusal would hide the outcome.
       if (request.number === 0 || !isNewRequest(replica, request)) return true;
       const verdict = this.decide(replica, request, usedBytes);
@@ -55,16 +56,14 @@ export class HeapGuard<State> {
       refuse(request, { retryAfterMs, ...settledView(replica), ...verdict });
       return false;
     });
-    if (admitted.length < requests.length) this.model.dropCaches();
-    return admitted;
   }
 
-  /** Reserves heap for the request and returns null, or returns why it is refused. */
+  /** Reserves space for the request and returns null, or returns why it is refused. */
   private decide(replica: Replica<State>, request: ClientRequest, usedBytes: number): Verdict | null {
     const { meter } = this;
-    const growth = this.model.growth(replica.state, request);
+    const growth = meter.growth(replica.state, request);
     const bytes = growth.bytes.reduce((total, each) => total + each, 0);
-    const ceilingBytes = meter.limitBytes * (meter.isFull ? heapShares.updateCeiling : heapShares.ceiling);
+    const { ceilingBytes } = meter;
     const fits = usedBytes + bytes <= ceilingBytes;
     if (bytes > 0 && (meter.isFull || !fits)) {
       // Only a measurement without garbage justifies an error. Until there is one, the client retries.
@@ -72,7 +71,7 @@ export class HeapGuard<State> {
       if (liveBytes === null) return later;
       const verdict = this.refuseExcess(growth, liveBytes, ceilingBytes);
       if (verdict !== null) return verdict;
-      if (!fits) meter.collect(replica);
+      if (!fits) meter.collect?.(replica);
     }
     if (this.followsGap(request) || (bytes > 0 && usedBytes + this.reservedBytes + bytes > ceilingBytes)) return later;
     const { client, session, number } = request;
@@ -96,14 +95,14 @@ export class HeapGuard<State> {
       }
     }
     if (commands.length === 0) return null;
-    const limitBytes = Math.floor(meter.isFull ? meter.limitBytes * heapShares.full : ceilingBytes);
+    const limitBytes = Math.floor(meter.isFull ? meter.fullBytes : ceilingBytes);
     const message = meter.describeShortage(neededBytes);
     return { reason: 'heap-full', message, heap: { commands, usedBytes, neededBytes, limitBytes } };
   }
 
-  /** Scans only once the reservations take half of the free heap, so that a node with plenty rarely does. */
+  /** Scans only once the reservations take half of the free space, so that a node with plenty rarely does. */
   private releaseApplied(replica: Replica<State>, usedBytes: number): void {
-    const freeBytes = this.meter.limitBytes * heapShares.ceiling - usedBytes;
+    const freeBytes = this.meter.ceilingBytes - usedBytes;
     if (2 * this.reservedBytes < freeBytes && this.reservations.length < entriesMax && this.gaps.size === 0) return;
     this.reservedBytes = 0;
     this.reservations = this.reservations.filter((reservation) => {

@@ -1,0 +1,45 @@
+import type { ClientRequest, Replica } from '@kimberlite/vsr';
+import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
+
+/**
+ * Compares the state's use of one resource with the smallest limit in the group. All replicas hold the same state, so the
+ * primary's own use also stands for a member that lags or is down.
+ */
+export interface Meter<State> {
+  /** Whether growth is stopped, as of the last `read`. */
+  readonly isFull: boolean;
+  /** The use at which growth stops. */
+  readonly fullBytes: number;
+  /** Use plus admitted requests stays below this. Infinite if the resource needs no guard. */
+  readonly ceilingBytes: number;
+  /** An upper bound on the use. */
+  readonly read: (replica: Replica<State>) => number;
+  /** The use without garbage. Null: a measurement is under way. */
+  readonly measured: (replica: Replica<State>) => number | null;
+  /** Starts to lower the bound that `read` returns, if garbage raises it. */
+  readonly collect?: (replica: Replica<State>) => void;
+  readonly growth: (state: State, request: ClientRequest) => RequestGrowth;
+  readonly describeShortage: (neededBytes: number) => string;
+  readonly warnings: (replica: Replica<State>) => readonly StatusWarning[];
+}
+
+/** The limits in bytes that the other members last reported, by replica. */
+export type PeerLimits<State> = (replica: Replica<State>) => Iterable<readonly [number, number]>;
+
+export interface MemberLimit {
+  readonly replica: number;
+  readonly bytes: number;
+}
+
+export function smallestLimit<State>(replica: Replica<State>, ownBytes: number, peers: PeerLimits<State>): MemberLimit {
+  let smallest: MemberLimit = { replica: replica.self, bytes: ownBytes };
+  for (const [peer, bytes] of peers(replica)) if (bytes < smallest.bytes) smallest = { replica: peer, bytes };
+  return smallest;
+}
+
+/** A replica that is replaying its log may not have reached the current budget. */
+export const knowsBudget = <State>({ execution, applied }: Replica<State>): boolean =>
+  execution.stateLoaded && applied >= execution.replayUntil;
+
+export const mebibyte = 1_048_576;
+export const mebibytes = (bytes: number): number => Math.ceil(bytes / mebibyte);

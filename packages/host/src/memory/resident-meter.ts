@@ -1,0 +1,94 @@
+import type { ClientRequest, Replica } from '@kimberlite/vsr';
+import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
+import {
+  knowsBudget,
+  mebibyte,
+  mebibytes,
+  type MemberLimit,
+  type Meter,
+  type PeerLimits,
+  smallestLimit,
+} from './meter.ts';
+import { PendingEstimate } from './pending-estimate.ts';
+
+/** A process needs this much memory per byte of the budget in use, and a fixed amount. `test/bench/memory.mjs` checks both. */
+const residentPerBudgetByte = 1.5;
+const residentBaseBytes = 200 * mebibyte;
+/** The share of a limit that data may always use, so that a node below the fixed amount still accepts a little. */
+const dataShareMin = 1 / 16;
+/** Multiples of the capacity: for admitted requests, and for updates that enlarge no row while growth is stopped. */
+const ceiling = 1.03;
+const updateCeiling = 1.06;
+
+/** The largest budget that fits into this much memory. */
+const capacityOf = (limitBytes: number): number =>
+  Math.max((limitBytes - residentBaseBytes) / residentPerBudgetByte, limitBytes * dataShareMin);
+
+const neededFor = (budgetBytes: number): number => budgetBytes * residentPerBudgetByte + residentBaseBytes;
+
+export interface ResidentMeterOptions<State> {
+  /** The memory of this process's container or machine. */
+  readonly limitBytes: number;
+  readonly model: HeapModel<State>;
+  readonly peerLimits: PeerLimits<State>;
+}
+
+/**
+ * Compares the budget in use with the largest budget that every member has memory for. It does not read the resident size,
+ * which stays high after deletes and says nothing about the next checkpoint's needs.
+ */
+export class ResidentMeter<State> implements Meter<State> {
+  isFull = false;
+  fullBytes = Number.POSITIVE_INFINITY;
+  ceilingBytes = Number.POSITIVE_INFINITY;
+  private smallest: MemberLimit;
+  private usedBytes = 0;
+  private readonly options: ResidentMeterOptions<State>;
+  private readonly pending: PendingEstimate<State>;
+
+  constructor(options: ResidentMeterOptions<State>) {
+    this.options = options;
+    this.smallest = { replica: 0, bytes: options.limitBytes };
+    this.pending = new PendingEstimate(options.model.pendingBudgetBytes, options.model.newestBuild);
+  }
+
+  read(replica: Replica<State>): number {
+    const { limitBytes, model, peerLimits } = this.options;
+    this.smallest = smallestLimit(replica, limitBytes, peerLimits);
+    this.fullBytes = capacityOf(this.smallest.bytes);
+    const { usedBytes, budgetBytes } = model.budget(replica.state);
+    // A budget that fits stops growth by itself.
+    const isNeeded = budgetBytes > this.fullBytes;
+    this.usedBytes = usedBytes + (isNeeded ? this.pending.bytes(replica) : 0);
+    this.isFull = isNeeded && this.usedBytes >= this.fullBytes;
+    this.ceilingBytes = isNeeded ? this.fullBytes * (this.isFull ? updateCeiling : ceiling) : Number.POSITIVE_INFINITY;
+    return this.usedBytes;
+  }
+
+  measured(): number {
+    return this.usedBytes;
+  }
+
+  growth(state: State, request: ClientRequest): RequestGrowth {
+    return this.options.model.budgetGrowth(state, request);
+  }
+
+  describeShortage(neededBytes = 0): string {
+    const memory = `the memory of replica ${this.smallest.replica}`;
+    const problem = this.isFull ? `${memory} is full` : `${memory} cannot hold ${mebibytes(neededBytes)} MiB more`;
+    const limit = `${mebibytes(this.smallest.bytes)} MiB of memory hold ${Math.floor(this.fullBytes / mebibyte)} MiB`;
+    return `${problem}: data takes ${mebibytes(this.usedBytes)} MiB, and ${limit}; delete rows, shorten history or add memory`;
+  }
+
+  warnings(replica: Replica<State>): readonly StatusWarning[] {
+    const isFull = this.isFull && replica.intake.serving;
+    const warnings = isFull ? [{ code: 'memory-full', message: this.describeShortage() }] : [];
+    const { limitBytes, model } = this.options;
+    const { budgetBytes } = model.budget(replica.state);
+    if (!knowsBudget(replica) || neededFor(budgetBytes) <= limitBytes) return warnings;
+    const message =
+      `${mebibytes(limitBytes)} MiB of memory may not hold the budget of ${mebibytes(budgetBytes)} MiB; ` +
+      `give the node ${mebibytes(neededFor(budgetBytes))} MiB or lower the budget with SetBudget`;
+    return [...warnings, { code: 'budget-exceeds-memory', message }];
+  }
+}
