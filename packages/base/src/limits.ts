@@ -83,7 +83,8 @@ export const checkpointPartsMax = 131_072;
 
 /**
  * A checkpoint is due after this many ops or `checkpointIntervalBytes` of bodies, which bounds replay at restart. The
- * interval is fixed at format time and must match on all replicas; the handshake checks it.
+ * interval is fixed at format time and must match on all replicas; the handshake checks it. From protocol version 2, both
+ * grow with a large state (see `vsr/src/checkpoint/schedule.ts`).
  */
 export const checkpointIntervalOpsDefault = 16_384;
 export const checkpointIntervalBytes = 67_108_864;

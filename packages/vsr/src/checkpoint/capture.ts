@@ -1,16 +1,15 @@
-import { checkpointIntervalBytes, type PrepareHeader } from '@kimberlite/base';
+import type { PrepareHeader } from '@kimberlite/base';
 import { branchState } from '../execution/branch.ts';
 import type { Replica } from '../replica.ts';
 import { copySessions } from '../sessions/state.ts';
 import { encodeContent } from './content.ts';
+import { advanceSchedule } from './schedule.ts';
 import { dueMax } from './state.ts';
 
 /** Captures a checkpoint after an applied op if a regular one is due or the op requested an extra one. */
 export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extra: boolean): void {
   const c = r.checkpointing;
-  const bytes = c.schedule.bytes + header.bodyLengthBytes;
-  const due = header.op - c.schedule.op >= c.interval || bytes >= checkpointIntervalBytes;
-  c.schedule = due ? { op: header.op, bytes: 0 } : { op: c.schedule.op, bytes };
+  const due = advanceSchedule(r, header);
   if (due) c.passedSinceStable += 1;
   // A checkpoint that a quorum has already passed must not block prepares. A new primary can meet one while catching
   // up.

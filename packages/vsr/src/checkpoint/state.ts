@@ -10,7 +10,7 @@ export interface Capture<S> extends CheckpointContent<S> {
 }
 
 export interface Checkpointing<S> {
-  /** Ops between two regular checkpoints. Never changes. */
+  /** Ops between two regular checkpoints of a small state (see `schedule.ts`). Never changes. */
   readonly interval: number;
   schedule: CheckpointSchedule;
   /** Ops of applied regular checkpoints that are not known to be stable, ascending. At most `dueMax`. */

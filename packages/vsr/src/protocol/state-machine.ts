@@ -124,6 +124,12 @@ export interface StateMachine<State> {
   readonly position: (state: State) => number;
   /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */
   readonly stateHash: (state: State) => string;
+  /**
+   * The approximate size of the state, which sets the checkpoint interval. It must be equal on all replicas at equal ops,
+   * including one that decoded the state.
+   * @default 0
+   */
+  readonly sizeBytes?: (state: State) => number;
   /** Encodes the state lazily. Equal states produce equal bytes. */
   readonly encode: (state: State) => Iterable<Uint8Array>;
   /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */

@@ -24,6 +24,8 @@ export const features = {
   'compact-requests': 2,
   /** An idle primary sends heartbeats less often, and most of them need no answer. */
   'quiet-heartbeats': 2,
+  /** The interval between regular checkpoints grows with the state. */
+  'scaled-checkpoints': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 
