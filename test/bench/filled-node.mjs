@@ -6,53 +6,47 @@ import { createKernelStateMachine } from '@kimberlite/wire';
 
 const batchSize = 512;
 
-/** A table `t` of tenant 1 with so many MiB of rows: `id` from 0, and a text of `valueBytes`. */
-function filledState(mebibytes, valueBytes) {
+/** A table `t` of tenant 1 with `id` from 0, and a `text` of `valueBytes`. */
+function filledState(rows, valueBytes) {
   let state = initialState();
-  const apply = (inputs) => {
+  const apply = (commands) => {
     const first = state.position + 1;
-    const entries = inputs.map((input, i) => {
-      return { position: first + i, op: 0, timestamp: 0, session: 0, command: validate(input).value };
+    const entries = commands.map((command, i) => {
+      return { position: first + i, op: 0, timestamp: 0, session: 0, version: 2, command };
     });
     const { state: next, outcomes } = applyBatch(state, entries);
     if (outcomes.some(({ ok }) => !ok)) throw new Error('a row of the benchmark was refused');
     state = next;
   };
-  const columns = { id: 'int', text: 'text' };
-  apply([
+  const setUp = [
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
-    { type: 'SetBudget', budgetBytes: 8_589_934_592 },
-    { type: 'CreateTable', tenantId: 1, table: 't', columns, primaryKey: ['id'] },
-  ]);
+    { type: 'SetBudget', budgetBytes: 2 * rows * (valueBytes + 100) + 134_217_728 },
+    { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
+  ];
+  apply(setUp.map((input) => validate(input).value));
   const text = 'v'.repeat(valueBytes);
-  const count = Math.ceil((mebibytes * 1_048_576) / valueBytes);
-  for (let from = 0; from < count; from += batchSize) {
-    const size = Math.min(batchSize, count - from);
-    apply(
-      Array.from({ length: size }, (_, i) => ({
-        type: 'Insert',
-        tenantId: 1,
-        table: 't',
-        row: { id: from + i, text },
-      })),
-    );
+  const insert = (id) => validate({ type: 'Insert', tenantId: 1, table: 't', row: { id, text } }).value;
+  for (let from = 0; from < rows; from += batchSize) {
+    apply(Array.from({ length: Math.min(batchSize, rows - from) }, (_, i) => insert(from + i)));
   }
   return state;
 }
 
-let made = null;
-
 /**
- * Formats the directory of a node anew, so that it begins with a checkpoint of these rows: what would take clients minutes.
- * `configFile` is that of a node that has never been started.
+ * Formats the directories of a cluster that has never been started, so that it begins with a checkpoint of these rows. That
+ * is much faster than writing them through a client. Returns the budget that the rows use, and the checkpoint's size.
  */
-export async function formatWithRows(configFile, mebibytes, valueBytes) {
-  const size = `${mebibytes} ${valueBytes}`;
-  if (made?.size !== size) made = { size, state: filledState(mebibytes, valueBytes) };
-  const { state } = made;
-  const { config } = loadConfig({ file: configFile }).value;
-  rmSync(config.dataDir, { recursive: true });
+export async function formatWithRows(configFiles, rows, valueBytes) {
+  const configs = configFiles.map((file) => loadConfig({ file }).value.config);
+  const [{ clusterId }] = configs;
+  const state = filledState(rows, valueBytes);
   const stateMachine = { ...createKernelStateMachine(), initial: () => state };
-  const replay = createReplay({ cluster: config.clusterId, hasher: nodeHasher, stateMachine });
-  await formatRestored(config, replay.foundation(config.clusterId));
+  const foundation = createReplay({ cluster: clusterId, hasher: nodeHasher, stateMachine }).foundation(
+    clusterId,
+    'new',
+  );
+  const chunks = [...foundation.content()];
+  for (const { dataDir } of configs) rmSync(dataDir, { recursive: true });
+  await Promise.all(configs.map((config) => formatRestored(config, { ...foundation, content: () => chunks })));
+  return { stateBytes: state.usedBytes, checkpointBytes: chunks.reduce((bytes, { length }) => bytes + length, 0) };
 }

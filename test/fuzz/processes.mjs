@@ -19,10 +19,6 @@ export function cpuSeconds(pid) {
   return (Number(fields[11]) + Number(fields[12])) / 100;
 }
 
-/** Seconds for which a process's main thread was ready and another one had the processor. Linux only. */
-export const queuedSeconds = (pid) =>
-  Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e9;
-
 /** `--frames 1000 --json` as { frames: 1000, json: true }; unknown names are mistakes. */
 export function readArguments(defaults) {
   const values = { ...defaults };
