@@ -11,8 +11,6 @@ RUN node packages/cli/bin/bootstrap.js build && rm .npmrc
 
 FROM node:24-slim
 ENV NODE_ENV=production
-# State is held in memory. Set the heap to three times the budget (1 GiB unless changed with SetBudget).
-ENV NODE_OPTIONS=--max-old-space-size=3072
 WORKDIR /app
 COPY --from=build /app /app
 RUN ln -s /app/packages/cli/bin/kimberlite.js /usr/local/bin/kimberlite \

@@ -107,11 +107,11 @@ spec:
                 wss://kimberlite-1.kimberlite.$(POD_NAMESPACE).svc:7001,
                 wss://kimberlite-2.kimberlite.$(POD_NAMESPACE).svc:7001
             - { name: KIMBERLITE_CA, value: /etc/kimberlite/ca.pem }
-            # Three times the budget. Change it together with the memory request.
-            - { name: NODE_OPTIONS, value: --max-old-space-size=3072 }
-          # The heap, plus 1 GiB for network queues and buffers.
+          # At least 1.5 times the budget (1 GiB unless changed with SetBudget) plus 200 MiB. The node reads the limit
+          # and stops growth early if it is lower.
           resources: &resources
-            requests: { cpu: "1", memory: 4Gi }
+            requests: { cpu: "1", memory: 3Gi }
+            limits: { memory: 3Gi }
           securityContext: &security
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
