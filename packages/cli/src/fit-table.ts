@@ -6,7 +6,7 @@ type Cells = readonly (readonly string[])[];
 /** Terminal columns between two table columns. */
 const gap = 2;
 /** Terminal columns below which cut text says too little. */
-const cutWidthMin = 16;
+const cutWidthMin = 12;
 
 let graphemes: Intl.Segmenter | undefined;
 const isAscii = (text: string): boolean => /^[ -~]*$/.test(text);

@@ -100,6 +100,7 @@ describe('--resume', () => {
     });
     expect((await importFile(long, '--create')).err).toMatch(/Stopped.*--resume/s);
     spy.mockRestore();
+    expect((await importFile(long, '--create')).err).toContain('was interrupted');
     expect((await importFile(long, '--create', '--resume')).code).toBe(0);
     expect(await rows()).toEqual(stored());
   });

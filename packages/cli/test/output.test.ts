@@ -54,6 +54,23 @@ describe('CSV', () => {
     expect((await importFile(out, '--create')).out).toMatch(/zip +text.*word +text.*price +float/s);
   });
 
+  it.each([
+    [[{ id: '1', v: '' }]],
+    [
+      [
+        { id: 'a', v: 'none' },
+        { id: 'b', v: '1' },
+        { id: 'c', v: '2' },
+      ],
+    ],
+  ])('imports back a table of only text: %j', async (stored) => {
+    await createTable({ id: 'text', v: 'text?' });
+    await exec(...stored.map(insert));
+    const { out } = await cli(['export', '--format', 'csv']);
+    expect((await importFile(out, '--on-duplicate', 'replace')).code).toBe(0);
+    expect(await rows()).toEqual(stored);
+  });
+
   it('has a header without rows, respects a limit, and holds one table', async () => {
     await createTable({ id: 'int', v: 'text?' });
     expect((await cli(['query', query({ select: ['v'] }), '--format', 'csv'])).out).toBe('v\n');

@@ -153,6 +153,11 @@ it('finds the separator when values span lines, and a header whose names end in 
   expect(rows).toEqual(Array(3).fill({ Name: 'Ada', Address: 'a, b\nc, d\ne, f' }));
 });
 
+it('applies a flag only to the header that it spells exactly, if there is one', async () => {
+  const { rows } = await read('price,price$,n,N\n1,2,3,4', '--ignore-columns price$ --rename N=big --types n=text');
+  expect(rows).toEqual([{ price: 1, n: '3', big: 4 }]);
+});
+
 it('maps headers to valid and distinct names', async () => {
   const { types } = await read('US Gross,US_Gross,Größe,2020,名前,not,a,a,\n1,2,3,4,5,6,7,8,9', '--rename 名前=name');
   expect(Object.keys(types)).toEqual('US_Gross_2 US_Gross Groesse _2020 name _not a a_2 column_9'.split(' '));

@@ -21,6 +21,8 @@ export interface CsvLayout extends CsvDialect {
   readonly width: number;
   /** True if the file quotes only some values, so that quotes mark a value as text. */
   readonly quotesMarkText: boolean;
+  /** True if `""` is empty text. It is null in a file that quotes everything, including its header. */
+  readonly hasEmptyText: boolean;
 }
 
 /** In order of preference: a comma is the most likely of them to be part of a value. */
@@ -139,5 +141,7 @@ export async function detectLayout(sample: string, flags: CsvFlags): Promise<Csv
   const hasBare = ({ values, quoted }: CsvLine): boolean => values.some((value, i) => value !== '' && !quoted?.[i]);
   // A single column has no other values to compare with, so its unquoted header decides.
   const quotesMarkText = header !== null && header.values.length === 1 ? hasBare(header) : rows.some(hasBare);
-  return { delimiter: shape.delimiter, quotes, header, width: header?.values.length ?? shape.width, quotesMarkText };
+  const hasEmptyText = quotesMarkText || (header !== null && hasBare(header));
+  const width = header?.values.length ?? shape.width;
+  return { delimiter: shape.delimiter, quotes, header, width, quotesMarkText, hasEmptyText };
 }

@@ -21,7 +21,7 @@ function checkWidth({ line, values }: CsvLine, { width, delimiter }: CsvLayout, 
   throw fail('NotCsv', `Line ${line} has ${count}, but the file has ${width} columns.`, fix);
 }
 
-function fieldsOf({ values, quoted }: CsvLine, { width, delimiter, quotesMarkText }: CsvLayout): Field[] {
+function fieldsOf({ values, quoted }: CsvLine, { width, delimiter, quotesMarkText, hasEmptyText }: CsvLayout): Field[] {
   const fields: Field[] = [];
   for (let i = 0; i < width; i++) {
     const value = values[i] ?? '';
@@ -29,7 +29,8 @@ function fieldsOf({ values, quoted }: CsvLine, { width, delimiter, quotesMarkTex
     const isQuoted = quoted?.[i] === true;
     // A value that contains the delimiter has to be quoted, so its quotes say nothing about its type.
     const isText = isQuoted && ((quotesMarkText && !value.includes(delimiter)) || value !== value.trim());
-    fields.push(isText || text !== value ? text : value === '' ? null : new Bare(value));
+    if (value === '') fields.push(isQuoted && hasEmptyText ? '' : null);
+    else fields.push(isText || text !== value ? text : new Bare(value));
   }
   return fields;
 }
@@ -40,7 +41,7 @@ function refuseUnits([first, ...others]: readonly CsvLine[]): void {
   const isAboveNumbers = (value: string, i: number): boolean =>
     value !== '' &&
     first.quoted?.[i] !== true &&
-    others.some(({ values }) => looksLikeData(values[i] ?? '')) &&
+    others.some(({ values, quoted }) => looksLikeData(values[i] ?? '') && quoted?.[i] !== true) &&
     others.every(({ values }) => values[i] === '' || looksLikeData(values[i] ?? ''));
   const unit = first.values.find(isAboveNumbers);
   if (unit === undefined) return;

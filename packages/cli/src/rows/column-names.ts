@@ -36,6 +36,12 @@ const folded = (name: string): string =>
 export const refersTo = (name: string, header: string, place: number): boolean =>
   folded(name) === folded(columnNameOf(header, place)) || (folded(name) !== '' && folded(name) === folded(header));
 
+/** Whether a flag's value names the header at `place`. An exact spelling names no other header. */
+export function selects(given: string, headers: readonly string[], place: number): boolean {
+  const header = headers[place] ?? '';
+  return headers.includes(given) ? given === header : refersTo(given, header, place);
+}
+
 /** Adds `_2`, `_3` and so on until the name is free. */
 export function freeName(name: string, isTaken: (name: string) => boolean): string {
   let free = name;

@@ -2,7 +2,7 @@ import { keyColumnsMax } from '@kimberlite/kernel';
 import { CliFailure, fail, UsageFailure } from '../failure.ts';
 import { quoted, type RecordSource } from '../files/field.ts';
 import type { TableSchema } from '../table-schema.ts';
-import { freeName, refersTo } from './column-names.ts';
+import { freeName, selects } from './column-names.ts';
 import { type ColumnPlan, convertRow } from './convert-row.ts';
 import { type Duplicate, findDuplicate } from './find-duplicate.ts';
 import type { RowFlags } from './flags.ts';
@@ -53,7 +53,7 @@ async function duplicateIn({ source, rows, flags }: File, key: readonly Resolved
 function givenKey({ source, columns }: File, names: readonly string[]): readonly string[] {
   const key = names.map((given) => {
     const column =
-      columns.find(({ name }) => name === given) ?? columns.find(({ header, place }) => refersTo(given, header, place));
+      columns.find(({ name }) => name === given) ?? columns.find(({ place }) => selects(given, source.headers, place));
     if (column === undefined) throw noSuchHeader('--primary-key', given, source.headers);
     if (column.reading.type === 'json') throw new UsageFailure(`--primary-key cannot use the json column "${given}".`);
     return column.name;

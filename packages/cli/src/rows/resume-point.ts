@@ -56,14 +56,12 @@ export async function resumePoint(
     if (plan.numberedKey !== null && noted.total !== plan.rows) throw changedSinceInterruption();
     return noted;
   }
-  if (flags.append === true && plan.numberedKey !== null) {
-    if (applies) {
-      const fix = `Finish it with --resume. To append every row again, remove ${progressFileOf(path ?? '')}`;
-      throw fail('ImportUnfinished', 'An earlier import of this file was interrupted.', fix);
-    }
-    if (flags.resume === true && (schema?.rows ?? 0) > 0) {
-      throw new UsageFailure('--append can resume only from a progress file, and there is none for this input.');
-    }
+  if (plan.numberedKey !== null && applies) {
+    const fix = `Finish it with --resume. To add every row again, remove ${progressFileOf(path ?? '')} and pass --append.`;
+    throw fail('ImportUnfinished', 'An earlier import of this file was interrupted.', fix);
+  }
+  if (plan.numberedKey !== null && flags.append === true && flags.resume === true && (schema?.rows ?? 0) > 0) {
+    throw new UsageFailure('--append can resume only from a progress file, and there is none for this input.');
   }
   const firstKey = await firstKeyOf(reader, target, plan.numberedKey, flags);
   return { tenantId, table, firstKey, total: plan.rows, records: 0, checksum: 0 };

@@ -2,7 +2,7 @@ import { columnsMax, rowBytesMax } from '@kimberlite/kernel';
 import { fail, UsageFailure } from '../failure.ts';
 import { type FileRecord, quoted, type RecordSource, trimmedText } from '../files/field.ts';
 import type { TableColumn } from '../table-schema.ts';
-import { columnNameOf, freeName, isName, refersTo } from './column-names.ts';
+import { columnNameOf, freeName, isName, refersTo, selects } from './column-names.ts';
 import { ColumnSurvey } from './column-survey.ts';
 import type { RowFlags } from './flags.ts';
 import type { Target } from './target.ts';
@@ -42,10 +42,10 @@ class Columns {
     for (; this.known < source.headers.length; this.known++) {
       const place = this.known;
       const header = source.headers[place] ?? '';
-      if (flags.ignoreColumns?.some((given) => refersTo(given, header, place))) continue;
+      if (flags.ignoreColumns?.some((given) => selects(given, source.headers, place))) continue;
       const name = this.nameOf(header, place);
       const existing = target.schema?.columns.find((column) => column.name === name) ?? null;
-      const given = flags.types?.find(([column]) => column === name || refersTo(column, header, place))?.[1];
+      const given = flags.types?.find(([column]) => column === name || selects(column, source.headers, place))?.[1];
       if (existing !== null && given !== undefined && given !== existing.type) {
         throw new UsageFailure(
           `--types cannot change the existing column "${name}" from ${existing.type} to ${given}.`,
@@ -66,7 +66,7 @@ class Columns {
 
   private nameOf(header: string, place: number): string {
     const { headers } = this.source;
-    const renamed = this.flags.rename?.find(([given]) => refersTo(given, header, place))?.[1];
+    const renamed = this.flags.rename?.find(([given]) => selects(given, headers, place))?.[1];
     const wanted = renamed ?? columnNameOf(header, place);
     // A header that is a valid name has the first claim to it.
     const isTaken = (name: string): boolean =>
