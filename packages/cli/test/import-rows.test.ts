@@ -133,6 +133,10 @@ describe('a file of commands', () => {
     expect(existsSync(path('in.json.progress'))).toBe(false);
   });
 
+  it('does not ask for --table when a command is misspelt', async () => {
+    expect((await importText('{"type":"upsert","tenantId":1}')).err).not.toContain('--table');
+  });
+
   it('is not run by --dry-run', async () => {
     expect((await importText('{"type":"Checkpoint"}', '--dry-run')).code).toBe(2);
   });

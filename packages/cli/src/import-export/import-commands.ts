@@ -371,7 +371,7 @@ function rejected(
       ? 'Once the cluster accepts writes,'
       : 'Correct it, and';
   const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
-  const hint = isObject(command) && !isCommand(command) ? `\n${rowsFix}` : '';
+  const hint = isObject(command) && !isCommand(command) && !('tenantId' in command) ? `\n${rowsFix}` : '';
   const others = place === null ? '' : ' Other commands on this line may also have been applied.';
   return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${goOn}.${hint}`);
 }
