@@ -82,6 +82,7 @@ const contents = (state: KernelState): unknown => ({
   idempotency: entriesOf(state.idempotency, (window) => ({
     ...window,
     edit: null,
+    oldestUs: null,
     ids: entriesOf(window.ids),
     outcomes: [...outcomesOf(window)].map(({ memory, at, to }) => memory.bytes.slice(at, to + 16)),
   })),

@@ -3,7 +3,7 @@ import type { MapCursor } from '../collections/map-cursor.ts';
 import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import { type Block, releaseBlock } from './block.ts';
 import { Page, slotBytes } from './page.ts';
-import { keyAt, recordBytes, type RecordCursor, type RecordSource } from './record.ts';
+import { byteStringAt, keyAt, keyOffset, recordBytes, type RecordCursor, type RecordSource } from './record.ts';
 
 /** A page splits above this many bytes, unless it holds one record. Its objects take about 600 bytes of heap. */
 const pageBytesMax = 16_384;
@@ -130,8 +130,9 @@ export class PageTree implements RecordSource {
       if (middle > 0 && 2 * leftBytes + sizeBytes > liveBytes) break;
       leftBytes += sizeBytes;
     }
-    const first = keyAt(data, page.offset(middle));
-    const separator = first.slice(0, sharedLength(keyAt(data, page.offset(middle - 1)), first) + 1);
+    const at = page.offset(middle);
+    const shared = sharedLength(keyAt(data, page.offset(middle - 1)), keyAt(data, at));
+    const separator = byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
     const high = this.after(page)?.low ?? '';
     this.addPage(low, sharedLength(low, separator), leftBytes).append(page, 0, middle);
     this.addPage(separator, sharedLength(separator, high), liveBytes - leftBytes).append(page, middle, count);

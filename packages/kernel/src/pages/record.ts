@@ -30,16 +30,18 @@ export const recordBytes = (data: DataView, at: number): number =>
 /** Bytes that become text in one call: its arguments are on the stack. */
 const textChunkBytes = 4_096;
 
+/** Argument lists for short strings, by length. One call gives a flat string, which compares much faster than a joined one. */
+const unitLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
+
 /** The bytes as a string of one code unit each. */
 export function byteStringAt(data: DataView, from: number, to: number): string {
   if (to - from === 8) return eightBytes(data.getInt32(from), data.getInt32(from + 4));
-  let text = '';
-  if (to - from <= 64) {
-    let at = from;
-    for (; at + 8 <= to; at += 8) text += eightBytes(data.getInt32(at), data.getInt32(at + 4));
-    for (; at < to; at++) text += String.fromCharCode(data.getUint8(at));
-    return text;
+  const units = unitLists[to - from];
+  if (units !== undefined) {
+    for (let i = 0; i < units.length; i++) units[i] = data.getUint8(from + i);
+    return Reflect.apply(String.fromCharCode, null, units);
   }
+  let text = '';
   for (let at = from; at < to; at += textChunkBytes) {
     const part = new Uint8Array(data.buffer, data.byteOffset + at, Math.min(textChunkBytes, to - at));
     text += Reflect.apply(String.fromCharCode, null, part);

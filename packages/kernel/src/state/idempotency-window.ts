@@ -23,6 +23,8 @@ export interface IdempotencyWindow {
   /** Derived: each id's key in `outcomes`. An ordered map, so that no choice of ids can make lookups slow. */
   ids: ByteMap<string>;
   usedBytes: number;
+  /** A cache: no outcome is older than this. It saves a search while none can have expired. */
+  oldestUs: number;
   readonly digest: Digest;
 }
 
@@ -32,7 +34,15 @@ const readPositionKey = ({ data }: Memory, at: number): string =>
 export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWindow {
   assert(tenantId >= 0, 'a window belongs to a tenant or, as 0, to none');
   const outcomes = ByteMap.empty(readOutcome);
-  return { edit, tenantId, outcomes, ids: ByteMap.empty(readPositionKey), usedBytes: 0, digest: new Digest() };
+  return {
+    edit,
+    tenantId,
+    outcomes,
+    ids: ByteMap.empty(readPositionKey),
+    usedBytes: 0,
+    oldestUs: 0,
+    digest: new Digest(),
+  };
 }
 
 /** The share of a window's bytes that its first `idempotencyWindowMin` ids account for. The rest can be reclaimed. */

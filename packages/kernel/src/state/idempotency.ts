@@ -138,9 +138,12 @@ export function remember(draft: Draft, tenantId: number, idKey: string, hash: Di
     const parts = { idKey, position, timestamp, commandHash: hash, outcome };
     addOutcome(window, buildOutcome(tenantId, parts, draft.accounting === 1), idKey, edit);
     for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
+      const isWithinLimit = window.outcomes.size <= limit;
+      if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;
       const oldest = oldestOutcome(window);
       assert(oldest !== undefined, 'the newest outcome is never evicted');
-      if (window.outcomes.size <= limit && timestamp - oldest.timestamp <= idempotencyAgeMaxUs) return;
+      window.oldestUs = oldest.timestamp;
+      if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;
       removeOutcome(window, oldest, edit);
     }
   });

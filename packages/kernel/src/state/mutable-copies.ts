@@ -64,6 +64,7 @@ export const copyWindow = (window: IdempotencyWindow, edit: Edit): IdempotencyWi
   outcomes: window.outcomes,
   ids: window.ids,
   usedBytes: window.usedBytes,
+  oldestUs: window.oldestUs,
   digest: window.digest.copy(),
 });
 
