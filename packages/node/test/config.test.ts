@@ -138,6 +138,8 @@ describe('sources', () => {
 
 describe('messages name the key, what is wrong and the fix', () => {
   it('accepts what is right without a word', () => expect(complaint(tls)).toBe(''));
+  it('accepts a whole replica number with a decimal point', () =>
+    expect(complaint({ ...tls, replica: '1.0' })).toBe(''));
   it('accepts every kind of host', () =>
     expect(
       complaint({ ...tls, allowedHosts: ['db', 'db.example.com.', '10.0.0.1', '::1', 'fd00::12', '[fd00::12]'] }),

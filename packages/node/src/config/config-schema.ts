@@ -66,7 +66,7 @@ const whole = (unit: string, low: number, high: number) =>
   });
 
 const replica = parsedText<ReplicaId>((value, refuse) => {
-  if (/^\d$/.test(value) && Number(value) < replicasMax) return replicaId(Number(value));
+  if (/^\d(\.0+)?$/.test(value) && Number(value) < replicasMax) return replicaId(Number(value));
   return refuse(
     `must be a number from 0 to ${replicasMax - 1}, not ${quote(value)}`,
     'Write the index of this node in `replicas`, counting from 0.',
