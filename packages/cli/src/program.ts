@@ -85,7 +85,7 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
       },
       {
         name: 'export',
-        summary: 'export a snapshot of tables as JSON lines or CSV',
+        summary: 'export tables as JSON lines or CSV',
         load: async () => (await import('./commands/export.ts')).addExport,
       },
       {

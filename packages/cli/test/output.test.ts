@@ -96,23 +96,29 @@ describe('an export beside writes', () => {
   }
   const change = () => exec({ type: 'Delete', table: 't', key: { id: 1_050 } }, insert({ id: 2_000, v: 'new' }));
 
-  it.each([[['export']], [['query', query(), '--format', 'csv']]])('%j is one snapshot', async (argv) => {
-    await fillAndWriteLater(change);
-    const { out } = await cli(argv);
-    expect([out.match(/old/g)?.length, out.includes('new')]).toEqual([1_100, false]);
-  });
+  it.each([[['export', '--snapshot']], [['export', '--format', 'csv']], [['query', query(), '--format', 'csv']]])(
+    '%j is one snapshot',
+    async (argv) => {
+      await fillAndWriteLater(change);
+      const { out } = await cli(argv);
+      expect([out.match(/old/g)?.length, out.includes('new')]).toEqual([1_100, false]);
+    },
+  );
 
-  it('reads the newest rows with --no-snapshot', async () => {
-    await fillAndWriteLater(change);
-    expect((await cli(['export', '--no-snapshot'])).out).toContain('new');
-  });
+  it.each([[['export']], [['export', '--format', 'csv', '--no-snapshot']]])(
+    '%j reads the newest rows',
+    async (argv) => {
+      await fillAndWriteLater(change);
+      expect((await cli(argv)).out).toContain('new');
+    },
+  );
 
   it('fails once its snapshot has left the history, and leaves a file that cannot be imported', async () => {
     await fillAndWriteLater(async () => {
       await exec({ type: 'SetRetention', retainBytes: 1 });
       await exec(...[1, 2, 3].map((id) => insert({ id: -id, v: 'x'.repeat(100_000) })));
     });
-    const { out } = await cli(['export', '--out', 'all.jsonl', '--json']);
+    const { out } = await cli(['export', '--snapshot', '--out', 'all.jsonl', '--json']);
     expect(JSON.parse(out)).toMatchObject({ ok: false, error: { code: 'SnapshotLost' } });
     expect((await cli(['import', 'all.jsonl'])).err).toContain('rows are missing');
   });

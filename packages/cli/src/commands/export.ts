@@ -29,7 +29,7 @@ interface Flags extends ClusterOptions {
   readonly resume?: boolean;
   readonly format?: 'jsonl' | 'csv';
   readonly bom?: boolean;
-  readonly snapshot: boolean;
+  readonly snapshot?: boolean;
 }
 
 type Row = Readonly<Record<string, unknown>>;
@@ -39,18 +39,19 @@ const pageRows = 1_000;
 
 export function addExport(program: Command, context: Context): void {
   const command = withCluster(program.command('export'))
-    .summary('export a snapshot of tables as JSON lines or CSV')
+    .summary('export tables as JSON lines or CSV')
     .description(
       'Export tenants, tables, rows, indexes and projections as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
         'With --format csv, export the rows of one table instead.\n' +
-        'All rows are read as of one position while writes continue. The export fails if that position leaves the retained history.',
+        'With --snapshot, all rows are read as of one position. The export fails if that position leaves the retained history.',
     )
     .argument('[tables...]', 'export only these tables (default: all)')
     .option('--tenant <n>', 'export only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
     .option('--out <file>', 'write to this file (default: stdout)')
     .addOption(new Option('--format <format>', 'write this format (default: jsonl)').choices(['jsonl', 'csv']))
     .option('--bom', 'start CSV with a byte order mark, which Excel needs to read UTF-8')
-    .option('--no-snapshot', 'read each page at the newest position; this needs no history, but is not consistent')
+    .option('--snapshot', 'read all rows as of one position (default for CSV)')
+    .option('--no-snapshot', 'read each page at the newest position, which needs no history (default for JSON lines)')
     .option('--resume', 'continue an interrupted export')
     .action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
   examples(command, [
@@ -128,7 +129,8 @@ async function begin(client: Reader, names: readonly string[], flags: Flags, sin
     isCsv ? csvStart(tables, flags) : jsonLines([...tenants, ...tables.map(({ create }) => create)]),
   );
   const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv };
-  return flags.snapshot ? { ...start, at: position } : start;
+  // A snapshot can be lost under heavy writes, so the released form of the command does not depend on one.
+  return (flags.snapshot ?? isCsv) ? { ...start, at: position } : start;
 }
 
 async function exportRows(

@@ -12,7 +12,7 @@ export interface Progress {
   readonly cursor: string | null;
   readonly bytes: number;
   readonly rows: number;
-  /** The position of the snapshot. Absent with --no-snapshot, and in the progress files of earlier releases. */
+  /** The position of the snapshot. Absent if the export reads none. */
   readonly at?: number;
   readonly isCsv?: boolean;
   /** Rows whose expiry time was left out, because CSV has no place for it. */
