@@ -181,10 +181,13 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
       return spread(parseWith(clientFrameSchema, body), spreadQueries);
     },
     encodeServerFrame: serverFrame,
-    encodeServerFrames: (messages, version) =>
-      groupByGreeting(messages, isServerGreeting)
-        .flatMap((group) => groupByWeight(group, serverWeight))
-        .map((group) => serverFrame(group, version)),
+    encodeServerFrames: (messages, version) => {
+      const frames: Uint8Array[] = [];
+      for (const run of groupByGreeting(messages, isServerGreeting)) {
+        for (const group of groupByWeight(run, serverWeight)) frames.push(serverFrame(group, version));
+      }
+      return frames;
+    },
     decodeServerFrame: (frame) => {
       const opened = open('server', frame);
       if (!opened.ok) return opened;

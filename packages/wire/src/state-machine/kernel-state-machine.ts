@@ -288,7 +288,8 @@ const isCostly = (error: KernelError, asked: Query): boolean =>
 function weighed(state: QueryState, asked: Query, present: Present<KernelState>): Result<QueryAnswer, KernelError> {
   const isOfPast = asked.at !== undefined && 'timestamp' in asked.at;
   const compared = (characters: number): void => present.examined(Math.floor(characters / charactersPerEntry));
-  const answered = ask({ ...state, compared }, { ...asked, explain: true }, isOfPast ? present.latestUs() : undefined);
+  // A validated query has `explain` only if it is true.
+  const answered = ask({ compared, ...state }, { explain: true, ...asked }, isOfPast ? present.latestUs() : undefined);
   if (!answered.ok) {
     present.examined(isCostly(answered.error, asked) ? rowsExaminedMax : 1);
     return answered;
