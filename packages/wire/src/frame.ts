@@ -34,17 +34,26 @@ export interface Opened {
 export type FrameKind = 'peer' | 'client' | 'server' | 'peer-hello';
 const kindCodes: { readonly [Kind in FrameKind]: number } = { peer: 1, client: 2, server: 3, 'peer-hello': 4 };
 
+// A DataView would cost more to create than the header costs to read or write.
+
+function putU32(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < 4; i++) bytes[at + i] = value >>> (8 * i);
+}
+
+function u32At(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let i = 0; i < 4; i++) value |= (bytes[at + i] as number) << (8 * i);
+  return value >>> 0;
+}
+
 /** Writes the header in front of a body that is in place already, at `frameHeaderBytes`. */
 export function sealFrame(kind: FrameKind, version: number, frame: Uint8Array, crc32: Crc32): Uint8Array {
   assert(frame.length >= frameHeaderBytes, 'a frame is at least as long as its header');
   assert(frame.length <= frameBytesMax, () => `a frame of ${frame.length} bytes exceeds the limit of ${frameBytesMax}`);
-  const data = new DataView(frame.buffer, frame.byteOffset, frame.length);
-  data.setUint32(0, magic, true);
-  data.setUint16(8, version, true);
-  data.setUint8(10, kindCodes[kind]);
-  data.setUint8(11, 0);
-  data.setUint32(12, frame.length - frameHeaderBytes, true);
-  data.setUint32(4, crc32(frame.subarray(checkedFrom)), true);
+  putU32(frame, 0, magic);
+  putU32(frame, 8, version | (kindCodes[kind] << 16));
+  putU32(frame, 12, frame.length - frameHeaderBytes);
+  putU32(frame, 4, crc32(frame.subarray(checkedFrom)));
   return frame;
 }
 
@@ -63,14 +72,13 @@ export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOpti
   if (frame.length < frameHeaderBytes) {
     return wireError('truncated', `the frame has ${frame.length} bytes; its header needs ${frameHeaderBytes}`);
   }
-  const data = new DataView(frame.buffer, frame.byteOffset, frame.length);
-  if (data.getUint32(0, true) !== magic) return wireError('magic', 'this is not a Kimberlite frame');
-  const version = data.getUint16(8, true);
+  if (u32At(frame, 0) !== magic) return wireError('magic', 'this is not a Kimberlite frame');
+  const version = u32At(frame, 8) & 0xffff;
   if (version !== greetingVersion && !speaks(versions, version)) {
     const own = describeVersions(versions);
     return wireError('version', `the frame uses protocol version ${version}; the receiver supports ${own}`);
   }
-  const lengthBytes = data.getUint32(12, true);
+  const lengthBytes = u32At(frame, 12);
   const foundBytes = frame.length - frameHeaderBytes;
   if (foundBytes < lengthBytes) {
     return wireError('truncated', `the frame body has ${foundBytes} bytes; its header declares ${lengthBytes}`);
@@ -78,13 +86,13 @@ export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOpti
   if (foundBytes > lengthBytes) {
     return wireError('length', `the frame body has ${foundBytes} bytes; its header declares ${lengthBytes}`);
   }
-  if (data.getUint32(4, true) !== crc32(frame.subarray(checkedFrom))) {
+  if (u32At(frame, 4) !== crc32(frame.subarray(checkedFrom))) {
     return wireError('checksum', 'the frame is damaged (checksum mismatch)');
   }
-  const found = data.getUint8(10);
+  const found = frame[10];
   if (found !== kindCodes[kind])
     return wireError('kind', `the frame has kind ${found}; expected ${kindCodes[kind]} (${kind})`);
-  if (data.getUint8(11) !== 0) return wireError('shape', 'the reserved byte of the frame is not 0');
+  if (frame[11] !== 0) return wireError('shape', 'the reserved byte of the frame is not 0');
   // A plain view also where the platform hands out a subclass whose `slice` does not copy.
   return ok({ version, body: new Uint8Array(frame.buffer, frame.byteOffset + frameHeaderBytes, lengthBytes) });
 }

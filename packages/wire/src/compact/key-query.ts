@@ -17,13 +17,28 @@ export interface CompactGet {
   readonly key: PackedFields;
 }
 
+interface Views {
+  readonly buffer: ArrayBufferLike;
+  readonly bytes: Uint8Array;
+  readonly data: DataView;
+}
+
+let lastViews: Views | undefined;
+
+/** Successive queries share a buffer, and creating a DataView is slow. */
+function viewsOf(buffer: ArrayBufferLike): Views {
+  if (lastViews?.buffer !== buffer) lastViews = { buffer, bytes: new Uint8Array(buffer), data: new DataView(buffer) };
+  return lastViews;
+}
+
 /** Reads what `encodeCompactGet` wrote. Null if it is malformed. */
 export function readCompactGet(body: Uint8Array): CompactGet | null {
   const reader = new ByteReader(body, 1);
   const heading = readHeading(reader);
   if (heading?.shape.kind !== 'Get') return null;
   const { tenantId, shape } = heading;
-  const key = new PackedFields(shape.names, body, new DataView(body.buffer, body.byteOffset, body.length), reader.at);
+  const { bytes, data } = viewsOf(body.buffer);
+  const key = new PackedFields(shape.names, bytes, data, body.byteOffset + reader.at);
   checkCells(reader, shape.names.length);
   return reader.isComplete ? { tenantId, shape, key } : null;
 }
