@@ -4,7 +4,10 @@ import type { Column, StoredRow } from './values/value.ts';
 // Effects are data. The kernel says what is to be done; the node does it. Which node, and whether again when
 // the log is replayed (pitfall 40), is written beside each.
 
-/** An entry in the tenant's change log. Runs on every replica and on replay; idempotent by position. */
+/**
+ * An entry in the tenant's change log. Runs on every replica and on replay; idempotent by position. Beyond
+ * `opChangeBytesMax` in one op, changes are still stored, but only a BroadcastMessage announces them.
+ */
 export interface WriteToLog {
   readonly type: 'WriteToLog';
   readonly position: number;

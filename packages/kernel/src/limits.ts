@@ -123,8 +123,10 @@ export const recordBytesMax = 16_777_216;
 export const changeOverheadBytes = 192;
 /** Bytes that protocol version 2 counts for a chunk of changes, beyond its content. */
 export const chunkOverheadBytes = 768;
-/** Maximum chunks trimmed at once from protocol version 2. Bounds the work after a retention is lowered. */
-export const trimmedChunksMax = 1_024;
+/** Maximum chunks trimmed at once from protocol version 2: over a GiB of history, in tens of milliseconds. */
+export const trimmedChunksMax = 32_768;
+/** Bytes of changes after which an op stops keeping its intermediate rows alive. A full op of inserts has far fewer. */
+export const opChangeBytesMax = 16_777_216;
 /** Bytes per change-log chunk, the unit of trimming, as protocol version 1 counts them. */
 export const changeChunkBytes = 65_536;
 /** Bytes of changes that are kept for a tenant until SetRetention says otherwise. */

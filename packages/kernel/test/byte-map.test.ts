@@ -29,12 +29,21 @@ function expectEqual(map: TextMap, model: ReadonlyMap<string, string>, bound: st
   const sorted = [...model].sort(([a], [b]) => (a < b ? -1 : 1));
   const show = (entries: typeof sorted) => entries.map(([key, value]) => `${key}=${value}`).join();
   expect(map.size).toBe(model.size);
+  // First the narrow reads, which an old version answers without its whole overlay.
+  const high = `${bound}a`;
+  const range = sorted.filter(([key]) => key >= bound && key < high);
+  const cursor = map.ascend(bound, high);
+  for (const [key, value] of range) {
+    expect(cursor.key === key && cursor.value === value).toBe(true);
+    cursor.next();
+  }
+  expect(cursor.key === undefined || cursor.key >= high).toBe(true);
+  expect(map.get(bound)).toBe(model.get(bound));
   expect(listed(map.ascend()) === show(sorted)).toBe(true);
   expect(listed(map.ascend(bound)) === show(sorted.filter(([key]) => key >= bound))).toBe(true);
   expect(listed(map.descend(bound)) === show(sorted.filter(([key]) => key < bound).reverse())).toBe(true);
   expect(map.descend().key).toBe(sorted.at(-1)?.[0]);
   expect(sorted.every(([key, value]) => map.get(key) === value)).toBe(true);
-  expect(map.get(bound)).toBe(model.get(bound));
 }
 
 /** Keys that share long prefixes, are prefixes of each other, and hold the least and greatest bytes. */
@@ -56,6 +65,7 @@ test('every version stays a sorted map, whichever versions are written, read or 
         const keys = [...model.keys()];
         let { map } = from;
         for (let i = draw.below(300); i >= 0; i--) {
+          edit.copiesPages ||= draw.chance(0.001);
           const isDelete = keys.length > 0 && draw.chance(deleting);
           const key = isDelete ? draw.oneOf(keys) : someKey(draw);
           const value = `${step}`.padEnd(draw.chance(0.003) ? 40_000 : draw.below(valueBytesMax), `${i}`);
@@ -70,7 +80,7 @@ test('every version stays a sorted map, whichever versions are written, read or 
           versions.push({ map, model });
         }
         const read = draw.oneOf(versions);
-        read.map.catchUp(draw.below(50));
+        if (draw.chance(0.3)) read.map.catchUp(draw.below(50));
         if (draw.chance(0.3)) expectEqual(read.map, read.model, someKey(draw));
         pagesMax = Math.max(pagesMax, map.newestTree.pages.size);
       }

@@ -29,6 +29,7 @@ vi.mock('../src/limits.ts', async (original) => ({
   reclaimedIdsPerOp: 2,
   trimmedChunksMax: 2,
   catchUpRecordsMin: 1,
+  opChangeBytesMax: 300,
   idempotencyAgeMaxUs: 100,
   idempotencyEvictionsPerCommand: 1,
   expiredRowsMax: 1,

@@ -540,3 +540,26 @@ it('a checkpoint speeds up while the log grows, and keeps its bytes', () => {
   expect(idle.partsMax).toBe(1);
   expect(appendsOf(later)).toEqual({ ref: idle.ref, partsMax: 8 });
 });
+
+it('a checkpoint whose content pauses lets other work run, and keeps its bytes', () => {
+  const content = contentOf(checkpointPartBytes + 1);
+  const b = formatted();
+  const opened = unwrap(open(b));
+  const first = present(chain([10])[0]);
+  append(b, opened, [first]);
+  let drawn = 0;
+  const drawnAtPauses: number[] = [];
+  function* slow() {
+    yield content.subarray(0, 100);
+    for (; drawn < 20; drawn++) yield new Uint8Array(0);
+    yield content.subarray(100);
+  }
+  const size = b.disk.size.bind(b.disk);
+  b.disk.size = (file, done) => {
+    drawnAtPauses.push(drawn);
+    size(file, done);
+  };
+  const ref = b.clockwork.await<CheckpointRef | null>((done) => opened.log.writeCheckpoint(first.header, slow(), done));
+  expect(drawnAtPauses).toEqual([7, 15]);
+  expect(isWhole(b, opened, present(ref), content)).toBe(true);
+});

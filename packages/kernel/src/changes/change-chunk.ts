@@ -13,6 +13,16 @@ const shapeOffset = 32;
 const keyLengthOffset = 34;
 const keyOffset = 36;
 
+/** A block grows up to this size, or to that of its only change. Bounds what a rejected transaction copies. */
+const blockBytesMax = 131_072;
+
+/** A block that a chunk has outgrown, linked to the one before it. */
+interface EarlierBlock {
+  readonly block: Block;
+  readonly length: number;
+  readonly earlier: EarlierBlock | null;
+}
+
 /** A table as it was when a change was made. */
 export interface Shape {
   readonly table: string;
@@ -34,12 +44,14 @@ export interface RowChange {
 
 /** Changes that are trimmed together. Only the open chunk of a draft's own log changes. */
 export interface ChangeChunk {
+  earlier: EarlierBlock | null;
   block: Block;
   /** The bytes written to the block by any state. States share a block while each appends after the last. */
   written: { length: number };
   /** The bytes of the block that belong to this chunk. */
   length: number;
   shapes: readonly Shape[];
+  firstTimestamp: number;
   /** The newest change's shape, position and timestamp; -1, 0 and 0 in an empty chunk. */
   lastShape: number;
   lastPosition: number;
@@ -50,10 +62,12 @@ export interface ChangeChunk {
 }
 
 export const emptyChunk = (sizeBytes: number): ChangeChunk => ({
+  earlier: null,
   block: new Block(sizeBytes),
   written: { length: 0 },
   length: 0,
   shapes: [],
+  firstTimestamp: 0,
   lastShape: -1,
   lastPosition: 0,
   lastTimestamp: 0,
@@ -62,10 +76,12 @@ export const emptyChunk = (sizeBytes: number): ChangeChunk => ({
 });
 
 export const copyChunk = (chunk: ChangeChunk): ChangeChunk => ({
+  earlier: chunk.earlier,
   block: chunk.block,
   written: chunk.written,
   length: chunk.length,
   shapes: chunk.shapes,
+  firstTimestamp: chunk.firstTimestamp,
   lastShape: chunk.lastShape,
   lastPosition: chunk.lastPosition,
   lastTimestamp: chunk.lastTimestamp,
@@ -74,11 +90,29 @@ export const copyChunk = (chunk: ChangeChunk): ChangeChunk => ({
 });
 
 /** Moves the chunk's changes to a block of its own. */
-export function resizeChunk(chunk: ChangeChunk, sizeBytes: number): void {
+function resizeChunk(chunk: ChangeChunk, sizeBytes: number): void {
   const block = new Block(sizeBytes);
   copyRange(block.data, 0, chunk.block.data, 0, chunk.length);
   chunk.block = block;
   chunk.written = { length: chunk.length };
+}
+
+/** Gives up the unused end of a block that takes no more changes. */
+export function fitChunk(chunk: ChangeChunk): void {
+  const { length } = chunk;
+  if (chunk.block.bytes.length > length + (length >> 3)) resizeChunk(chunk, length);
+}
+
+function reserve(chunk: ChangeChunk, bytes: number): void {
+  const { length } = chunk;
+  const sizeBytes = chunk.block.bytes.length;
+  if (length > 0 && length + bytes > blockBytesMax) {
+    fitChunk(chunk);
+    chunk.earlier = { block: chunk.block, length, earlier: chunk.earlier };
+    chunk.length = 0;
+    resizeChunk(chunk, bytes);
+  } else if (length + bytes > sizeBytes) resizeChunk(chunk, Math.max(length + bytes, length + (length >> 1)));
+  else if (chunk.written.length !== length) resizeChunk(chunk, sizeBytes);
 }
 
 const valueBytes = (row: RowView | null): number => (row === null ? 0 : row.to - row.from);
@@ -90,18 +124,17 @@ function writeRow(data: DataView, at: number, row: RowView | null): number {
   return at + valueLengthBytes + length;
 }
 
-/** Appends a change, and returns its offset. */
+/** Appends a change, and returns its offset in the chunk's current block. */
 export function writeChange(
   chunk: ChangeChunk,
   origin: Origin,
   shape: number,
   { key, before, after }: RowChange,
 ): number {
+  const bytes = keyOffset + key.length + 2 * valueLengthBytes + valueBytes(before) + valueBytes(after);
+  reserve(chunk, bytes);
   const at = chunk.length;
-  const end = at + keyOffset + key.length + 2 * valueLengthBytes + valueBytes(before) + valueBytes(after);
-  const sizeBytes = chunk.block.bytes.length;
-  if (end > sizeBytes) resizeChunk(chunk, Math.max(end, at + (at >> 1)));
-  else if (chunk.written.length !== at) resizeChunk(chunk, sizeBytes);
+  const end = at + bytes;
   const { data } = chunk.block;
   data.setFloat64(at, origin.position, true);
   data.setFloat64(at + 8, origin.op, true);
@@ -121,13 +154,18 @@ export function writeChange(
 const keyEnd = (data: DataView, at: number): number => at + keyOffset + data.getUint16(at + keyLengthOffset);
 const rowEnd = (data: DataView, at: number): number => at + valueLengthBytes + data.getUint32(at);
 
-/** The offsets of the chunk's changes above a position, oldest first. */
-export function changeOffsets({ block: { data }, length }: ChangeChunk, position = -1): number[] {
-  const offsets: number[] = [];
-  for (let at = 0; at < length; at = rowEnd(data, rowEnd(data, keyEnd(data, at)))) {
-    if (data.getFloat64(at, true) > position) offsets.push(at);
+/** The chunk's changes above a position, oldest first. */
+export function changesIn(tenantId: number, chunk: ChangeChunk, position = -1): ChangeView[] {
+  const blocks: EarlierBlock[] = [];
+  for (let each: EarlierBlock | null = chunk; each !== null; each = each.earlier) blocks.push(each);
+  const changes: ChangeView[] = [];
+  for (const { block, length } of blocks.reverse()) {
+    const { data } = block;
+    for (let at = 0; at < length; at = rowEnd(data, rowEnd(data, keyEnd(data, at)))) {
+      if (data.getFloat64(at, true) > position) changes.push(new ChangeView(tenantId, chunk.shapes, block, at));
+    }
   }
-  return offsets;
+  return changes;
 }
 
 /** A stored change, which is also the effect that reports it. Its key and rows are read on demand. */
@@ -144,7 +182,7 @@ export class ChangeView implements WriteToLog {
   readonly #block: Block;
   readonly #at: number;
 
-  constructor(tenantId: number, { block, shapes }: ChangeChunk, at: number) {
+  constructor(tenantId: number, shapes: readonly Shape[], block: Block, at: number) {
     const { data } = block;
     const { table, columns } = shapes[data.getUint16(at + shapeOffset)] as Shape;
     const beforeAt = keyEnd(data, at);

@@ -9,11 +9,11 @@ import { intKey } from '../values/key.ts';
 import type { Column, Lanes } from '../values/value.ts';
 import {
   type ChangeChunk,
-  ChangeView,
-  changeOffsets,
+  type ChangeView,
+  changesIn,
   emptyChunk,
   type Origin,
-  resizeChunk,
+  fitChunk,
   type RowChange,
   type Shape,
   writeChange,
@@ -120,7 +120,7 @@ export function closeChunk(log: ChangeLog): void {
   const chunk = log.open;
   const { length } = chunk;
   assert(length > 0, 'a full chunk has changes');
-  if (chunk.block.bytes.length > length + (length >> 3)) resizeChunk(chunk, length);
+  fitChunk(chunk);
   log.full = log.full.set(intKey(chunk.lastPosition), { chunk, link: log.link.copy() }, log.edit);
   // The next chunk will probably be as large. Its unused part is not counted, so a short log starts smaller.
   log.open = emptyChunk(Math.min(length + (length >> 5), changeChunkBytes, Math.floor(log.version2Bytes / 8)));
@@ -140,11 +140,13 @@ export function appendChange(
   const index = shapeIndex(chunk, table, columns);
   const { hash } = chunk.shapes[index] as Shape;
   const at = writeChange(chunk, origin, index, change);
-  const repeatsColumns = at > 0 && isSameHash((shapes[lastShape] as Shape).hash, hash);
+  const isFirst = lastShape < 0;
+  const repeatsColumns = !isFirst && isSameHash((shapes[lastShape] as Shape).hash, hash);
   const rowBytes = (change.before?.countedBytes(1) ?? 0) + (change.after?.countedBytes(1) ?? 0);
   const version1Bytes = changeOverheadBytes + rowBytes + (repeatsColumns ? 0 : hash.bytes);
   const version2Bytes =
-    chunk.length - at + (at > 0 ? 0 : chunkOverheadBytes) + (index < shapes.length ? 0 : hash.bytes);
+    chunk.length - at + (isFirst ? chunkOverheadBytes : 0) + (index < shapes.length ? 0 : hash.bytes);
+  if (isFirst) chunk.firstTimestamp = origin.timestamp;
   chunk.version1Bytes += version1Bytes;
   chunk.version2Bytes += version2Bytes;
   log.version1Bytes += version1Bytes;
@@ -157,25 +159,21 @@ export function appendChange(
 export function* changesOf(log: ChangeLog, position = -1): Generator<ChangeView, undefined> {
   const { tenantId, full, open } = log;
   for (const at = full.ascend(intKey(position + 1)); at.key !== undefined; at.next()) {
-    const { chunk } = at.value;
-    for (const offset of changeOffsets(chunk, position)) yield new ChangeView(tenantId, chunk, offset);
+    yield* changesIn(tenantId, at.value.chunk, position);
   }
-  for (const offset of changeOffsets(open, position)) yield new ChangeView(tenantId, open, offset);
+  yield* changesIn(tenantId, open, position);
   return undefined;
 }
 
 /** Yields the retained changes, newest first. */
 export function* changesBack({ tenantId, full, open }: ChangeLog): Generator<ChangeView, undefined> {
-  for (const offset of changeOffsets(open).reverse()) yield new ChangeView(tenantId, open, offset);
-  for (const at = full.descend(); at.key !== undefined; at.next()) {
-    const { chunk } = at.value;
-    for (const offset of changeOffsets(chunk).reverse()) yield new ChangeView(tenantId, chunk, offset);
-  }
+  yield* changesIn(tenantId, open).reverse();
+  for (const at = full.descend(); at.key !== undefined; at.next()) yield* changesIn(tenantId, at.value.chunk).reverse();
   return undefined;
 }
 
-/** The oldest retained change, if there is one. */
-export function oldestChange({ tenantId, full, open }: ChangeLog): ChangeView | undefined {
+/** The timestamp of the oldest retained change, if there is one. */
+export function oldestChangeUs({ full, open }: ChangeLog): number | undefined {
   const chunk = full.size === 0 ? open : full.ascend().value.chunk;
-  return chunk.length === 0 ? undefined : new ChangeView(tenantId, chunk, 0);
+  return chunk.length === 0 ? undefined : chunk.firstTimestamp;
 }

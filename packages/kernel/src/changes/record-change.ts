@@ -22,9 +22,10 @@ function digestLog(draft: Draft, log: ChangeLog, how: 'add' | 'subtract'): void 
 /** The log as this draft may change it. */
 function ownLog(draft: Draft, tenantId: number): ChangeLog {
   const last = draft.lastLog;
-  if (last !== undefined && last.tenantId === tenantId && last.edit === draft.edit) return last;
-  const own = findOwnLog(draft, tenantId);
+  const own = last?.tenantId === tenantId && last.edit === draft.edit ? last : findOwnLog(draft, tenantId);
   draft.lastLog = own;
+  // Otherwise the previous state's undo record would keep every chunk that a bulky op adds and trims.
+  if (draft.edit.copiesPages) own.full = own.full.apart(draft.edit);
   return own;
 }
 
@@ -58,7 +59,10 @@ export function recordChange(draft: Draft, { tenantId, name, columns }: TableSta
   const at = appendChange(log, draft, name, columns, change);
   draft.digest.add(log.link);
   draft.changeBytes += historyBytes(log, draft.accounting) - bytesBefore;
-  draft.emit(new ChangeView(tenantId, log.open, at));
+  const { shapes, block, length } = log.open;
+  if (draft.countChange(length - at))
+    draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
+  else draft.emit(new ChangeView(tenantId, shapes, block, at));
   if (isNewChunk) applyRetention(draft, log);
 }
 
@@ -106,7 +110,7 @@ export function releaseHistory(draft: Draft, tenantId: number, bytes: number): v
   trim(draft, log, () => draft.changeBytes > bytesMax);
 }
 
-/** Takes effect when the next chunk starts. */
+/** Under version 1, takes effect when the next chunk starts. */
 export function setRetention(
   draft: Draft,
   tenantId: number,
@@ -117,6 +121,7 @@ export function setRetention(
   log.retainBytes = retainBytes;
   log.retainSeconds = retainSeconds;
   digestLog(draft, log, 'add');
+  if (draft.accounting > 1) applyRetention(draft, log);
 }
 
 export function dropChangeLog(draft: Draft, tenantId: number): void {

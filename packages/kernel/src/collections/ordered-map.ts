@@ -31,6 +31,8 @@ export interface Edit {
   readonly branch: number;
   /** Versions that gave its maps their trees, and are told what those change. */
   readonly before: Version[];
+  /** Makes byte maps copy the pages they change, instead of logging every record that they replace. */
+  copiesPages: boolean;
 }
 
 interface Version {
@@ -40,7 +42,7 @@ interface Version {
   reinstate(): void;
 }
 
-export const newEdit = (branch = 0): Edit => ({ branch, before: [] });
+export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages: false });
 
 /**
  * Its maps are handed out, and change no more. What was there before their last change is from now on for the old versions

@@ -197,7 +197,7 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
   assert(entry.position === draft.position + 1, 'positions count every command');
   assert(entry.op >= draft.op && entry.timestamp >= draft.timestamp, 'ops and timestamps never go back');
   draft.position = entry.position;
-  draft.op = entry.op;
+  draft.enterOp(entry.op);
   draft.timestamp = entry.timestamp;
   draft.session = entry.session;
   draft.version = entry.version ?? 1;

@@ -53,7 +53,7 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
     const problem = applyRowCommand(fork, each);
     if (problem !== undefined) {
-      if (fork !== draft) fork.drop();
+      if (fork !== draft) draft.drop(fork);
       return reject.within(`commands[${i}]`, problem);
     }
     results.push(fork.result ?? null);

@@ -2,7 +2,7 @@ import { assert } from '@kimberlite/base';
 import type { Edit } from '../collections/ordered-map.ts';
 import { Overlay } from './overlay.ts';
 import { PageTree } from './page-tree.ts';
-import { isAbsentAt, keyAt, type RecordSource } from './record.ts';
+import { compareKey, isAbsentAt, keyAt, type RecordSource } from './record.ts';
 import { type ReadRecord, RecordMap } from './record-map.ts';
 import { UndoLog, type UndoReader } from './undo-log.ts';
 
@@ -24,6 +24,9 @@ interface Lineage {
 const undoPerTreeByte = 8;
 const undoBytesMin = 4_194_304;
 
+/** Narrow reads of an old version that scan the undo log. Together they cost less than building the whole overlay. */
+const scansMax = 32;
+
 /** The tree of all maps that were never written. */
 const emptyTree = new PageTree();
 
@@ -32,12 +35,19 @@ function restoreRecord(tree: PageTree, data: DataView, at: number): void {
   else tree.put(keyAt(data, at), data, at);
 }
 
+/** The first later write to a key replaced the old version's record. */
+function undoInto({ changes }: Overlay, { data, at }: UndoReader): void {
+  const key = keyAt(data, at);
+  if (changes.find(key) === null) changes.put(key, data, at);
+}
+
 export class ByteMap<V> extends RecordMap<V> {
   private readonly edit: Edit | null;
   private lineage: Lineage | null;
   /** The later writes that the overlay lacks. Null in the newest version. */
   private later: UndoReader | null = null;
   private overlay: Overlay | null = null;
+  private scans = 0;
 
   private constructor(read: ReadRecord<V>, lineage: Lineage | null, edit: Edit | null) {
     super(read, lineage?.tree.size ?? 0);
@@ -59,10 +69,26 @@ export class ByteMap<V> extends RecordMap<V> {
     return this.lineage?.undo?.records ?? 0;
   }
 
-  records(): RecordSource {
+  records(low?: string, high?: string): RecordSource {
     if (this.later === null) return this.newestTree;
+    if (low !== undefined && high !== undefined && this.overlay === null && this.scans < scansMax) {
+      return this.recordsBetween(this.later.copy(), low, high);
+    }
     this.catchUp(Number.POSITIVE_INFINITY);
     return this.overlay ?? this.newestTree;
+  }
+
+  private recordsBetween(later: UndoReader, low: string, high: string): RecordSource {
+    this.scans += 1;
+    let overlay: Overlay | null = null;
+    while (later.next()) {
+      if (compareKey(later.data, later.at, low, 0) < 0 || compareKey(later.data, later.at, high, 0) > 0) continue;
+      overlay ??= new Overlay(this.newestTree);
+      undoInto(overlay, later);
+      // A range with many later writes is as costly as the whole overlay, so do not build it again.
+      if (overlay.changes.size > scansMax) this.scans = scansMax;
+    }
+    return overlay ?? this.newestTree;
   }
 
   /** Does part of the work that the next read of an old version needs. Returns true if none is left. */
@@ -72,10 +98,7 @@ export class ByteMap<V> extends RecordMap<V> {
     for (let records = 0; records < recordsMax; records++) {
       if (!later.next()) return true;
       this.overlay ??= new Overlay(this.newestTree);
-      const { changes } = this.overlay;
-      const key = keyAt(later.data, later.at);
-      // The first write to a key replaced this version's record.
-      if (changes.find(key) === null) changes.put(key, later.data, later.at);
+      undoInto(this.overlay, later);
     }
     return false;
   }
@@ -115,11 +138,14 @@ export class ByteMap<V> extends RecordMap<V> {
 
   private writable(edit: Edit): ByteMap<V> {
     if (this.later !== null) this.detach();
-    if (this.edit === edit) return this;
     const { lineage } = this;
+    if (this.edit === edit) {
+      if (edit.copiesPages && lineage?.undo) this.lineage = { tree: new PageTree(lineage.tree), undo: null };
+      return this;
+    }
     if (lineage === null) return new ByteMap(this.read, { tree: new PageTree(), undo: null }, edit);
     lineage.undo ??= new UndoLog();
-    if (lineage.undo.bytes > Math.max(undoBytesMin, undoPerTreeByte * lineage.tree.liveBytes)) {
+    if (edit.copiesPages || lineage.undo.bytes > Math.max(undoBytesMin, undoPerTreeByte * lineage.tree.liveBytes)) {
       return new ByteMap(this.read, { tree: new PageTree(lineage.tree), undo: null }, edit);
     }
     this.later = lineage.undo.reader();

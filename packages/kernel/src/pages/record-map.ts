@@ -15,25 +15,26 @@ export abstract class RecordMap<V> implements SortedMap<V> {
     this.size = size;
   }
 
-  abstract records(): RecordSource;
+  /** With both bounds, the result need only be right for the keys from `low` to `high`. */
+  abstract records(low?: string, high?: string): RecordSource;
 
   has(key: string): boolean {
-    return this.size > 0 && this.records().find(key) !== null;
+    return this.size > 0 && this.records(key, key).find(key) !== null;
   }
 
   get(key: string): V | undefined {
     if (this.size === 0) return undefined;
-    const records = this.records();
+    const records = this.records(key, key);
     const memory = records.find(key);
     return memory === null ? undefined : this.read(memory, records.foundAt);
   }
 
-  ascend(from = ''): Cursor<V> {
-    return new ValueCursor(this.records().seek(from, true), this.read);
+  ascend(from = '', until?: string): Cursor<V> {
+    return new ValueCursor(this.records(from, until).seek(from, true), this.read);
   }
 
-  descend(before?: string): Cursor<V> {
-    return new ValueCursor(this.records().seek(before, false), this.read);
+  descend(before?: string, until?: string): Cursor<V> {
+    return new ValueCursor(this.records(until, before).seek(before, false), this.read);
   }
 }
 

@@ -16,6 +16,7 @@ export const hashBytes = 16;
 
 export const keyLengthAt = (data: DataView, at: number): number => data.getUint16(at) & keyLengthMask;
 export const isAbsentAt = (data: DataView, at: number): boolean => (data.getUint16(at) & absentFlag) !== 0;
+export const isHashedAt = (data: DataView, at: number): boolean => (data.getUint16(at) & hashedFlag) !== 0;
 export const valueAt = (data: DataView, at: number): number =>
   at + keyOffset + keyLengthAt(data, at) + valueLengthBytes;
 
@@ -25,7 +26,7 @@ export function valueEnd(data: DataView, at: number): number {
 }
 
 export const recordBytes = (data: DataView, at: number): number =>
-  valueEnd(data, at) - at + ((data.getUint16(at) & hashedFlag) === 0 ? 0 : hashBytes);
+  valueEnd(data, at) - at + (isHashedAt(data, at) ? hashBytes : 0);
 
 /** Bytes that become text in one call: its arguments are on the stack. */
 const textChunkBytes = 4_096;

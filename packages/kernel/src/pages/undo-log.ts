@@ -35,6 +35,13 @@ export class UndoReader {
     this.end = segment.length;
   }
 
+  /** Another reader from the same position. */
+  copy(): UndoReader {
+    const copy = new UndoReader(this.segment);
+    copy.end = this.end;
+    return copy;
+  }
+
   /** Moves to the next record. Returns false if there is none yet. */
   next(): boolean {
     while (this.end === this.segment.length) {

@@ -12,9 +12,10 @@ import type { QueryTable, TableState } from '../state/state.ts';
 import type { ChangeView } from '../changes/change-chunk.ts';
 import { Overlay } from '../pages/overlay.ts';
 import { RecordMap } from '../pages/record-map.ts';
-import type { Digest } from '../state/digest.ts';
-import { readRow, RowRecord } from '../state/row-record.ts';
+import { readRow } from '../state/row-record.ts';
 import type { RowView } from '../values/row-view.ts';
+import { scratch } from '../codec/packed.ts';
+import { isHashedAt, valueAt } from '../pages/record.ts';
 
 // Time travel: a table as it was is the table as it is with its newest changes undone, as the tenant's change log has
 // them. So it reaches back as far as that is kept, costs the present nothing, and is the same on every replica.
@@ -29,17 +30,19 @@ export interface HistoricalTable {
   readonly examined: number;
 }
 
-const record = new RowRecord();
-
-/** A table's rows with some changes undone. The table itself is not modified. */
+/** A table's rows with some changes undone. Restored rows stay in the change log: their records hold an index into `restored`. */
 class PastRows extends RecordMap<RowView> {
   private readonly overlay: Overlay;
-  private readonly seed: Digest;
+  private readonly restored: RowView[];
 
-  constructor({ rows, seed }: TableState) {
-    super(readRow, rows.size);
+  constructor({ rows }: TableState) {
+    const restored: RowView[] = [];
+    super((memory, at) => {
+      const { data } = memory;
+      return isHashedAt(data, at) ? readRow(memory, at) : (restored[data.getUint32(valueAt(data, at))] as RowView);
+    }, rows.size);
     this.overlay = new Overlay(rows.records());
-    this.seed = seed;
+    this.restored = restored;
   }
 
   records(): Overlay {
@@ -49,8 +52,12 @@ class PastRows extends RecordMap<RowView> {
   undo({ key, before, after }: ChangeView): void {
     this.size += (before === null ? 0 : 1) - (after === null ? 0 : 1);
     if (before === null) return this.overlay.hide(key);
-    record.copy(this.seed, key, before);
-    this.overlay.changes.put(key, record.writer.data, record.at);
+    scratch.reset().u16(key.length);
+    scratch.codeUnits(key);
+    const value = scratch.beginLength();
+    scratch.u32(this.restored.push(before) - 1);
+    scratch.endLength(value);
+    this.overlay.changes.put(key, scratch.data, 0);
   }
 }
 

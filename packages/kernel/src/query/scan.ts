@@ -43,7 +43,7 @@ export function scan(prepared: Prepared, visit: (key: string, row: StoredRow) =>
   for (const whole of ranges) {
     const { low, high } = seek(whole, prefix, descending);
     const map: SortedMap<StoredRow | string> = entries ?? table.rows;
-    const at = descending ? map.descend(high) : map.ascend(low);
+    const at = descending ? map.descend(high, low) : map.ascend(low, high);
     for (; at.key !== undefined; at.next()) {
       if (descending ? at.key < low : high !== undefined && at.key >= high) break;
       const { value } = at;

@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { makeTable, type TableParts } from '../state/make-table.ts';
 import { toJson } from '../values/cell.ts';
-import { historyBytes, oldestChange } from '../changes/change-log.ts';
+import { historyBytes, oldestChangeUs } from '../changes/change-log.ts';
 import { canonicalJson } from '../values/canonical-json.ts';
 import { isDropped } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
@@ -106,9 +106,9 @@ const coverageColumns: readonly Column[] = [
 function tenantCells(state: Catalogue, key: string, tenant: TenantState): Cell[] {
   const log = state.changes.get(key);
   const window = state.idempotency.get(key);
-  const ageSeconds = (oldest: { readonly timestamp: number } | undefined): number | null =>
-    oldest === undefined ? null : Math.floor((state.timestamp - oldest.timestamp) / 1_000_000);
-  const idSeconds = ageSeconds(window && oldestOutcome(window));
+  const ageSeconds = (oldestUs: number | undefined): number | null =>
+    oldestUs === undefined ? null : Math.floor((state.timestamp - oldestUs) / 1_000_000);
+  const idSeconds = ageSeconds(window && oldestOutcome(window)?.timestamp);
   return [
     tenant.tenantId,
     tenant.name,
@@ -124,7 +124,7 @@ function tenantCells(state: Catalogue, key: string, tenant: TenantState): Cell[]
     tenant.created,
     log === undefined ? 0 : historyBytes(log, state.accounting),
     log?.floor ?? tenant.created,
-    ageSeconds(log && oldestChange(log)),
+    ageSeconds(log && oldestChangeUs(log)),
     tenant.idempotencyWindow,
     window?.outcomes.size ?? 0,
     idSeconds === null ? null : Math.min(idSeconds, idempotencyAgeMaxUs / 1_000_000),

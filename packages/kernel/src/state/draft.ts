@@ -7,7 +7,7 @@ import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
 import { emptyWindow, type IdempotencyWindow } from './idempotency-window.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
-import type { Accounting } from '../limits.ts';
+import { type Accounting, opChangeBytesMax } from '../limits.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../collections/ordered-map.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { ProjectionState } from '../derived/projection.ts';
@@ -18,6 +18,7 @@ import {
   type Metrics,
   reclaimableBytes,
   type Spent,
+  spentIn,
   type TableState,
   type TenantState,
 } from './state.ts';
@@ -56,6 +57,8 @@ export class Draft {
   rejected: number;
   replayed: number;
   spent: Spent;
+  /** `changeBytes` of `spent`, kept apart because every write adds to it. */
+  private opChangeBytes = 0;
   /** Session that asked for the command being applied. */
   session: number;
   /** What the command being applied gives back; undefined: nothing but that it happened. */
@@ -103,6 +106,27 @@ export class Draft {
     this.lastLog = undefined;
     this.firstEffect = undefined;
     this.moreEffects = undefined;
+    this.setOpChangeBytes(state.spent.op === state.op ? state.spent.changeBytes : 0);
+  }
+
+  /** Sets the op of the next command. */
+  enterOp(op: number): void {
+    if (op !== this.op) this.setOpChangeBytes(0);
+    this.op = op;
+  }
+
+  /**
+   * Counts a stored change, and returns whether the op has become bulky. A small request can rewrite a large row thousands of
+   * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
+   */
+  countChange(bytes: number): boolean {
+    this.setOpChangeBytes(this.opChangeBytes + bytes);
+    return this.edit.copiesPages;
+  }
+
+  private setOpChangeBytes(bytes: number): void {
+    this.opChangeBytes = bytes;
+    this.edit.copiesPages = bytes > opChangeBytesMax;
   }
 
   /** Adds an effect of the command being applied. */
@@ -136,6 +160,7 @@ export class Draft {
   private soFar(): KernelState {
     assert(this.usedBytes >= 0, 'the bytes of state are never negative');
     const metrics: Metrics = { applied: this.applied, rejected: this.rejected, replayed: this.replayed };
+    const { op, examined, answerBytes, filled, reclaimed } = spentIn(this, this.op);
     return {
       position: this.position,
       op: this.op,
@@ -157,7 +182,7 @@ export class Draft {
       work: this.work,
       digest: this.digest,
       metrics,
-      spent: this.spent,
+      spent: { op, examined, answerBytes, filled, reclaimed, changeBytes: this.opChangeBytes },
       branch: this.edit.branch,
     };
   }
@@ -198,8 +223,9 @@ export class Draft {
   }
 
   /** Ends a fork that is not taken over. */
-  drop(): void {
-    dropEdit(this.edit);
+  drop(fork: Draft): void {
+    dropEdit(fork.edit);
+    this.setOpChangeBytes(fork.opChangeBytes);
   }
 
   /** The table as this draft may change it. */

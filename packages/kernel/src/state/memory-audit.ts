@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { type ChangeChunk, ChangeView, changeOffsets } from '../changes/change-chunk.ts';
+import { type ChangeChunk, changesIn } from '../changes/change-chunk.ts';
 import { historyBytes, relinkChange } from '../changes/change-log.ts';
 import { isDropped } from '../values/columns.ts';
 import { includes } from '../derived/background-build.ts';
@@ -321,10 +321,9 @@ function* auditChunk(
   slice: Slice,
 ): Generator<undefined, boolean> {
   const link = new Digest(first.a, first.b, first.c, first.d);
-  const offsets = changeOffsets(chunk);
-  for (const [i, at] of offsets.entries()) {
-    relinkChange(link, new ChangeView(tenantId, chunk, at));
-    if (slice.count((offsets[i + 1] ?? chunk.length) - at)) yield;
+  for (const change of changesIn(tenantId, chunk)) {
+    relinkChange(link, change);
+    if (slice.count((change.before?.countedBytes(2) ?? 0) + (change.after?.countedBytes(2) ?? 0))) yield;
   }
   return isSameHash(link, last);
 }

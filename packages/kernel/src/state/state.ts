@@ -125,6 +125,8 @@ export interface Spent {
   readonly filled: number;
   /** Idempotency ids evicted to free budget. */
   readonly reclaimed: number;
+  /** Bytes of the changes it stored, including those of rejected transactions. */
+  readonly changeBytes: number;
 }
 
 /** The replicated state that results from applying the log. */
@@ -180,7 +182,7 @@ export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spare
 /** The budget in use, including the part that can be reclaimed. */
 export const budgetUseBytes = (state: KernelState): number => state.usedBytes + reclaimableBytes(state);
 
-const nothingSpent = { examined: 0, answerBytes: 0, filled: 0, reclaimed: 0 } as const;
+const nothingSpent = { examined: 0, answerBytes: 0, filled: 0, reclaimed: 0, changeBytes: 0 } as const;
 
 /** The work already done in this op. */
 export const spentIn = ({ spent }: Pick<KernelState, 'spent'>, op: number): Spent =>

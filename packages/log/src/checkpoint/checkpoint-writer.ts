@@ -25,7 +25,9 @@ const partsPerSync = 4;
  */
 const bytesPerLoggedByte = 8;
 /** Maximum parts encoded at once. Bounds the buffer, and how long encoding blocks the event loop. */
-const partsPerAppendMax = 64;
+const partsPerAppendMax = 32;
+/** Empty pieces drawn before the event loop gets a turn. Each stands for about a millisecond of work without output. */
+const emptyPiecesMax = 8;
 
 export interface CheckpointWriterOptions extends MarkPort {
   readonly disk: Disk;
@@ -41,30 +43,38 @@ class PartCutter {
   private part: Uint8Array = new Uint8Array(0);
   private rest: Uint8Array = new Uint8Array(0);
   private ended = false;
+  /** Bytes in `part` that were drawn before a pause. */
+  private length = 0;
 
   constructor(content: Iterator<Uint8Array>) {
     this.content = content;
   }
 
-  /** The next `count` parts: fewer bytes at the end, none after it. The bytes last until the next call. */
-  next(count: number): Uint8Array {
+  /**
+   * The next `count` parts: fewer bytes at the end, none after it. The bytes last until the next call. Null asks for a pause,
+   * after which the caller repeats the call with the same count.
+   */
+  next(count: number): Uint8Array | null {
     const wantedBytes = count * checkpointPartBytes;
-    let length = 0;
-    while (length < wantedBytes) {
+    let emptyPieces = 0;
+    while (this.length < wantedBytes) {
       if (this.rest.length === 0) {
         if (this.ended) break;
         const drawn = this.content.next();
         if (drawn.done === true) this.ended = true;
-        else this.rest = drawn.value;
+        else if (drawn.value.length > 0) this.rest = drawn.value;
+        else if (++emptyPieces === emptyPiecesMax) return null;
         continue;
       }
-      const piece = this.rest.subarray(0, wantedBytes - length);
-      this.makeRoom(length, piece.length, wantedBytes);
-      this.part.set(piece, length);
+      const piece = this.rest.subarray(0, wantedBytes - this.length);
+      this.makeRoom(this.length, piece.length, wantedBytes);
+      this.part.set(piece, this.length);
       this.rest = this.rest.subarray(piece.length);
-      length += piece.length;
+      this.length += piece.length;
     }
-    return this.part.subarray(0, length);
+    const bytes = this.part.subarray(0, this.length);
+    this.length = 0;
+    return bytes;
   }
 
   private makeRoom(usedBytes: number, moreBytes: number, bytesMax: number): void {
@@ -185,10 +195,19 @@ export class CheckpointWriter {
   }
 
   private appendParts(writing: Writing, done: Done<DiskError>): void {
-    const { disk, identity } = this.options;
     const dueParts = Math.ceil((this.loggedBytes * bytesPerLoggedByte) / checkpointPartBytes);
     this.loggedBytes = 0;
-    const bytes = writing.cutter.next(Math.min(partsPerAppendMax, Math.max(1, dueParts)));
+    this.drawParts(writing, Math.min(partsPerAppendMax, Math.max(1, dueParts)), done);
+  }
+
+  private drawParts(writing: Writing, count: number, done: Done<DiskError>): void {
+    const { disk, identity } = this.options;
+    const bytes = writing.cutter.next(count);
+    if (bytes === null) {
+      // The log has no timers. Any disk operation completes in a later event-loop iteration.
+      const resume = this.step((result) => (result.ok ? this.drawParts(writing, count, done) : done(result)));
+      return disk.size(writing.file, (size) => resume(size.ok ? ok(undefined) : size));
+    }
     if (bytes.length === 0) return done(ok(undefined));
     for (let at = 0; at < bytes.length; at += checkpointPartBytes) {
       assert(writing.parts.length < checkpointPartsMax, 'the parts of a checkpoint are within their bound');

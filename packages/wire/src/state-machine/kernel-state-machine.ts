@@ -255,11 +255,16 @@ function due(state: KernelState): DueCommand | null {
 /** Bytes of a query that take as long to read as an entry of the state, and characters that take as long to compare. */
 const bytesPerEntry = 100;
 const charactersPerEntry = 800;
+/** A read of a captured state looks through the writes since. This many take as long as an entry. */
+const laterCommandsPerEntry = 64;
+/** Caps that charge, because a restore skips positions. */
+const laterCommandsMax = 65_536;
 /** Entries that a read by primary key counts for, as in `weighed`: the query and its row. */
 const getEntries = 2;
 
 function query(state: KernelState, body: Uint8Array, present?: Present<KernelState>): Uint8Array {
-  present?.examined(Math.floor(body.length / bytesPerEntry));
+  const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
+  present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
   const get = isCompact(body) ? readCompactGet(body) : null;
   const direct = get === null ? null : answerGet(state, get);
   if (direct !== null) {
