@@ -53,10 +53,8 @@ export const checkers: readonly Canary[] = [
     id: '44b.5',
     name: 'the state hash still includes overwritten rows',
     // On ground where the replicas do not add it up anew themselves, in the background.
-    ground: [kernel('if (!isEqual(sum, state.digest))', 'if (false)')],
-    patches: [
-      kernel('        draft.digest.subtract(old);\n    }\n    own.digest.add(row);', '    }\n    own.digest.add(row);'),
-    ],
+    ground: [kernel('if (!isSameHash(sum, state.digest))', 'if (false)')],
+    patches: [kernel('own.digest.add(record.hash);', 'own.digest.add(record.hash); draft.digest.add(beforeHash);')],
     // Witness: all replicas are wrong alike, so no two of them differ: only a hash computed from nothing does.
     caughtBy: { kind: 'replay' },
     world: withWorkload({}),

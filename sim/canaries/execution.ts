@@ -31,7 +31,7 @@ export const insertsOverRows: readonly Patch[] = [
     '    if (old !== undefined)\n        return reject.duplicateKey(',
     '    if (old !== undefined && false)\n        return reject.duplicateKey(',
   ),
-  kernel('return writeRow(draft, table, key, null, cells, ', 'return writeRow(draft, table, key, old ?? null, cells, '),
+  kernel('return writeRow(draft, table, key, null);', 'return writeRow(draft, table, key, old ?? null);'),
 ];
 
 /** Sessions are few, so that runs reach the end of the table. */
@@ -129,7 +129,18 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '39e',
     name: 'a stored rejection changes its field order when read from a checkpoint',
-    patches: [kernel('const first = asReadBack(known.outcome);', 'const first = known.outcome;')],
+    patches: [
+      // The window also keeps each outcome as the object it was, until a restart.
+      kernel('oldestUs: window.oldestUs,', 'oldestUs: window.oldestUs, objects: window.objects,'),
+      kernel(
+        'const expired = findOutcome(',
+        '(window.objects ??= new Map()).set(position, outcome); const expired = findOutcome(',
+      ),
+      kernel(
+        'restoreOutcome(known.outcome);',
+        'draft.ownWindow(tenantId).objects?.get(known.position) ?? known.outcome;',
+      ),
+    ],
     // Witness: replicas of one log that tell a client different bytes, and so come to keep different sessions.
     caughtBy: { kind: 'state-hash' },
     world: {
@@ -146,8 +157,8 @@ export const execution: readonly Canary[] = [
     name: 'the age of an outcome depends on the local clock',
     patches: [
       kernel(
-        'const told = { idempotencyId: id, position, timestamp,',
-        'const told = { idempotencyId: id, position, timestamp: timestamp - (Math.floor(globalThis.performance.now() * 1000) % 2),',
+        'const parts = { idKey, position, timestamp,',
+        'const parts = { idKey, position, timestamp: timestamp - (Math.floor(globalThis.performance.now() * 1000) % 2),',
       ),
     ],
     // Witness: the very claim of determinism: equal logs, equal states.
