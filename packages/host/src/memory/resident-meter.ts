@@ -11,7 +11,7 @@ import {
 } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
 
-/** A process needs this much memory per byte of the budget in use, and a fixed amount. `test/bench/memory.mjs` checks both. */
+/** The sizing rule: memory per byte of the budget in use, and a fixed amount. `test/bench/memory.mjs` compares it with real use. */
 const residentPerBudgetByte = 1.5;
 const residentBaseBytes = 200 * mebibyte;
 /** The share of a limit that data may always use, so that a node below the fixed amount still accepts a little. */
