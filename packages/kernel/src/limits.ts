@@ -83,6 +83,11 @@ export const revocationsPrunedPerCommand = 4;
 export const outcomeReserveBytes = 8_192;
 /** The state budget in bytes until SetBudget changes it. A node's memory must hold this plus working memory. */
 export const budgetBytesDefault = 1_073_741_824;
+/**
+ * From protocol version 2, a larger budget acts as this one: 20 GiB. A checkpoint holds 32 GiB, and small rows and changes
+ * encode to about 1.5 times what they count for.
+ */
+export const budgetBytesMax = 21_474_836_480;
 /** The fraction of a budget or quota at which an alert is raised. */
 export const quotaMarkShare = 0.9;
 /** Minimum seconds between two rate-quota alerts for a tenant. */

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import {
+  budgetBytesMax,
   changeBytesMax,
   changeBytesPerTenantDefault,
   type ColumnInput,
@@ -160,6 +161,16 @@ describe('history', () => {
     expect(coverage(kernel)['historyBytes']).toBeGreaterThan(changeBytesPerTenantDefault - 500_000);
     expect(coverage(kernel)['historyBytes']).toBeLessThanOrEqual(changeBytesPerTenantDefault);
   });
+});
+
+test.each([
+  [1, { ok: true }],
+  [2, { error: { code: 'QuotaExceeded', limitBytes: budgetBytesMax } }],
+])('under version %i, growth beyond what a checkpoint holds gives %o', (version, outcome) => {
+  const kernel = started(version);
+  expect(kernel.run({ type: 'SetBudget', budgetBytes: 2 * budgetBytesMax }).ok).toBe(true);
+  kernel.state = { ...kernel.state, usedBytes: budgetBytesMax };
+  expect(kernel.run(upsert(1, 'x'))).toMatchObject(outcome);
 });
 
 test('version 1 knows neither the new settings nor the new columns', () => {

@@ -77,7 +77,7 @@ export class ResidentMeter<State> implements Meter<State> {
     const memory = `the memory of replica ${this.smallest.replica}`;
     const problem = this.isFull ? `${memory} is full` : `${memory} cannot hold ${mebibytes(neededBytes)} MiB more`;
     const limit = `${mebibytes(this.smallest.bytes)} MiB of memory hold ${Math.floor(this.fullBytes / mebibyte)} MiB`;
-    return `${problem}: data takes ${mebibytes(this.usedBytes)} MiB, and ${limit}; delete rows, shorten history or add memory`;
+    return `${problem}: data takes ${mebibytes(this.usedBytes)} MiB, and ${limit}; delete rows, lower the budget with SetBudget or add memory`;
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

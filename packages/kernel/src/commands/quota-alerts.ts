@@ -3,7 +3,7 @@ import type { Draft } from '../state/draft.ts';
 import { windowTenant } from '../state/idempotency.ts';
 import { isInternal } from './internal-commands.ts';
 import { quotaMarkShare } from '../limits.ts';
-import type { TenantState } from '../state/state.ts';
+import { effectiveBudgetBytes, type TenantState } from '../state/state.ts';
 
 // People are told before there is no room, not when: once, by the command with which the use goes past the mark.
 
@@ -11,11 +11,11 @@ const passes = (before: number, after: number, limit: number | null): boolean =>
   limit !== null && before < limit * quotaMarkShare && after >= limit * quotaMarkShare;
 
 /** Whether people have been told already, or are to be now. */
-export const isBudgetNearlyUsed = ({ usedBytes, budgetBytes }: Draft): boolean =>
-  usedBytes >= budgetBytes * quotaMarkShare;
+export const isBudgetNearlyUsed = (draft: Draft): boolean =>
+  draft.usedBytes >= effectiveBudgetBytes(draft) * quotaMarkShare;
 
 export function alertOfBudget(draft: Draft): void {
-  const use = `${draft.usedBytes} of ${draft.budgetBytes} bytes`;
+  const use = `${draft.usedBytes} of ${effectiveBudgetBytes(draft)} bytes`;
   const message = `the cluster uses ${use}: delete rows, or raise the budget with SetBudget`;
   draft.emit({ type: 'TriggerAlert', alert: 'BudgetNearlyUsed', message });
 }

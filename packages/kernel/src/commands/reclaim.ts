@@ -4,7 +4,7 @@ import { changeBytesMax, idempotencyWindowMin, reclaimedIdsPerOp, reclaimSliceBy
 import type { Draft } from '../state/draft.ts';
 import { changeWindow } from '../state/idempotency.ts';
 import { guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
-import { reclaimableBytes, spentIn } from '../state/state.ts';
+import { effectiveBudgetBytes, reclaimableBytes, spentIn } from '../state/state.ts';
 
 // From protocol version 2, history and idempotency ids may use whatever part of the budget the rows leave free. They give it
 // back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
@@ -41,7 +41,7 @@ function reclaimIds(draft: Draft, bytes: number): void {
 
 /** Runs after every command. The work is bounded, so a lowered budget is reached over several commands. */
 export function reclaim(draft: Draft): void {
-  const excessBytes = draft.usedBytes + reclaimableBytes(draft) - draft.budgetBytes;
+  const excessBytes = draft.usedBytes + reclaimableBytes(draft) - effectiveBudgetBytes(draft);
   if (excessBytes <= 0) return;
   const bytes = Math.max(excessBytes, reclaimSliceBytes);
   if (draft.changeBytes > changeBytesMax) reclaimHistory(draft, bytes);

@@ -13,6 +13,7 @@ import type { CommandResult } from '../outcome.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { isProjection, quotaExceeded, tableNotFound, tenantNotFound, tooMany } from '../rejections/reject.ts';
 import {
+  effectiveBudgetBytes,
   type IndexState,
   type KernelState,
   type Metrics,
@@ -297,12 +298,13 @@ export class Draft {
     if (bytes <= 0) return undefined;
     // Version 1 never reclaims history, so its excess takes the space of rows.
     const inUse = this.usedBytes + (this.accounting === 1 ? reclaimableBytes(this) : 0);
-    if (inUse + bytes > this.budgetBytes) {
+    const limitBytes = effectiveBudgetBytes(this);
+    if (inUse + bytes > limitBytes) {
       return quotaExceeded({
         scope: 'cluster',
         usedBytes: inUse,
         neededBytes: bytes,
-        limitBytes: this.budgetBytes,
+        limitBytes,
       });
     }
     if (tenantId === 0) return undefined;

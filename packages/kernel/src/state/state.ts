@@ -3,7 +3,7 @@ import type { Derived, Unfinished } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import { tenantKey } from '../values/key.ts';
-import { type Accounting, budgetBytesDefault, changeBytesMax } from '../limits.ts';
+import { type Accounting, budgetBytesDefault, budgetBytesMax, changeBytesMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
 import type { ProjectionState } from '../derived/projection.ts';
@@ -174,6 +174,12 @@ export interface KernelState {
  * state's schema or projections must first undo all later changes to them.
  */
 export const branchOf = (state: KernelState): KernelState => ({ ...state, branch: state.branch + 1 });
+
+export const effectiveBudgetBytes = ({
+  accounting,
+  budgetBytes,
+}: Pick<KernelState, 'accounting' | 'budgetBytes'>): number =>
+  accounting === 1 ? budgetBytes : Math.min(budgetBytes, budgetBytesMax);
 
 /** The part of the budget that history and idempotency ids use beyond `usedBytes`. */
 export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spareOutcomeBytes'>): number =>
