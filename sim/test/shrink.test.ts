@@ -212,7 +212,7 @@ const planted: readonly Planted[] = [
     plants: executedTwice,
     checker: 'exactly-once',
     options: { nodes: 3, faults: ['client-cut', 'crash'], seconds: 10 },
-    firstSeed: 10,
+    firstSeed: 30,
   },
 ];
 
