@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { logOf, missing, rows, startTrouble, type Trouble, until, write } from '../disk-trouble/trouble-cluster.ts';
-import { countText, flipText, whyNoMemory } from './process-memory.ts';
+import { asIdempotencyId, asLastCell, asString, countText, flipText, whyNoMemory } from './process-memory.ts';
 
 // One value of one running node changes behind its back.
 
@@ -52,28 +52,31 @@ describe.skipIf(skipped !== null)(title, () => {
   }
 
   test.each([
-    { what: 'a row of a backup', keep: keepText, pick: backup },
-    { what: 'a row of the primary', keep: keepText, pick: primary },
-    { what: 'an idempotency id of a backup', keep: keepOutcome, pick: backup },
-    { what: 'the name of a tenant of a backup', keep: keepName, pick: backup },
-  ])('$what: it is quarantined within seconds, heals by itself, and clients notice nothing', async ({ keep, pick }) => {
-    const text = unique();
-    await keep(text);
-    await trouble.cluster.converged();
-    const replica = await pick();
-    const pid = trouble.cluster.pid(replica) ?? 0;
-    const before = [0, 1, 2].map(quarantines);
+    { what: 'a row of a backup', keep: keepText, form: asLastCell, pick: backup },
+    { what: 'a row of the primary', keep: keepText, form: asLastCell, pick: primary },
+    { what: 'an idempotency id of a backup', keep: keepOutcome, form: asIdempotencyId, pick: backup },
+    { what: 'the name of a tenant of a backup', keep: keepName, form: asString, pick: backup },
+  ])(
+    '$what: it is quarantined within seconds, heals by itself, and clients notice nothing',
+    async ({ keep, form, pick }) => {
+      const text = unique();
+      await keep(text);
+      await trouble.cluster.converged();
+      const replica = await pick();
+      const pid = trouble.cluster.pid(replica) ?? 0;
+      const before = [0, 1, 2].map(quarantines);
 
-    const problems = await problemsDuring(async () => {
-      expect(flipText(pid, text)).toBeGreaterThan(0);
-      await until('the replica to be quarantined', async () => quarantines(replica) > (before[replica] ?? 0), 10_000);
-      await until('its state to be right again', async () => countText(pid, text) > 0);
-    });
-    expect(problems).toEqual([]);
-    await trouble.cluster.converged();
-    const isTold = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
-    expect(isTold).toEqual([0, 1, 2].map((other) => other === replica));
-    expect(trouble.cluster.pid(replica)).toBe(pid);
-    expect(await missing(trouble)).toEqual([]);
-  });
+      const problems = await problemsDuring(async () => {
+        expect(flipText(pid, text, form)).toBeGreaterThan(0);
+        await until('the replica to be quarantined', async () => quarantines(replica) > (before[replica] ?? 0), 10_000);
+        await until('its state to be right again', async () => countText(pid, text, form) > 0);
+      });
+      expect(problems).toEqual([]);
+      await trouble.cluster.converged();
+      const isTold = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
+      expect(isTold).toEqual([0, 1, 2].map((other) => other === replica));
+      expect(trouble.cluster.pid(replica)).toBe(pid);
+      expect(await missing(trouble)).toEqual([]);
+    },
+  );
 });

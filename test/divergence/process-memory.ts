@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs';
 
-// Memory that rots, in processes that know nothing of it: texts of a node's heap are found and changed from outside.
+// Memory that rots, in processes that know nothing of it: texts of a node's state are found and changed from outside.
 
 /** A stretch of memory that the process may write to: its heap, and whatever else it has. */
 interface Region {
@@ -33,19 +33,31 @@ function read(memory: number, { start, bytes }: Region): Buffer {
   }
 }
 
-/**
- * Where the text is a string of JavaScript: its length lies in front of its characters. What was received, sent or
- * written to a file has it as well, in the middle of something else, and is no part of any state.
- */
-function placesOf(memory: number, regions: readonly Region[], text: string): readonly number[] {
-  const string = Buffer.alloc(4 + text.length);
-  string.writeUInt32LE(text.length);
-  string.write(text, 4, 'latin1');
+/** Whether the text at `at` is part of the state, rather than of something received, sent or written to a file. */
+export type IsState = (bytes: Buffer, at: number, length: number) => boolean;
+
+/** A JavaScript string has its length before its characters. */
+export const asString: IsState = (bytes, at, length) => at >= 4 && bytes.readUInt32LE(at - 4) === length;
+
+/** The last cell of a stored row that starts with two ints: the value's length comes before its version and those. */
+export const asLastCell: IsState = (bytes, at, length) => {
+  const beforeBytes = 8 + 2 * 9 + 5;
+  return at >= beforeBytes + 4 && bytes.readUInt32BE(at - beforeBytes - 4) === beforeBytes + length;
+};
+
+/** A key of an idempotency window is followed by the length of a position. */
+export const asIdempotencyId: IsState = (bytes, at, length) =>
+  at >= 2 &&
+  at + length + 4 <= bytes.length &&
+  bytes.readUInt16BE(at - 2) === length &&
+  bytes.readUInt32BE(at + length) === 8;
+
+function placesOf(memory: number, regions: readonly Region[], text: string, isState: IsState): readonly number[] {
   return regions.flatMap((region) => {
     const bytes = read(memory, region);
     const places: number[] = [];
-    for (let at = bytes.indexOf(string); at >= 0; at = bytes.indexOf(string, at + 1)) {
-      places.push(region.start + at + 4);
+    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) {
+      if (isState(bytes, at, text.length)) places.push(region.start + at);
     }
     return places;
   });
@@ -63,15 +75,15 @@ function standingStill<T>(pid: number, act: (memory: number) => T): T {
   }
 }
 
-/** How often the process holds the text as a string. */
-export const countText = (pid: number, text: string): number =>
-  standingStill(pid, (memory) => placesOf(memory, writableRegions(pid), text).length);
+/** How often the process holds the text in its state. */
+export const countText = (pid: number, text: string, isState: IsState): number =>
+  standingStill(pid, (memory) => placesOf(memory, writableRegions(pid), text, isState).length);
 
-/** Flips the lowest bit of the last character, wherever the process holds the text as a string. Says how often it did. */
-export function flipText(pid: number, text: string): number {
+/** Flips the lowest bit of the last character, wherever the process holds the text in its state. Says how often it did. */
+export function flipText(pid: number, text: string, isState: IsState): number {
   const flipped = Uint8Array.of(text.charCodeAt(text.length - 1) ^ 1);
   return standingStill(pid, (memory) => {
-    const places = placesOf(memory, writableRegions(pid), text);
+    const places = placesOf(memory, writableRegions(pid), text, isState);
     for (const place of places) writeSync(memory, flipped, 0, 1, place + text.length - 1);
     return places.length;
   });
