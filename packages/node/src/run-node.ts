@@ -3,7 +3,7 @@ import { explainProblems, type ConfigProblem } from './config/config-problem.ts'
 import type { NodeConfig } from './config/config.ts';
 import type { Pages } from './admin/admin-http.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
-import { optimizeEarly } from './platform/compiler-tiers.ts';
+import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';
 import { StartError } from './start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
@@ -34,7 +34,7 @@ const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 export async function runNode(options: RunOptions): Promise<number> {
   const { config, say, complain } = options;
-  optimizeEarly();
+  tuneV8();
   const warnings = [...(options.warnings ?? []), ...descriptorProblems(config.clientsMax)];
   if (warnings.length > 0) complain(explainProblems(warnings));
   // Nobody reads any more: no reason to die.

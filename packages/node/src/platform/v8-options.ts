@@ -1,0 +1,26 @@
+import { setFlagsFromString } from 'node:v8';
+
+/**
+ * V8 counts new buffers towards its next full collection, but sizes that allowance by the heap alone. With rows outside the
+ * heap it is then a few MiB, and a busy node collects several times a second. This selects the largest growth that V8 uses.
+ */
+const fewerCollections = '--heap-growing-percent=300';
+
+/**
+ * Options by V8's major version. The others optimize a function after fewer calls: most of the request path runs once per op,
+ * so by default it stays unoptimized for thousands of ops. V8 prints an error for an option that it does not know, so later
+ * versions keep their defaults.
+ */
+const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
+  11: [fewerCollections, '--interrupt-budget=8000'],
+  12: [fewerCollections],
+  13: [fewerCollections, '--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'],
+};
+
+export const v8Options = (v8Version: string): readonly string[] =>
+  optionsByVersion[Number.parseInt(v8Version, 10)] ?? [];
+
+/** Tunes V8 for a node. Call it before the code that should benefit has run. */
+export function tuneV8(): void {
+  for (const option of v8Options(process.versions.v8)) setFlagsFromString(option);
+}
