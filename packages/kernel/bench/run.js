@@ -52,6 +52,16 @@ class Bare {
   edit = newEdit();
   tree = OrderedMap.empty();
   map = new Map();
+  /** The maps run after the kernel, which would otherwise pay for the collector's passes over their objects. */
+  queued = [];
+
+  queue(work) {
+    this.queued.push(work);
+  }
+
+  run() {
+    for (const work of this.queued.splice(0)) work();
+  }
 
   set(keys, how) {
     const { edit } = this;
@@ -99,11 +109,11 @@ function validatedBefore(driver, keys) {
 function roundOfWrites(driver, bare, keys, fresh, round) {
   const existing = fresh.map((_, i) => keys[((round * perRound + i) * 7919) % keys.length]);
   writes(driver, 'insert', fresh, insert);
-  bare.set(fresh, 'insert');
+  bare.queue(() => bare.set(fresh, 'insert'));
   writes(driver, 'update', existing, update);
-  bare.set(existing, 'update');
+  bare.queue(() => bare.set(existing, 'update'));
   writes(driver, 'delete', fresh, remove);
-  bare.delete(fresh);
+  bare.queue(() => bare.delete(fresh));
   writes(driver, 'insert with id, window full', fresh, insertOnce);
   writes(driver, 'delete', fresh, remove);
   writes(driver, 'update with id, window full', existing, updateOnce);
@@ -125,8 +135,10 @@ function reads(driver, bare, keys) {
     watch('point query').run(asked.length, () => {
       for (const id of asked) ask(driver, { tenantId: 1, table: 't', where: { id } });
     });
-    watch('tree get').run(asked.length, () => {
-      for (const id of asked) bare.tree.get(intKey(id));
+    bare.queue(() => {
+      watch('tree get').run(asked.length, () => {
+        for (const id of asked) bare.tree.get(intKey(id));
+      });
     });
   }
 }
@@ -164,12 +176,13 @@ function warmUp() {
   const [keys, fresh] = [all.slice(0, 10_000), all.slice(10_000)];
   const [driver, bare] = [new Driver(), new Bare()];
   writes(driver, 'fill', keys, insert);
-  bare.set(keys, 'fill');
+  bare.queue(() => bare.set(keys, 'fill'));
   fillWindow(driver, keys);
   for (let round = 0; round < 2; round++) roundOfWrites(driver, bare, keys, fresh, round);
   reads(driver, bare, keys);
   indexed(driver, keys, fresh);
   for (let i = 0; i < 5; i++) checkpoint(driver);
+  bare.run();
   watches.clear();
 }
 
@@ -186,7 +199,7 @@ async function main() {
   const countedPerRow = Math.round((driver.state.usedBytes + driver.state.changeBytes) / rows);
   observer.observe({ entryTypes: ['gc'] });
   const bare = new Bare();
-  bare.set(keys, 'fill');
+  bare.queue(() => bare.set(keys, 'fill'));
   fillWindow(driver, keys);
   for (let round = 0; round < rounds; round++) {
     roundOfWrites(driver, bare, keys, fresh.slice(0, perRound), round);
@@ -197,6 +210,7 @@ async function main() {
   reads(driver, bare, keys);
   indexed(driver, keys, fresh.slice(0, 40_000));
   for (let size = 0; size < timed; size += rows) checkpoint(driver);
+  bare.run();
   const figures = [...watches].map(([name, { operations, cpuSeconds, seconds }]) => {
     return { name, perCpuSecond: Math.round(operations / cpuSeconds), perSecond: Math.round(operations / seconds) };
   });
