@@ -238,7 +238,7 @@ async function runRound(
   const { kind, replicas, at, repair } = await inject(stage);
   say(`${kind} hit replica ${replicas.join(', ')}`);
   await acknowledgedMore(stage, acknowledgedMin);
-  const writeGapMs = longestGap(load.writtenAt, at - 500, performance.now());
+  const writeGapMs = longestGap(load.writtenAt, at, performance.now());
   await repair();
   await acknowledgedMore(stage, 100);
   await Promise.all([load.stop(), mixed?.stop()]);
