@@ -240,8 +240,8 @@ export const storage: readonly Canary[] = [
     name: 'the header record is written along with the prepare',
     patches: [
       log(
-        bodyWrite,
-        `this.headers.push(...group);\n        if (!this.headersBusy)\n            this.writeHeaders();\n        ${bodyWrite}`,
+        'this.bodiesBusy = true;',
+        'this.bodiesBusy = true;\n        this.headers.push(...group);\n        if (!this.headersBusy)\n            this.writeHeaders();',
       ),
       log('            this.headers.push({ prepare, place });\n', ''),
     ],
