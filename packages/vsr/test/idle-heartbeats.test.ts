@@ -47,6 +47,12 @@ test('an idle primary sends fewer heartbeats and asks for every fourth answer', 
   expect(idlePrimary(2).beat(6)).toBe('ask 60, quiet 60, quiet 60, quiet 60, ask 60, quiet 60');
 });
 
+test('the idle interval follows a shorter configured heartbeat', () => {
+  const { node, beat } = idlePrimary(2);
+  Object.assign(node.replica.timing, { heartbeatMs: 10, heartbeatTimeoutFloorMs: 50 });
+  expect(beat(2)).toBe('ask 15, quiet 15');
+});
+
 test('under protocol version 1 it keeps the usual heartbeats', () => {
   expect(idlePrimary(1).beat(2)).toBe('ask 40, ask 40');
 });
@@ -84,7 +90,7 @@ test('a backup does not answer quiet heartbeats, commits by them, and keeps its 
     expect(ofType(effects, 'heartbeat-ok')).toEqual([]);
     expect(delayOf(effects, 'heartbeat-timeout')).toBeGreaterThanOrEqual(200);
     expect(delayOf(effects, 'heartbeat-timeout')).toBeLessThanOrEqual(250);
-    node.later(node.replica.timing.idleHeartbeatMs);
+    node.later(60);
   }
   expect(node.replica.applied).toBe(1);
 });

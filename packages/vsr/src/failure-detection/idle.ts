@@ -8,6 +8,8 @@ import type { Replica } from '../replica.ts';
 
 /** How long after the last op the primary counts as idle. */
 const idleAfterMs = 2000;
+/** Stretches the heartbeat interval. The result times `heartbeatGapFactor` must stay below the timeout's floor. */
+const idleFactor = 1.5;
 /** The age at which an idle primary asks for a new answer. Several fit into the second that contact counts for. */
 const answerAgeMs = 200;
 
@@ -19,7 +21,7 @@ function isIdle<S>(r: Replica<S>): boolean {
 }
 
 export const heartbeatIntervalMs = <S>(r: Replica<S>): number =>
-  isIdle(r) ? r.timing.idleHeartbeatMs : r.timing.heartbeatMs;
+  isIdle(r) ? Math.floor(idleFactor * r.timing.heartbeatMs) : r.timing.heartbeatMs;
 
 /** Whether the next heartbeat needs no answer: the primary is idle, and every member recently reported all ops applied. */
 export function needsNoAnswer<S>(r: Replica<S>): boolean {

@@ -6,12 +6,6 @@ export interface Timing {
    */
   readonly heartbeatMs: number;
   /**
-   * Interval between an idle primary's heartbeats. Times `heartbeatGapFactor` it must stay below the timeout's floor,
-   * or failovers take longer.
-   * @default 60
-   */
-  readonly idleHeartbeatMs: number;
-  /**
    * Shortest time without a heartbeat before a backup votes to leave the view.
    * @default 200
    */
@@ -150,7 +144,6 @@ export interface Timing {
 
 export const defaultTiming: Timing = {
   heartbeatMs: 40,
-  idleHeartbeatMs: 60,
   heartbeatTimeoutFloorMs: 200,
   heartbeatTimeoutCeilingMs: 1000,
   heartbeatGapFactor: 3,
