@@ -79,6 +79,11 @@ const contents = (state: KernelState): unknown => ({
     groups: entriesOf(view.rows, ({ cells }) => cells),
   })),
   work: entriesOf(state.work),
+  revocations: {
+    ...state.revocations,
+    entries: entriesOf(state.revocations.entries),
+    expiring: entriesOf(state.revocations.expiring),
+  },
   idempotency: entriesOf(state.idempotency, (window) => ({
     ...window,
     edit: null,
