@@ -58,6 +58,7 @@ function project(name: string, test: object, fromBuild = process.env['TEST_FROM_
     plugins: [workspace(fromBuild)],
     test: {
       name,
+      setupFiles: [`${root}/test/support/property-seed.ts`],
       testTimeout: 120_000,
       hookTimeout: 60_000,
       maxWorkers: availableParallelism(),
