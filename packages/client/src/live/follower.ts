@@ -1,0 +1,196 @@
+import { backoffMs } from '@kimberlite/base';
+import type { QueryResult } from '../api/call-types.ts';
+import { KimberliteError } from '../session/failure.ts';
+import type { Changes, LiveQueryInput, LiveSource } from './live-types.ts';
+import { fingerprint } from './stable-rows.ts';
+
+/** The shortest pause between two reads. All changes during a pause cost one read. */
+const pauseMsMin = 50;
+/** The longest pause, so that a read that waited for a failover does not delay the next. */
+const pauseMsMax = 1_000;
+/** A pause lasts this many times as long as the read before it, so a busy replica receives fewer reads. */
+const pausePerRead = 3;
+/** Time after a read in which the watch must catch up with it. Otherwise a new watch skips the backlog. */
+const catchUpMs = 1_000;
+/** Between schema checks. Watches do not report `AlterTable` or `DropProjection`. */
+const schemaCheckMs = 5_000;
+/** Between reads of a projection whose table the token may not watch. */
+const pollMs = 1_000;
+/** The first delay before a restart. It doubles up to `restartMsMax`, and resets after an attempt that lasted longer. */
+const restartMs = 50;
+const restartMsMax = 2_000;
+/** The `limit` of a query that has none. */
+const limitDefault = 1_000;
+
+interface Schema {
+  /** The source table of a projection; null for a table. */
+  readonly base: string | null;
+  /** Changes when the columns change, or when the table or projection is dropped. */
+  readonly identity: string;
+  readonly position: number;
+}
+
+/**
+ * Publishes the query's result after each change that may affect it, until `signal` aborts. Rejects on a permanent error.
+ *
+ * Every result comes from a query, and the watch only signals when to repeat it. A result is therefore always a committed
+ * state, and the client needs no copy of the kernel's rules for conditions, order and aggregates.
+ */
+export async function follow<R, Query extends LiveQueryInput>(
+  source: LiveSource<R, Query>,
+  query: Query,
+  publish: (result: QueryResult<R>) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let restarts = 0; !signal.aborted; restarts++) {
+    const startedMs = performance.now();
+    const attempt = new AbortController();
+    const abort = (): void => attempt.abort();
+    signal.addEventListener('abort', abort);
+    try {
+      await new Attempt(source, query, publish, attempt.signal).run();
+    } catch (error) {
+      if (!signal.aborted && !isTransient(error)) throw error;
+    } finally {
+      signal.removeEventListener('abort', abort);
+      abort();
+    }
+    if (performance.now() - startedMs > restartMsMax) restarts = 0;
+    await sleep(backoffMs(restartMs, restarts, { maxMs: restartMsMax }) * (0.5 + Math.random() / 2), signal);
+  }
+}
+
+const isTransient = (error: unknown): boolean =>
+  error instanceof KimberliteError && (error.retryable || error.code === 'Resync');
+
+/** One first read and the watch that follows it. */
+class Attempt<R, Query extends LiveQueryInput> {
+  private readonly source: LiveSource<R, Query>;
+  private readonly query: Query;
+  private readonly publish: (result: QueryResult<R>) => void;
+  private readonly signal: AbortSignal;
+  /** The position of the latest read. It includes every change up to here. */
+  private position = 0;
+  /** The position that the watch has reached. */
+  private watched = 0;
+  /** When the latest read ended, and when the next may start. */
+  private readMs = 0;
+  private nextReadMs = 0;
+
+  constructor(
+    source: LiveSource<R, Query>,
+    query: Query,
+    publish: (result: QueryResult<R>) => void,
+    signal: AbortSignal,
+  ) {
+    this.source = source;
+    this.query = query;
+    this.publish = publish;
+    this.signal = signal;
+  }
+
+  /** Resolves when a new attempt is needed. */
+  async run(): Promise<void> {
+    const described = this.describe();
+    // If both fail, report the error of the caller's own query.
+    described.catch(() => {});
+    await this.read();
+    const schema = await described;
+    // A resent query can overtake, and a schema change between the two would go unnoticed.
+    if (schema.position > this.position) await this.read(schema.position);
+    try {
+      await Promise.race([this.followChanges(this.watch(schema)), this.followSchema(schema)]);
+    } catch (error) {
+      if (schema.base === null || !(error instanceof KimberliteError) || error.code !== 'PermissionDenied') throw error;
+      // A token may list a projection without its table.
+      while (await sleep(pollMs, this.signal)) await this.read(this.position);
+    }
+  }
+
+  /** Without `atLeast` the read is linearizable, so it is also no older than any result of an earlier attempt. */
+  private async read(atLeast?: number): Promise<void> {
+    const { signal, query } = this;
+    const startedMs = performance.now();
+    const consistency = atLeast === undefined ? 'linearizable' : { atLeast };
+    const result = await this.source.query(query, { signal, consistency });
+    if (result.cursor !== undefined && result.rows.length < (query.limit ?? limitDefault)) throw incomplete(result);
+    this.position = result.position;
+    this.readMs = performance.now();
+    const pauseMs = pausePerRead * (this.readMs - startedMs);
+    this.nextReadMs = this.readMs + Math.min(pauseMsMax, Math.max(pauseMsMin, pauseMs));
+    if (!signal.aborted) this.publish(result);
+  }
+
+  private watch({ base }: Schema): Changes {
+    const { database, tenantId, watch } = this.source;
+    const { where } = this.query;
+    const options = { from: this.position, signal: this.signal };
+    if (base !== null) return database.watch({ tenantId, table: base }, options);
+    return watch(where === undefined || where === null ? options : { where, ...options });
+  }
+
+  private async followChanges(watch: Changes): Promise<void> {
+    for await (const { position, changes } of watch.batches()) {
+      this.watched = position;
+      if (changes.some(({ change }) => change === 'drop')) return;
+      if (position < this.position && performance.now() - this.readMs > catchUpMs) return;
+      if ((changes.at(-1)?.position ?? 0) <= this.position) continue;
+      await sleep(this.nextReadMs - performance.now(), this.signal);
+      await this.read(position);
+    }
+  }
+
+  private async followSchema(schema: Schema): Promise<void> {
+    let checked = schema.position;
+    while (await sleep(schemaCheckMs, this.signal)) {
+      // An idle cluster cannot have changed the schema.
+      if (Math.max(this.watched, this.position) <= checked) continue;
+      const { identity, position } = await this.describe();
+      if (identity !== schema.identity) return;
+      checked = position;
+    }
+  }
+
+  private async describe(): Promise<Schema> {
+    const { database, tenantId, name } = this.source;
+    const options = { signal: this.signal };
+    const [tables, projections] = await Promise.all([
+      database.query({ tenantId, table: '$tables', where: { table: name }, select: ['created', 'columns'] }, options),
+      database.query(
+        { tenantId, table: '$projections', where: { projection: name }, select: ['created', 'table'] },
+        options,
+      ),
+    ]);
+    const base = projections.rows[0]?.['table'];
+    return {
+      base: typeof base === 'string' ? base : null,
+      identity: fingerprint([tables.rows, projections.rows]),
+      position: Math.max(tables.position, projections.position),
+    };
+  }
+}
+
+/** Later pages would come from other states, so a live result must fit in the first. */
+const incomplete = ({ rows }: QueryResult<unknown>): KimberliteError =>
+  new KimberliteError({
+    code: 'QueryTooExpensive',
+    message: `a live query must fit in one page, but this one reached the size limit after ${rows.length} rows; lower its limit or select fewer columns`,
+    retryable: false,
+    outcome: 'not-applied',
+  });
+
+/** Resolves with true after the delay, or with false as soon as `signal` aborts. */
+async function sleep(delayMs: number, signal: AbortSignal): Promise<boolean> {
+  if (delayMs > 0 && !signal.aborted) {
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', wake);
+        resolve();
+      };
+      const timer = setTimeout(wake, delayMs);
+      signal.addEventListener('abort', wake);
+    });
+  }
+  return !signal.aborted;
+}

@@ -1,0 +1,58 @@
+import type { Row } from '@kimberlite/kernel';
+import type { QueryResult, ReadOptions } from '../api/call-types.ts';
+import type { Database } from '../api/database.ts';
+import type { KimberliteError } from '../session/failure.ts';
+import type { ChangeBatch } from '../watch/watch.ts';
+
+/** Options for `Table.live`. */
+export interface LiveOptions {
+  /** Ends the live query with an `Aborted` error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The result of a live query in one committed state. */
+export interface LiveResult<R = Row> {
+  readonly status: 'ready';
+  /** The matching rows. An unchanged row is the same object as in the previous result, so do not modify it. */
+  readonly rows: readonly R[];
+  /** True if the result was cut off at `limit`, which defaults to 1,000. */
+  readonly hasMore: boolean;
+  /** The position at which this result was first read. It increases with each result. */
+  readonly position: number;
+  readonly error?: undefined;
+}
+
+/** The state of a live query. After a failure, `rows` holds the last result. */
+export type LiveSnapshot<R = Row> =
+  | { readonly status: 'loading'; readonly rows: readonly R[]; readonly error?: undefined }
+  | LiveResult<R>
+  | { readonly status: 'failed'; readonly rows: readonly R[]; readonly error: KimberliteError };
+
+/** The members of a query that a live query inspects. The table interprets the others. */
+export interface LiveQueryInput {
+  readonly where?: unknown;
+  readonly limit?: number | undefined;
+}
+
+/** The table or projection that a live query reads. */
+export interface LiveSource<R, Query extends LiveQueryInput> {
+  /** Reads the schema, and watches the source table of a projection. */
+  readonly database: Pick<Database, 'query' | 'watch'>;
+  readonly tenantId: number;
+  readonly name: string;
+  /** The table's `query`. */
+  readonly query: (query: Query, options: ReadOptions) => Promise<QueryResult<R>>;
+  /** The table's `watch`. It must apply the same rules to `where` as `query` does. */
+  readonly watch: (options: LiveWatchOptions<Query>) => Changes;
+}
+
+export interface LiveWatchOptions<Query extends LiveQueryInput> {
+  readonly where?: NonNullable<Query['where']>;
+  readonly from: number;
+  readonly signal: AbortSignal;
+}
+
+/** The part of a watch that a live query uses. */
+export interface Changes {
+  batches(): AsyncIterable<ChangeBatch<unknown>>;
+}
