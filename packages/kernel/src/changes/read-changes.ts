@@ -11,7 +11,7 @@ import { namedKey, tenantKey } from '../values/key.ts';
 import { changesExaminedMax, changesReadBytesMax } from '../limits.ts';
 import { compileWhere, Matcher } from '../query/where-operators.ts';
 import type { Where } from '../query/query-types.ts';
-import { invalidCommand } from '../rejections/reject.ts';
+import { invalidCommand } from '../rejections/invalid-input.ts';
 import type { KernelState } from '../state/state.ts';
 import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';

@@ -4,12 +4,13 @@ import type { KernelError } from '../error.ts';
 import { clip, scalarText, showKey } from './shown-values.ts';
 import { defineRejection } from './stored-rejection.ts';
 import type { Column, ColumnType, Row, Value } from '../values/value.ts';
-import { type Problem, problemText, problemTexts } from './validation-problems.ts';
+import { invalidCommand } from './invalid-input.ts';
 import { explainMismatch } from './explain-value.ts';
 
 // Every rejection and its message. Replicated state holds the kind and arguments (stored-rejection.ts) or, in protocol
 // version 1, a frozen text (version-1-wording.ts). Anything that `apply` can return must therefore be defined with a kind.
 
+export { invalidCommand, invalidField, invalidTenantId } from './invalid-input.ts';
 export { clip } from './shown-values.ts';
 export { within } from './stored-rejection.ts';
 
@@ -37,13 +38,6 @@ export const tenantNotFound = defineRejection('tenantNotFound', (tenantId: numbe
 export const tenantAlreadyExists = defineRejection('tenantAlreadyExists', (tenantId: number, name: string) => ({
   code: 'TenantAlreadyExists',
   message: `tenant ${tenantId} already exists with the name "${name}"; use another tenantId`,
-  retryable: false,
-  tenantId,
-}));
-
-export const invalidTenantId = defineRejection('invalidTenantId', (tenantId: number | null) => ({
-  code: 'InvalidTenantId',
-  message: `tenantId ${tenantId === null ? 'is missing or not a finite number' : `${tenantId} is invalid`}; use an integer from 1 to 2^53-1`,
   retryable: false,
   tenantId,
 }));
@@ -526,19 +520,6 @@ export const erasedRejection = defineRejection('erasedRejection', (blanked: Kern
 export const invalidInLog = defineRejection('invalidInLog', (path: string) =>
   invalidCommand(path, 'is not valid; send it again to see the reason'),
 );
-
-/** A validation failure. Only protocol version 1 stores it; later versions store `invalidInLog`. */
-export const invalidField = defineRejection('invalidField', (path: string, problem: Problem) =>
-  invalidCommand(path, problemText(problemTexts, problem)),
-);
-
-/** Has no kind, so use it directly only for input that never reaches the log. */
-export const invalidCommand = (path: string, problem: string): KernelError => ({
-  code: 'InvalidCommand',
-  message: `${path === '' ? 'command' : clip(path)}: ${problem}`,
-  retryable: false,
-  path,
-});
 
 const stateTransitionFailed = (reason: string): KernelError => ({
   code: 'StateTransitionFailed',

@@ -2,7 +2,7 @@ import { err, isNatural, isWellFormed, ok, type Result, utf8Length } from '@kimb
 import type { RevokeTokens } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { revokedNameBytesMax } from '../limits.ts';
-import { invalidCommand } from '../rejections/reject.ts';
+import { invalidCommand } from '../rejections/invalid-input.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { invalid, type Unknowns } from './validate-value.ts';
 

@@ -2,7 +2,8 @@ import { err, isWellFormed, ok, type Result, utf8Length } from '@kimberlite/base
 import { isJsonValue, isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax, idempotencyIdBytesMax, nameLengthMax } from '../limits.ts';
-import { clip, invalidField, invalidTenantId } from '../rejections/reject.ts';
+import { invalidField, invalidTenantId } from '../rejections/invalid-input.ts';
+import { clip } from '../rejections/shown-values.ts';
 import { isInt64 } from '../values/text-forms.ts';
 import type { Row, Value } from '../values/value.ts';
 import type { Problem } from '../rejections/validation-problems.ts';
