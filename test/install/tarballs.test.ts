@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
 import { build } from 'esbuild';
 import { publint } from 'publint';
@@ -11,6 +12,8 @@ import { Project } from './project.ts';
 // Packs both tarballs, installs each offline in an empty project, and uses it there.
 
 const packTimeoutMs = 600_000;
+/** Gzipped bytes of a minified browser bundle of `connect`. */
+const bundleBytesMax = 60_000;
 const directory = temporaryDirectory();
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
@@ -80,6 +83,15 @@ describe.each(packages)('$specifier', ({ project, file, specifier }) => {
     const stdin = { contents: application, loader: 'ts', resolveDir: project.path } as const;
     const { warnings } = await build({ stdin, bundle: true, platform: 'browser', write: false });
     expect(warnings).toEqual([]);
+  });
+
+  test('keeps a browser bundle within its budget, without libraries or the storage engine', async () => {
+    const stdin = { contents: `export { connect } from '${specifier}';`, resolveDir: project.path };
+    const options = { bundle: true, minify: true, format: 'esm', platform: 'browser', metafile: true } as const;
+    const { outputFiles, metafile } = await build({ stdin, write: false, ...options });
+    const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
+    expect(inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands))\//.test(path))).toEqual([]);
+    expect(gzipSync(outputFiles.map(({ text }) => text).join('')).length).toBeLessThanOrEqual(bundleBytesMax);
   });
 });
 

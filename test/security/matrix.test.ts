@@ -5,7 +5,7 @@ import { requestAction } from '@kimberlite/node';
 import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { systemTables } from '../../packages/kernel/src/validation/validate-query.ts';
-import { clientFrameSchema } from '../../packages/wire/src/client/client-schemas.ts';
+import { clientMessageSchema } from '../../packages/wire/src/client/client-schemas.ts';
 import { question, request } from '../bad-input/raw-client.ts';
 import { randomId, SecureCluster } from './secure-cluster.ts';
 
@@ -175,7 +175,7 @@ describe('the matrix has a row for', () => {
   it('every message', () =>
     same(
       messages.map(([type]) => type),
-      clientFrameSchema.element.options.map(({ shape }) => shape.type.value),
+      clientMessageSchema.kind === 'union' ? Object.keys(clientMessageSchema.options) : [],
     ));
   it('every route', () => {
     const code = source('admin-http.ts') + source('admin-actions.ts');

@@ -1,6 +1,7 @@
 import { crc32, type Hasher, ownVersions, type Result, sha256Hasher } from '@kimberlite/base';
 import type { Message } from '@kimberlite/vsr';
 import { type ClientCodec, type ClientCodecOptions, createClientCodec } from './client/client-codec.ts';
+import { createServerCodec, type ServerCodec } from './client/server-codec.ts';
 import { packFrameBody } from './encoding/msgpack.ts';
 import { frameHeaderBytes, type FrameKind, greetingVersion, type Opened, openFrame, sealFrame } from './frame.ts';
 import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer/peer-codec.ts';
@@ -8,7 +9,7 @@ import { decodePeerHelloBody, type PeerHello } from './peer/peer-hello.ts';
 import { type WireError, wireError } from './wire-error.ts';
 
 /** Encodes and decodes the frames of both client and peer connections. */
-export interface Codec extends ClientCodec {
+export interface Codec extends ClientCodec, ServerCodec {
   /** `incarnation` is the sender's and defaults to 0. */
   readonly encodePeerMessage: (message: Message, incarnation?: number, version?: number) => Uint8Array;
   /** The sender's incarnation. Meaningful only for a frame that decodes. */
@@ -29,6 +30,7 @@ export function createCodec(options: CodecOptions = {}): Codec {
     openFrame(frame, { kind, crc32: checksum, versions });
   return {
     ...createClientCodec(options),
+    ...createServerCodec(options),
     encodePeerMessage: (message, incarnation = 0, version = newest) =>
       sealFrame('peer', version, encodePeerBody(message, incarnation, version), checksum),
     peerIncarnation: (frame) => incarnationOfBody(frame.subarray(frameHeaderBytes)),

@@ -1,43 +1,24 @@
 import { isUtf8, ok, type Result } from '@kimberlite/base';
-import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 import { frameHeaderBytes } from '../frame.ts';
 import { msgpackDepthMax } from '../limits.ts';
-import { hasByteOrderMark, readWithByteOrderMarks } from './byte-order-mark.ts';
+import { read, write } from './msgpack-engine.ts';
+import { readPlain } from './plain-reader.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 // msgpackr behind a gate. By itself it honours record definitions and class extensions from whoever sends
 // them, recurses as deep as the input nests, repairs broken UTF-8 and renames keys; each of these would let a
 // peer choose what is built here, or let two replicas read one body differently. So bytes are walked first,
 // without recursion, and only plain nil, bool, numbers, text, bytes, arrays and maps with text keys get through.
-//
-// `msgpackr/pack` never loads msgpackr's compiled part. That one makes a single string of all the texts of a body and
-// gives slices of it, so that a text which is kept would keep all the others in memory.
-
-// A member `toJSON` of what is packed is data, and no method.
-const options = { useRecords: false, useToJSON: false, copyBuffers: true, encodeUndefinedAsNil: true };
-const packr = new Packr(options);
-/** For maps of more than 65,535 members, which the other refuses. It writes small ones in other bytes than replicas keep. */
-const wide = new Packr({ ...options, variableMapSize: true });
-
-function packWith(value: unknown, flags?: number): Uint8Array {
-  try {
-    return packr.pack(value, flags);
-  } catch {
-    return wide.pack(value, flags);
-  }
-}
-
-const viewing = new Packr({ useRecords: false, copyBuffers: false });
 
 /** The value as msgpack. What is `undefined` becomes null. */
 export function pack(value: unknown): Uint8Array {
-  const bytes = packWith(value);
+  const bytes = write(value, 0);
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** The same behind room for a frame header. */
 export function packFrameBody(value: unknown): Uint8Array {
-  const bytes = packWith(value, RESERVE_START_SPACE | frameHeaderBytes);
+  const bytes = write(value, frameHeaderBytes);
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
@@ -49,25 +30,25 @@ export interface Unpacked {
 
 /** Plain data only, of at most so many values; byte strings are copies. Never throws. */
 export function unpack(bytes: Uint8Array, valuesMax?: number): Result<unknown, WireError> {
-  const unpacked = unpackWith(packr, bytes, valuesMax);
+  const unpacked = unpackWith(bytes, true, valuesMax);
   return unpacked.ok ? ok(unpacked.value.value) : unpacked;
 }
 
 /** The same with byte strings as views of `bytes`: for who keeps neither, or both. */
-export const unpackViews = (bytes: Uint8Array): Result<Unpacked, WireError> => unpackWith(viewing, bytes);
+export const unpackViews = (bytes: Uint8Array): Result<Unpacked, WireError> => unpackWith(bytes, false);
 
 function unpackWith(
-  unpackr: Packr,
   bytes: Uint8Array,
+  copiesBytes: boolean,
   valuesMax = Number.POSITIVE_INFINITY,
 ): Result<Unpacked, WireError> {
   const found = scan(bytes, valuesMax);
   if (typeof found === 'string') return wireError('shape', `not plain msgpack: ${found}`);
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const { marked, heapBytes } = found;
-  if (marked) return ok({ value: readWithByteOrderMarks(plain, { copiesBytes: unpackr !== viewing }), heapBytes });
+  if (marked) return ok({ value: readPlain(plain, copiesBytes), heapBytes });
   try {
-    return ok({ value: unpackr.unpack(plain) as unknown, heapBytes });
+    return ok({ value: read(plain, copiesBytes), heapBytes });
   } catch (thrown) {
     return wireError('shape', `not plain msgpack: ${thrown instanceof Error ? thrown.message : 'unreadable'}`);
   }
@@ -195,6 +176,10 @@ function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
     at = end;
   }
 }
+
+/** msgpackr reads long texts with a TextDecoder, which drops a leading U+FEFF. Such bodies go to `readPlain`. */
+const hasByteOrderMark = (bytes: Uint8Array, at: number, length: number): boolean =>
+  length >= 3 && bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf;
 
 const proto = [0x5f, 0x5f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x5f, 0x5f];
 

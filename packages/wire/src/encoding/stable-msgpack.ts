@@ -13,8 +13,8 @@ class StableWriter {
   private view = new DataView(this.bytes.buffer);
   private at = 0;
 
-  pack(value: unknown): Uint8Array {
-    this.at = 0;
+  pack(value: unknown, reservedBytes: number): Uint8Array {
+    this.at = reservedBytes;
     this.value(value);
     return this.bytes.slice(0, this.at);
   }
@@ -106,5 +106,8 @@ class StableWriter {
 
 const writer = new StableWriter();
 
-/** Encodes plain data into a buffer of its own. Members keep their order, and `undefined` becomes null. */
-export const packStable = (value: unknown): Uint8Array => writer.pack(value);
+/**
+ * Encodes plain data into a buffer of its own, after `reservedBytes` that the caller overwrites. Members keep their order,
+ * and `undefined` becomes null.
+ */
+export const packStable = (value: unknown, reservedBytes = 0): Uint8Array => writer.pack(value, reservedBytes);

@@ -1,16 +1,8 @@
 import { assert, decodeUtf8 } from '@kimberlite/base';
 
-// A text may begin with U+FEFF. msgpackr reads long texts with a TextDecoder, which takes that character for a byte order
-// mark and drops it. Such bodies are rare, and read here.
-
-/** Whether a text of that length begins with U+FEFF. */
-export const hasByteOrderMark = (bytes: Uint8Array, at: number, length: number): boolean =>
-  length >= 3 && bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf;
-
-/** What msgpackr makes of plain msgpack, which these bytes have to be, with every text as it is. */
-export function readWithByteOrderMarks(bytes: Uint8Array, options: { readonly copiesBytes: boolean }): unknown {
-  return new PlainReader(bytes, options.copiesBytes).value();
-}
+/** Reads bytes that are known to be plain MessagePack. The result is msgpackr's, but texts keep a leading U+FEFF. */
+export const readPlain = (bytes: Uint8Array, copiesBytes: boolean): unknown =>
+  new PlainReader(bytes, copiesBytes).value();
 
 class PlainReader {
   private readonly bytes: Uint8Array;

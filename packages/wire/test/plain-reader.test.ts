@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeCommands, encodeCommands } from '../src/index.ts';
+import * as browserEngine from '../src/encoding/browser-msgpack-engine.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';
 
 const mark = '\ufeff';
@@ -41,6 +42,19 @@ it('beside such a text everything else is read as it is without one', () => {
       const marked = unpack(pack([beside, mark]));
       expect(alone).toEqual({ ok: true, value: [beside, ''] });
       expect(marked).toEqual({ ok: true, value: [beside, mark] });
+    }),
+    { numRuns: 300 },
+  );
+});
+
+it('the browser engine and msgpackr read what the other writes', () => {
+  fc.assert(
+    fc.property(value, fc.constantFrom(0, 16), (sent, reservedBytes) => {
+      expect(unpack(browserEngine.write(sent, reservedBytes).subarray(reservedBytes))).toEqual({
+        ok: true,
+        value: sent,
+      });
+      expect(browserEngine.read(pack(sent), true)).toEqual(sent);
     }),
     { numRuns: 300 },
   );

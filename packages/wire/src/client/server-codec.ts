@@ -1,0 +1,82 @@
+import { crc32, frameBytesMax, ownVersions, type Result } from '@kimberlite/base';
+import { callFramesVersion, packCallReplies, unpackCalls } from '../compact/call-frames.ts';
+import { isCompact } from '../compact/shapes.ts';
+import { packFrameBody } from '../encoding/msgpack.ts';
+import { greetingVersion, openFrame, sealFrame } from '../frame.ts';
+import { valuesPerFrameMax } from '../limits.ts';
+import type { WireError } from '../wire-error.ts';
+import type { ClientCodecOptions } from './client-codec.ts';
+import type { ClientMessage, ServerMessage } from './client-message.ts';
+import { clientGreetingSchema, clientMessageSchema } from './client-schemas.ts';
+import { fieldsBytesMax, groupByWeight, parseWith, spread } from './message-lists.ts';
+import { gatherAnswers, spreadQueries } from './query-batches.ts';
+import { toVersion1 } from './version-1-messages.ts';
+
+/** The node's end of a client connection: the counterpart of `ClientCodec`, with the same rules. */
+export interface ServerCodec {
+  readonly encodeServerFrame: (messages: readonly ServerMessage[], version?: number) => Uint8Array;
+  readonly encodeServerFrames: (messages: readonly ServerMessage[], version?: number) => readonly Uint8Array[];
+  readonly decodeClientFrame: (frame: Uint8Array) => Result<readonly ClientMessage[], WireError>;
+}
+
+/** More than a message with texts takes. */
+const textsBytesMax = 65_536;
+/** The weight of a list item, which keeps a frame within its bound on values too. */
+const valueWeight = frameBytesMax / valuesPerFrameMax;
+
+function serverWeight(message: ServerMessage): number {
+  if (message.type === 'view') return fieldsBytesMax;
+  if (message.type === 'changes') return fieldsBytesMax + message.body.length;
+  if (message.type !== 'reply') return textsBytesMax;
+  const { reply } = message;
+  if (reply.type === 'outcome' || reply.type === 'answer') return fieldsBytesMax + reply.body.length;
+  return reply.type === 'refused' || reply.type === 'query-refused'
+    ? fieldsBytesMax +
+        3 * (reply.refusal.message?.length ?? 0) +
+        valueWeight * ((reply.refusal.heap?.commands ?? reply.refusal.denied)?.length ?? 0)
+    : fieldsBytesMax;
+}
+
+const isServerGreeting = ({ type }: ServerMessage): boolean => type === 'welcome' || type === 'error';
+
+/** Neighbours of the same kind together: greetings travel in frames of their own. A client may have asked for thousands. */
+function groupByGreeting<T>(messages: readonly T[], isGreeting: (message: T) => boolean): readonly (readonly T[])[] {
+  const groups: T[][] = [];
+  let wasGreeting: boolean | null = null;
+  for (const message of messages) {
+    const isOne = isGreeting(message);
+    if (isOne === wasGreeting) groups.at(-1)?.push(message);
+    else groups.push([message]);
+    wasGreeting = isOne;
+  }
+  return groups;
+}
+
+export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec {
+  const { crc32: checksum = crc32, versions = ownVersions } = options;
+  const { newest } = versions;
+  const serverFrame = (messages: readonly ServerMessage[], version = newest): Uint8Array => {
+    const spoken = messages.every(isServerGreeting) ? greetingVersion : version;
+    const compatible = spoken === 1 ? messages.map(toVersion1) : messages;
+    const replies = spoken >= callFramesVersion ? packCallReplies(messages) : null;
+    return sealFrame('server', spoken, replies ?? packFrameBody(gatherAnswers(compatible)), checksum);
+  };
+  return {
+    encodeServerFrame: serverFrame,
+    encodeServerFrames: (messages, version) => {
+      const frames: Uint8Array[] = [];
+      for (const run of groupByGreeting(messages, isServerGreeting)) {
+        for (const group of groupByWeight(run, serverWeight)) frames.push(serverFrame(group, version));
+      }
+      return frames;
+    },
+    decodeClientFrame: (frame) => {
+      const opened = openFrame(frame, { kind: 'client', crc32: checksum, versions });
+      if (!opened.ok) return opened;
+      const { version, body } = opened.value;
+      if (version === greetingVersion) return parseWith(clientGreetingSchema, body);
+      if (version >= callFramesVersion && isCompact(body)) return unpackCalls(body);
+      return spread(parseWith(clientMessageSchema, body), spreadQueries);
+    },
+  };
+}

@@ -1,0 +1,214 @@
+import { commandsPerRequestMax, frameBytesMax, replicasMax } from '@kimberlite/base';
+import type { ClientReply, Refusal, RefusalReason } from '@kimberlite/vsr';
+import {
+  boolean,
+  custom,
+  type Describes,
+  finite,
+  hex128,
+  integer,
+  list,
+  literal,
+  nullable,
+  object,
+  oneOf,
+  optional,
+  prove,
+  type Schema,
+  text,
+  union,
+} from '../encoding/schema.ts';
+import { addressLengthMax, messageTextLengthMax } from '../limits.ts';
+import type { ConnectionErrorCode, MemberAddress, ServerMessage, StatusRow } from './client-message.ts';
+import { isBytes, natural, numbered } from './field-schemas.ts';
+import type { AnswerBatch } from './query-batches.ts';
+
+// What a node may send to a client. It is tied to its types and to the protocol version as `client-schemas.ts` is.
+
+const replica = <T extends number>(): Schema<T> => integer<T>(0, replicasMax - 1);
+const bytes = custom<Uint8Array>('bytes', isBytes);
+const address = nullable(text(addressLengthMax));
+const messageText = text(messageTextLengthMax);
+
+const member = object({
+  replica: replica<MemberAddress['replica']>(),
+  endpoint: address,
+  adminUrl: address,
+});
+const members = list(member, replicasMax);
+const replicas = list(replica<number>(), replicasMax);
+const commandIndexes = list(natural, commandsPerRequestMax, 1);
+
+/** Warnings in one status row. A node reports each code at most once, and there are far fewer codes. */
+const warningsMax = 64;
+
+const statusRow = object({
+  cluster: hex128<StatusRow['cluster']>(),
+  replica: replica<StatusRow['replica']>(),
+  endpoint: address,
+  adminUrl: address,
+  dataDir: messageText,
+  pid: natural,
+  reachable: boolean,
+  role: nullable(oneOf(['primary', 'backup', 'standby'])),
+  status: oneOf(['normal', 'view-change', 'recovering', 'recovering-head', 'quarantined']),
+  view: natural,
+  primary: replica<StatusRow['primary']>(),
+  epoch: natural,
+  voters: replicas,
+  standbys: replicas,
+  op: natural,
+  commit: natural,
+  checkpoint: natural,
+  position: natural,
+  stateHash: messageText,
+  stateHashOp: natural,
+  version: messageText,
+  versionInForce: natural,
+  versionNewest: natural,
+  clockOffsetUs: nullable(finite()),
+  diskUsedBytes: natural,
+  divergence: nullable(
+    object({
+      cause: oneOf(['state', 'sessions', 'checkpoint', 'memory', 'restart', 'no-majority']),
+      op: natural,
+      own: messageText,
+      majority: messageText,
+      progress: oneOf(['standing-still', 'diverged-again', 'fetching-checkpoint', 'reading-checkpoint', 'replaying']),
+      untilOp: natural,
+    }),
+  ),
+  diskRoom: oneOf(['enough', 'little', 'none']),
+  damageFound: natural,
+  damageRepaired: natural,
+  members,
+  health: optional(
+    object({
+      contacts: replicas,
+      hasQuorum: boolean,
+      lag: natural,
+      isCaughtUp: boolean,
+      writes: nullable(object({ problem: nullable(messageText), canLose: natural })),
+    }),
+  ),
+  warnings: optional(list(object({ code: messageText, message: messageText }), warningsMax)),
+});
+
+const refusalReasons = [
+  'not-primary',
+  'view-change',
+  'recovering',
+  'overloaded',
+  'window-full',
+  'clock-unsynchronized',
+  'quarantined',
+  'stopping',
+  'unavailable',
+  'disk-full',
+  'heap-full',
+  'denied',
+  'invalid',
+] as const satisfies readonly RefusalReason[];
+
+const refusal = object({
+  reason: oneOf(refusalReasons),
+  retryAfterMs: finite(0),
+  view: integer<Refusal['view']>(),
+  primary: replica<Refusal['primary']>(),
+  message: optional(messageText),
+  denied: optional(commandIndexes),
+  heap: optional(
+    object({
+      commands: commandIndexes,
+      usedBytes: natural,
+      neededBytes: natural,
+      limitBytes: natural,
+    }),
+  ),
+});
+
+type Registered = Extract<ClientReply, { type: 'registered' }>;
+type OutcomeReply = Extract<ClientReply, { type: 'outcome' }>;
+const session = integer<Registered['session']>();
+const number = integer<OutcomeReply['number']>();
+const op = integer<OutcomeReply['op']>();
+const timestamp = integer<OutcomeReply['timestamp']>();
+
+const reply = union([
+  object({ type: literal('registered'), session }),
+  object({ type: literal('outcome'), session, number, op, timestamp, body: bytes }),
+  object({ type: literal('refused'), session, number, refusal }),
+  object({ type: literal('evicted'), session }),
+  object({ type: literal('mismatch'), session, number }),
+  object({
+    type: literal('answer'),
+    query: natural,
+    op,
+    timestamp,
+    body: bytes,
+    staleForUs: optional(nullable(finite(0))),
+  }),
+  object({ type: literal('query-refused'), query: natural, refusal }),
+]);
+
+const connectionErrorCodes = [
+  'wrong-version',
+  'wrong-cluster',
+  'bad-frame',
+  'too-large',
+  'not-greeted',
+  'slow-reader',
+  'unauthenticated',
+  'auth-unavailable',
+  'too-many',
+  'stopping',
+] as const satisfies readonly ConnectionErrorCode[];
+
+type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
+
+const answerBatch = object({ type: literal('answers'), op, timestamp, answers: numbered(frameBytesMax) });
+
+const welcome = object({
+  type: literal('welcome'),
+  protocolVersion: natural,
+  cluster: hex128<Welcome['cluster']>(),
+  replica: replica<Welcome['replica']>(),
+  view: integer<Welcome['view']>(),
+  primary: replica<Welcome['primary']>(),
+  members,
+});
+
+const error = object({ type: literal('error'), code: oneOf(connectionErrorCodes), message: messageText });
+
+const serverMessages = [
+  welcome,
+  object({ type: literal('view'), view: integer<Welcome['view']>(), primary: replica<Welcome['primary']>() }),
+  object({ type: literal('reply'), reply }),
+  object({ type: literal('status'), row: statusRow }),
+  object({
+    type: literal('changes'),
+    watch: natural,
+    through: nullable(natural),
+    body: bytes,
+  }),
+  object({
+    type: literal('watch-ended'),
+    watch: natural,
+    reason: oneOf(['gone', 'elsewhere', 'invalid', 'denied']),
+    oldest: nullable(natural),
+    message: messageText,
+  }),
+  error,
+  object({ type: literal('notice'), position: natural, notice: messageText, message: messageText }),
+] as const;
+
+/** Greetings are the same in every version, so fields and codes that a later version adds are tolerated. */
+export const serverGreetingSchema: Schema<ServerMessage> = union([
+  object({ ...welcome.fields, members: list(object(member.fields, 'drop'), replicasMax) }, 'drop'),
+  object({ ...error.fields, code: oneOf(connectionErrorCodes, 'bad-frame') }, 'drop'),
+]);
+
+const framed = union([...serverMessages, answerBatch]);
+export const serverMessageSchema: Schema<ServerMessage | AnswerBatch> = framed;
+
+prove<Describes<typeof framed, ServerMessage | AnswerBatch>>(true);
