@@ -33,11 +33,12 @@ export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.t
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';
 export type * from './outcome.ts';
-export { answerColumns } from './query/group-by.ts';
+export { answerColumns } from './query/version-1/group-by.ts';
 export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';
 export { query } from './query/query.ts';
 export type * from './query/query-types.ts';
+export { withSqlNulls } from './query/sql-nulls.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
 export { branchOf, budgetUseBytes, type KernelState, initialState, reclaimableBytes, spentIn } from './state/state.ts';

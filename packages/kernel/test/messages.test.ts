@@ -38,7 +38,8 @@ test.each<[ColumnType, Value, string]>([
   const explained = { error: { code: 'TypeMismatch', message: expect.stringContaining(text) } };
   expect(outcome).toMatchObject(explained);
   expect(asReadBack(storeOutcome(outcome))).toEqual(outcome);
-  expect(kernel.ask({ ...at, where: { v } })).toMatchObject(explained);
+  // A filter may compare an int with a fraction.
+  expect(kernel.ask({ ...at, where: { v } })).toMatchObject(type === 'int' && v === 1.5 ? { ok: true } : explained);
   expect(messageOf({ type: 'AlterTable', ...at, add: { v: { type, default: v } } })).toContain(text);
 });
 

@@ -17,9 +17,11 @@ import { projectionsPerTableMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { changeGroup, groupGrowth, makeProjection, type ProjectionState } from '../derived/projection.ts';
 import { type Plain, Prepacked } from '../codec/packed.ts';
+import { withPinnedPaths } from '../query/json-path.ts';
 import type { Where } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
 import type { TableState } from '../state/state.ts';
+import { checkWhere } from '../validation/validate-where.ts';
 import type { StoredRow } from '../values/value.ts';
 
 type Failure = KernelError | undefined;
@@ -59,7 +61,10 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
     created: draft.position,
     ...newlyDerived,
   } as const;
-  const made = makeProjection(table, { name, where: asReadBack(where), groupBy, aggregates }, derived);
+  const pinned = where && draft.version > 1 ? withPinnedPaths(table, where) : where;
+  // Reading a checkpoint validates the condition again, and respelling may have taken it past a limit.
+  if (pinned !== undefined && !checkWhere(pinned).ok) return reject.invalidInLog('where');
+  const made = makeProjection(table, { name, where: asReadBack(pinned), groupBy, aggregates }, derived, draft.version);
   if (!made.ok) return made.error;
   const projection = made.value;
   projection.edit = draft.edit;

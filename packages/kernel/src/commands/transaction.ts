@@ -6,7 +6,8 @@ import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
-import { compileWhere, Matcher } from '../query/where-operators.ts';
+import { Matcher } from '../query/matcher.ts';
+import { compileWhere } from '../query/where-operators.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import * as reject from '../rejections/reject.ts';
 
@@ -27,7 +28,7 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
     return reject.preconditionFailed(table, shownKey(table, condition.key), expected, actual);
   }
   if (where === undefined) return undefined;
-  const predicate = compileWhere(table, where);
+  const predicate = compileWhere(table, where, draft.version);
   if (!predicate.ok) return predicate.error;
   assert(row !== undefined, 'validation rejects where combined with exists: false');
   if (new Matcher(predicate.value, table).matches(row)) return undefined;

@@ -4,16 +4,17 @@ import type { KernelError } from '../error.ts';
 import type { Readable } from '../query/where-operators.ts';
 import type { Aggregate, Aggregates } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
+import { aggregateKinds } from '../validation/validate-aggregates.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
 // `groupBy` and `aggregates` against a table: what comes out, and of which columns.
 
-export type AggregateKind = 'count' | 'sum' | 'avg' | 'min' | 'max';
+export type AggregateKind = 'count' | 'sum' | 'avg' | 'min' | 'max' | 'countDistinct';
 
 /** One aggregate of a table: what of which column. */
 export interface Fold {
   readonly kind: AggregateKind;
-  /** Place of its column; -1 for `count`, which is of rows. */
+  /** Place of its column; -1 for a count of rows. */
   readonly place: number;
   readonly type: ColumnType;
 }
@@ -29,13 +30,11 @@ export interface Grouping {
   readonly columns: readonly Column[];
 }
 
-const kinds = ['sum', 'avg', 'min', 'max'] as const;
-
 /** What is asked for and, but for `count`, of which column. */
 export function partsOf(aggregate: Aggregate): readonly [AggregateKind, string | undefined] {
   if (aggregate === 'count') return ['count', undefined];
   const members: Readonly<Partial<Record<AggregateKind, string>>> = aggregate;
-  const kind = kinds.find((each) => members[each] !== undefined);
+  const kind = aggregateKinds.find((each) => members[each] !== undefined);
   assert(kind !== undefined, 'a validated aggregate has a known kind');
   return [kind, members[kind]];
 }
@@ -44,7 +43,7 @@ function findColumn(table: Readable, name: string, use: string): Result<readonly
   const place = table.places.get(name);
   const column = place === undefined ? undefined : table.columns[place];
   if (place === undefined || column === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
-  if (column.type !== 'json') return ok([place, column]);
+  if (column.type !== 'json' || use === 'count') return ok([place, column]);
   return err(reject.jsonHasNoOrder(table, name, use));
 }
 
@@ -55,11 +54,12 @@ function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, Kernel
   if (!found.ok) return found;
   const [place, { type }] = found.value;
   const isNumber = type === 'int' || type === 'float';
-  if (isNumber || kind === 'min' || kind === 'max') return ok({ kind, place, type });
+  if (isNumber || (kind !== 'sum' && kind !== 'avg')) return ok({ kind, place, type });
   return err(reject.notSummable(table, name, kind));
 }
 
-const resultType = ({ kind, type }: Fold): ColumnType => (kind === 'avg' ? 'float' : type);
+const isCount = ({ kind }: Fold): boolean => kind === 'count' || kind === 'countDistinct';
+const resultType = (fold: Fold): ColumnType => (fold.kind === 'avg' ? 'float' : isCount(fold) ? 'int' : fold.type);
 
 export function compileGrouping(
   table: Readable,
@@ -80,7 +80,7 @@ export function compileGrouping(
     const fold = compileFold(table, aggregate);
     if (!fold.ok) return fold;
     folds.push(fold.value);
-    columns.push({ name, type: resultType(fold.value), nullable: fold.value.kind !== 'count' });
+    columns.push({ name, type: resultType(fold.value), nullable: !isCount(fold.value) });
   }
   const read = new Set([...by, ...folds.map(({ place }) => place).filter((place) => place >= 0)]);
   return ok({ by, folds, places: [...read].sort((a, b) => a - b), columns });

@@ -37,6 +37,7 @@ class Values {
   /** One row more or fewer has this value. Gives the bytes that came or, negative, went. */
   change(cell: Given, by: 1 | -1): number {
     this.count += by;
+    if (this.fold.kind === 'count') return 0;
     if (this.sum !== undefined) {
       assert(typeof cell === 'number' || typeof cell === 'bigint', 'only numbers are added up');
       this.sum.add(by === 1 ? cell : -cell);
@@ -52,6 +53,8 @@ class Values {
   }
 
   result(): Cell {
+    if (this.fold.kind === 'count') return this.count;
+    if (this.fold.kind === 'countDistinct') return this.ordered.size;
     if (this.count === 0) return null;
     if (this.sum !== undefined) return sumOrMean(this.sum, this.fold, this.count);
     return (this.fold.kind === 'min' ? this.ordered.ascend() : this.ordered.descend()).value.cell;
@@ -59,14 +62,14 @@ class Values {
 
   /** Bytes that one more row with this value would add. */
   growth(cell: Given): number {
-    if (this.sum !== undefined) return 0;
+    if (this.sum !== undefined || this.fold.kind === 'count') return 0;
     const key = keyPart(this.fold.type, false, cell);
     return this.ordered.has(key) ? 0 : key.length + distinctValueOverheadBytes;
   }
 }
 
 /** Null where the type of the result cannot hold it, though its terms were all of that type. */
-function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): Cell {
+export function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): Cell {
   if (kind === 'sum' && type === 'int') {
     const whole = sum.toInt();
     return isInt64(whole) ? normalInt(whole) : null;
@@ -134,7 +137,7 @@ export class Group implements StoredRow {
     const { grouping, values, common, size } = this;
     this.shown ??= [
       ...common,
-      ...grouping.folds.map(({ kind }, i) => (kind === 'count' ? size : (values[i] as Values).result())),
+      ...grouping.folds.map(({ place }, i) => (place < 0 ? size : (values[i] as Values).result())),
     ];
     return this.shown;
   }
@@ -148,7 +151,7 @@ export const emptyGroupBytes = (grouping: Grouping, key: string): number =>
 export function longestKey({ folds }: Grouping, row: readonly Cell[]): number {
   let longest = 0;
   for (const { kind, place, type } of folds) {
-    const cell = kind === 'min' || kind === 'max' ? (row[place] as Cell) : null;
+    const cell = kind === 'min' || kind === 'max' || kind === 'countDistinct' ? (row[place] as Cell) : null;
     if (typeof cell === 'string' || cell instanceof Uint8Array) {
       longest = Math.max(longest, keyPart(type, false, cell).length);
     }

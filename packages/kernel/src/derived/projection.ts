@@ -10,7 +10,8 @@ import { indexPartsKey } from './index-entry.ts';
 import { keyBytesMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { type Plain, Prepacked } from '../codec/packed.ts';
-import { compileWhere, Matcher, type Predicate } from '../query/where-operators.ts';
+import { Matcher } from '../query/matcher.ts';
+import { compileWhere, placesIn, type Predicate } from '../query/where-operators.ts';
 import type { Aggregates, Where } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
 import type { TableState } from '../state/state.ts';
@@ -47,16 +48,6 @@ export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'>
   groupBytes: number;
 }
 
-function placesOf(grouping: Grouping, where: Predicate): ReadonlySet<number> {
-  const places = new Set(grouping.places);
-  const pending = [where];
-  for (let each = pending.pop(); each !== undefined; each = pending.pop()) {
-    if (each.kind === 'test' || each.kind === 'in') places.add(each.place);
-    else pending.push(...each.parts);
-  }
-  return places;
-}
-
 /** Groups, of which there are none yet, as a table that queries see. */
 export const groupTable = (
   { by, columns }: Grouping,
@@ -77,10 +68,11 @@ export function makeProjection(
   table: TableState,
   parts: ProjectionParts,
   derived: Derived,
+  version?: number,
 ): Result<ProjectionState, KernelError> {
   const grouping = compileGrouping(table, parts.groupBy, parts.aggregates);
   if (!grouping.ok) return grouping;
-  const predicate = compileWhere(table, parts.where ?? {});
+  const predicate = compileWhere(table, parts.where ?? {}, version);
   if (!predicate.ok) return predicate;
   const view = groupTable(grouping.value, { ...derived, name: parts.name });
   return ok({
@@ -90,7 +82,7 @@ export function makeProjection(
     where: parts.where && new Prepacked(parts.where as Plain),
     edit: null,
     grouping: grouping.value,
-    places: placesOf(grouping.value, predicate.value),
+    places: new Set([...grouping.value.places, ...placesIn(predicate.value)]),
     predicate: predicate.value,
     view,
     groupBytes: 0,

@@ -5,7 +5,7 @@ import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
 import { queryLimitDefault } from '../limits.ts';
 import type { EntryMap } from '../pages/entry-map.ts';
-import { type Access, choosePath, type Order, type Path } from './plan.ts';
+import { type Access, choosePath, type Order, type Path } from './version-1/plan.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
 import { withGroupOfAll } from '../derived/projection.ts';
 import type { Query, SessionInfo, Where } from './query-types.ts';
@@ -132,7 +132,7 @@ export function prepare(
   if (!order.ok) return order;
   const shown = prepareShown(table, query);
   if (!shown.ok) return shown;
-  const predicate = compileWhere(table, where ?? {});
+  const predicate = compileWhere(table, where ?? {}, state.version);
   if (!predicate.ok) return predicate;
   const { columns, keyPlaces, tenantId } = table;
   const after =

@@ -11,24 +11,36 @@ export interface Condition {
   readonly in?: readonly Value[];
   /** Text and bytes only. */
   readonly prefix?: Value;
+  /** Text or bytes that contain this value, or a JSON list that has it as an item. */
+  readonly contains?: Value;
+  /** Makes `eq`, `ne`, `in`, `prefix` and `contains` ignore the case of Latin, Greek, Cyrillic and Armenian letters. */
+  readonly ignoreCase?: boolean;
 }
 
 /**
- * Maps column names to conditions, all of which must hold. `and` and `or` take lists of filters; `not` takes one. Null
- * compares as the lowest value, so `{ born: null }` matches rows where `born` is null.
+ * Maps column names, or paths into JSON columns such as `meta.tags[0]`, to conditions, all of which must hold. `and` and
+ * `or` take lists of filters; `not` takes one. `{ born: null }` matches rows where `born` is null; see {@link Nulls}.
  */
 export type Where = { readonly [columnOrKeyword: string]: Condition | Value | readonly Where[] | Where };
 
 /**
- * A row count, or the sum, mean, minimum or maximum of a column. Nulls are ignored; if all values are null, so is the
- * result. Sums and means are computed exactly and rounded once. They are null on overflow.
+ * How conditions treat null. `'lowest'`: it is a value below all others, so `lt`, `lte`, `ne` and `not` can match it.
+ * `'sql'`: comparing with it gives "unknown", which never matches; only `eq`, `ne` and `in` with null test for it.
+ */
+export type Nulls = 'lowest' | 'sql';
+
+/**
+ * A row count, or the sum, mean, minimum, maximum or count of a column's values. Nulls are ignored; without any value, counts
+ * are 0 and other results are null. Sums and means are computed exactly and rounded once. They are null on overflow.
  */
 export type Aggregate =
   | 'count'
   | { readonly sum: string }
   | { readonly avg: string }
   | { readonly min: string }
-  | { readonly max: string };
+  | { readonly max: string }
+  | { readonly count: string }
+  | { readonly countDistinct: string };
 
 /** Maps result column names to aggregates. */
 export type Aggregates = Readonly<Record<string, Aggregate>>;
@@ -45,13 +57,15 @@ export interface Query {
   readonly tenantId: number;
   readonly table: string;
   readonly where?: Where;
+  /** How `where` treats null. @default 'lowest' */
+  readonly nulls?: Nulls;
   /**
    * Returns one row per distinct combination of these columns. Without it, `aggregates` covers all rows. A grouped
    * result has these columns and one per aggregate, and `select` and `orderBy` refer to those.
    */
   readonly groupBy?: readonly string[];
   readonly aggregates?: Aggregates;
-  /** The columns to return, which may include `$version` and `$expiresAt`. @default all columns */
+  /** The columns to return, which may include `*` for all, `$version` and `$expiresAt`. @default all columns */
   readonly select?: readonly string[];
   /** The sort order. The primary key breaks ties. @default primary key order */
   readonly orderBy?: readonly OrderBy[];

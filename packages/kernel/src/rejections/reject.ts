@@ -20,7 +20,7 @@ export interface TableName {
 }
 
 /** Callers pass a whole table, of which only the name may be stored. */
-function defineInTable<Args extends readonly unknown[]>(
+export function defineInTable<Args extends readonly unknown[]>(
   kind: string,
   build: (at: TableName, ...args: Args) => KernelError,
 ): (at: TableName, ...args: Args) => KernelError {
@@ -151,7 +151,7 @@ export const columnInUse = defineInTable(
     ),
 );
 
-const typeMismatch = (
+export const typeMismatch = (
   at: TableName,
   column: string,
   { expected, got }: { readonly expected: string; readonly got: string },

@@ -18,6 +18,8 @@ function describe(value: unknown): string {
 }
 
 export const problemTexts = {
+  /** A problem with a field that protocol version 1 does not have, so its wording is not frozen. */
+  rule: (text: string): string => text,
   notInternal: (): string => 'is not an internal command type',
   aggregate: (kinds: string): string =>
     `must be "count" or an object that applies one of ${kinds} to a column, such as { "sum": "price" }`,

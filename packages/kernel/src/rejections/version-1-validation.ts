@@ -28,6 +28,7 @@ function describe(value: unknown): string {
 }
 
 export const version1Problems: ProblemTexts = {
+  rule: (text) => text,
   notInternal: () => 'is no command of the cluster itself',
   aggregate: (kinds) => `must be "count" or one of ${kinds} of a column, such as { "sum": "price" }`,
   aggregates: (max, value) => `must be a record of 1 to ${max} aggregates, not ${describe(value)}`,

@@ -5,10 +5,12 @@ import { aggregatesMax, keyColumnsMax } from '../limits.ts';
 import type { Aggregate, Aggregates } from '../query/query-types.ts';
 import { checkName, checkNames, invalid } from './validate-value.ts';
 
-const kinds = ['sum', 'avg', 'min', 'max'] as const;
+const version1Kinds = ['sum', 'avg', 'min', 'max'] as const;
+export const aggregateKinds = [...version1Kinds, 'count', 'countDistinct'] as const;
 
-function checkAggregate(value: unknown, path: string): Result<Aggregate, KernelError> {
+function checkAggregate(value: unknown, path: string, version: number): Result<Aggregate, KernelError> {
   if (value === 'count') return ok(value);
+  const kinds = version > 1 ? aggregateKinds : version1Kinds;
   const [kind, ...others] = isRecord(value) ? Object.keys(value) : [];
   const known = kinds.find((each) => each === kind);
   if (!isRecord(value) || known === undefined || others.length > 0) {
@@ -19,7 +21,11 @@ function checkAggregate(value: unknown, path: string): Result<Aggregate, KernelE
 }
 
 /** In the order of their names, which is the order of the result's columns and the same wherever it is read from. */
-export function checkAggregates(value: unknown, groupBy: readonly string[]): Result<Aggregates, KernelError> {
+export function checkAggregates(
+  value: unknown,
+  groupBy: readonly string[],
+  version: number,
+): Result<Aggregates, KernelError> {
   const names = isRecord(value) ? Object.keys(value).sort() : [];
   if (!isRecord(value) || names.length === 0 || names.length > aggregatesMax) {
     return invalid('aggregates', ['aggregates', aggregatesMax, value]);
@@ -29,7 +35,7 @@ export function checkAggregates(value: unknown, groupBy: readonly string[]): Res
     const name = checkName(given, 'aggregates');
     if (!name.ok) return name;
     if (groupBy.includes(name.value)) return invalid(`aggregates.${name.value}`, ['aggregateName']);
-    const aggregate = checkAggregate(value[given], `aggregates.${name.value}`);
+    const aggregate = checkAggregate(value[given], `aggregates.${name.value}`, version);
     if (!aggregate.ok) return aggregate;
     aggregates[name.value] = aggregate.value;
   }

@@ -1,20 +1,20 @@
-import { ok, type Result } from '@kimberlite/base';
+import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { CreateProjection } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
-import { checkWhere } from './validate-query.ts';
+import { checkWhere } from './validate-where.ts';
 import type { Unknowns } from './validate-value.ts';
 
 type Definition = Pick<CreateProjection, 'where' | 'groupBy' | 'aggregates'>;
 
 /** What a projection shows of its table. Also reads one from a checkpoint. */
-export function checkDefinition(value: Unknowns): Result<Definition, KernelError> {
+export function checkDefinition(value: Unknowns, version: number = protocolVersion): Result<Definition, KernelError> {
   const groupBy = checkGroupBy(value['groupBy']);
   if (!groupBy.ok) return groupBy;
-  const aggregates = checkAggregates(value['aggregates'], groupBy.value);
+  const aggregates = checkAggregates(value['aggregates'], groupBy.value, version);
   if (!aggregates.ok) return aggregates;
   const definition = { groupBy: groupBy.value, aggregates: aggregates.value };
   if (value['where'] === undefined) return ok(definition);
-  const where = checkWhere(value['where']);
+  const where = checkWhere(value['where'], version);
   return where.ok ? ok({ ...definition, where: where.value }) : where;
 }

@@ -1,103 +1,27 @@
-import { isNatural, nestingMax, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
-import { columnsMax, conditionsMax, keyColumnsMax, queryLimitMax } from '../limits.ts';
-import type { Moment, OrderBy, Query, Where } from '../query/query-types.ts';
-import { invalidField } from '../rejections/reject.ts';
+import { columnsMax, keyColumnsMax, queryLimitMax } from '../limits.ts';
+import type { Moment, OrderBy, Query } from '../query/query-types.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
 import { revocationProtocolVersion } from './validate-revocation.ts';
-import { checkMembers, checkName, checkTenantId, checkWhole, invalid, isName, valueProblem } from './validate-value.ts';
+import { checkMembers, checkName, checkTenantId, checkWhole, invalid } from './validate-value.ts';
+import { checkWhere } from './validate-where.ts';
 
 export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', '$sessions', '$revocations'] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
 
-export const operators = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'prefix'] as const;
-export type Operator = (typeof operators)[number];
-export const isOperator = (value: string): value is Operator => operators.some((name) => name === value);
-
-/** Conditions left to spend; shared by all levels of one `where`. */
-export interface Allowance {
-  left: number;
-}
-
-/** A record whose every member is an operator: a condition. Any other record is a json value meant as `eq`. */
-export function isCondition(value: unknown): value is Readonly<Partial<Record<Operator, unknown>>> {
-  if (!isRecord(value)) return false;
-  const keys = Object.keys(value);
-  return keys.length > 0 && keys.every(isOperator);
-}
-
-function checkCondition(value: unknown, path: string, depth: number, allowance: Allowance): KernelError | undefined {
-  if (!isCondition(value)) {
-    if (isRecord(value)) {
-      return invalidField(path, ['condition', operators.join(', ')]);
-    }
-    const problem = valueProblem(value, depth);
-    return problem === undefined ? undefined : invalidField(path, problem);
-  }
-  for (const operator of Object.keys(value).filter(isOperator)) {
-    const operand = value[operator];
-    if (operator !== 'in') {
-      const problem = valueProblem(operand, depth);
-      if (problem !== undefined) return invalidField(`${path}.${operator}`, problem);
-      continue;
-    }
-    if (!Array.isArray(operand) || operand.length > conditionsMax) {
-      return invalidField(`${path}.in`, ['inList', conditionsMax]);
-    }
-    // The first of them was counted with the condition.
-    allowance.left -= Math.max(operand.length - 1, 0);
-    for (let i = 0; i < operand.length; i++) {
-      const problem = valueProblem(operand[i], depth);
-      if (problem !== undefined) return invalidField(`${path}.in[${i}]`, problem);
-    }
-  }
-  return undefined;
-}
-
-/** `depth` counts lists and records, as everything does that walks what is nested. */
-export function whereProblem(value: unknown, path: string, allowance: Allowance, depth = 0): KernelError | undefined {
-  if (!isRecord(value)) return invalidField(path, ['where', value]);
-  if (depth >= nestingMax) return invalidField(path, ['whereDepth', nestingMax]);
-  for (const name of Object.keys(value)) {
-    const member = value[name];
-    const here = `${path}.${name}`;
-    if (--allowance.left < 0) return invalidField(path, ['conditionCount', conditionsMax]);
-    if (name === 'and' || name === 'or') {
-      if (!Array.isArray(member) || member.length === 0) return invalidField(here, ['conditionList']);
-      for (let i = 0; i < member.length; i++) {
-        const problem = whereProblem(member[i], `${here}[${i}]`, allowance, depth + 2);
-        if (problem !== undefined) return problem;
-      }
-      continue;
-    }
-    const problem =
-      name === 'not'
-        ? whereProblem(member, here, allowance, depth + 1)
-        : isName(name)
-          ? checkCondition(member, here, depth, allowance)
-          : invalidField(path, ['whereColumn', name]);
-    if (problem !== undefined) return problem;
-  }
-  return allowance.left < 0 ? invalidField(path, ['valueCount', conditionsMax]) : undefined;
-}
-
-/** Conditions on the columns of one table. */
-export function checkWhere(value: unknown): Result<Where, KernelError> {
-  const problem = whereProblem(value, 'where', { left: conditionsMax });
-  return problem === undefined ? ok(value as Where) : { ok: false, error: problem };
-}
-
-function checkSelect(value: unknown): Result<readonly string[], KernelError> {
+function checkSelect(value: unknown, version: number): Result<readonly string[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > columnsMax + 2) {
     return invalid('select', ['select', columnsMax + 2]);
   }
   const select: string[] = [];
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
-    const name = item === '$version' || item === '$expiresAt' ? ok(item) : checkName(item, `select[${i}]`);
+    const isSpecial = item === '$version' || item === '$expiresAt' || (item === '*' && version > 1);
+    const name = isSpecial ? ok(item) : checkName(item, `select[${i}]`);
     if (!name.ok) return name;
     if (select.includes(name.value)) return invalid(`select[${i}]`, ['duplicateName', name.value]);
     select.push(name.value);
@@ -147,7 +71,7 @@ function checkMoment(value: unknown): Result<Moment, KernelError> {
   return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', ['moment', value]);
 }
 
-export const queryMembers: readonly string[] = [
+export const version1QueryMembers: readonly string[] = [
   'tenantId',
   'table',
   'where',
@@ -160,10 +84,11 @@ export const queryMembers: readonly string[] = [
   'explain',
   'at',
 ];
+export const queryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
 
 export function checkQuery(value: unknown, version: number): Result<Query, KernelError> {
   if (!isRecord(value)) return invalid('', ['query', value]);
-  const members = checkMembers(value, '', queryMembers);
+  const members = checkMembers(value, '', version > 1 ? queryMembers : version1QueryMembers);
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
   const isSystem = isSystemTable(table) && (table !== '$revocations' || version >= revocationProtocolVersion);
@@ -174,14 +99,14 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (!tenantId.ok) return tenantId;
   const name = isSystem ? ok(table) : checkName(table, 'table');
   if (!name.ok) return name;
-  const conditions = where === undefined ? ok(undefined) : checkWhere(where);
+  const conditions = checkWhere(where === undefined ? {} : where, version, value['nulls']);
   if (!conditions.ok) return conditions;
   const groupBy = checkGroupBy(value['groupBy']);
   if (!groupBy.ok) return groupBy;
   const given = value['aggregates'];
-  const aggregates = given === undefined ? ok(undefined) : checkAggregates(given, groupBy.value);
+  const aggregates = given === undefined ? ok(undefined) : checkAggregates(given, groupBy.value, version);
   if (!aggregates.ok) return aggregates;
-  const select = value['select'] === undefined ? ok(undefined) : checkSelect(value['select']);
+  const select = value['select'] === undefined ? ok(undefined) : checkSelect(value['select'], version);
   if (!select.ok) return select;
   const orderBy = value['orderBy'] === undefined ? ok(undefined) : checkOrderBy(value['orderBy']);
   if (!orderBy.ok) return orderBy;
@@ -195,7 +120,7 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (!at.ok) return at;
   if (at.value !== undefined && isSystem) return invalid('at', ['systemHistory']);
   const query: { -readonly [K in keyof Query]: Query[K] } = { tenantId: tenantId.value, table: name.value };
-  if (conditions.value !== undefined) query.where = conditions.value;
+  if (where !== undefined) query.where = conditions.value;
   if (groupBy.value.length > 0) query.groupBy = groupBy.value;
   if (aggregates.value !== undefined) query.aggregates = aggregates.value;
   if (select.value !== undefined) query.select = select.value;

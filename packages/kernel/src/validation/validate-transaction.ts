@@ -5,7 +5,7 @@ import type { KernelError } from '../error.ts';
 import { conditionsMax, transactionPartsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
-import { type Allowance, whereProblem } from './validate-query.ts';
+import { type Allowance, whereProblem } from './validate-where.ts';
 import { addGiven, checkRowCommand, rowCommandMembers } from './validate-row-command.ts';
 import {
   checkMembers,
@@ -84,10 +84,11 @@ function checkParts<T>(
 export function checkTransaction(
   value: Unknowns,
   given: { readonly idempotencyId?: string },
+  version: number,
 ): Result<Transaction, KernelError> {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
-  const allowance = { left: conditionsMax };
+  const allowance = { left: conditionsMax, version };
   const conditions = checkParts(value['if'] ?? [], 'if', 0, (part) => checkPrecondition(part, allowance));
   if (!conditions.ok) return conditions;
   const commands = checkParts(value['commands'], 'commands', 1, (part) => checkCommand(part, tenantId.value));

@@ -6,7 +6,7 @@ import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
-import { checkQuery, queryMembers } from './validate-query.ts';
+import { checkQuery, queryMembers, version1QueryMembers } from './validate-query.ts';
 import { checkRevokeTokens, revocationProtocolVersion } from './validate-revocation.ts';
 import { checkRowCommand, checkTable, rowCommandMembers } from './validate-row-command.ts';
 import { checkTransaction } from './validate-transaction.ts';
@@ -52,6 +52,7 @@ const members: Readonly<Record<CommandType, readonly string[]>> = {
 
 const version1Members: typeof members = {
   ...members,
+  Query: ['type', 'query', ...version1QueryMembers],
   CreateTenant: members.CreateTenant.filter((name) => name !== 'idempotencyWindow'),
   SetQuota: members.SetQuota.filter((name) => name !== 'idempotencyWindow'),
 };
@@ -102,12 +103,12 @@ function checkCreateIndex(value: Unknowns, base: Base): Checked {
   return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, unique, ...base });
 }
 
-function checkCreateProjection(value: Unknowns, base: Base): Checked {
+function checkCreateProjection(value: Unknowns, base: Base, version: number): Checked {
   const at = checkTable(value);
   if (!at.ok) return at;
   const projection = checkName(value['projection'], 'projection');
   if (!projection.ok) return projection;
-  const definition = checkDefinition(value);
+  const definition = checkDefinition(value, version);
   if (!definition.ok) return definition;
   return ok({
     type: 'CreateProjection',
@@ -185,7 +186,7 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
       return index.ok ? ok({ type, tenantId: tenantId.value, index: index.value, ...base }) : index;
     }
     case 'CreateProjection':
-      return checkCreateProjection(value, base);
+      return checkCreateProjection(value, base, version);
     case 'DropProjection': {
       const tenantId = checkTenantId(value['tenantId']);
       if (!tenantId.ok) return tenantId;
@@ -198,7 +199,7 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
     case 'Delete':
       return checkRowCommand(type, value, base);
     case 'Transaction':
-      return checkTransaction(value, base);
+      return checkTransaction(value, base, version);
     case 'Query':
       return checkQueryCommand(value, version);
     case 'Checkpoint':

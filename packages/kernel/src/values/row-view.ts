@@ -77,9 +77,9 @@ export class RowView implements StoredRow {
   }
 }
 
-type Packed = Pick<Memory, 'bytes' | 'data'>;
+export type Packed = Pick<Memory, 'bytes' | 'data'>;
 
-function readCell({ bytes, data }: Packed, at: number, lengthMin: number): Cell {
+export function readCell({ bytes, data }: Packed, at: number, lengthMin = Number.POSITIVE_INFINITY): Cell {
   const tag = data.getUint8(at);
   if (tag === tags.safeInt) return int64At(data, at + 1);
   if (tag <= tags.true) return tag === tags.null ? null : tag === tags.true;

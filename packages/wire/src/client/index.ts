@@ -1,5 +1,5 @@
 // `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
-export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
+export { validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
 export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
 export { type ClientCodec, createClientCodec } from './client-codec.ts';

@@ -1,9 +1,9 @@
 import { assert } from '@kimberlite/base';
-import { afterPrefix, nullPart } from '../values/key.ts';
-import { keyBytesMax, keyColumnsMax } from '../limits.ts';
-import type { OneOf, Predicate, Test } from './where-operators.ts';
-import type { Plan } from './query-types.ts';
-import type { Column } from '../values/value.ts';
+import { afterPrefix, nullPart } from '../../values/key.ts';
+import { keyBytesMax, keyColumnsMax } from '../../limits.ts';
+import type { OneOf, Predicate, Test } from '../where-operators.ts';
+import type { Plan } from '../query-types.ts';
+import type { Column } from '../../values/value.ts';
 
 // Which keys of which map a query has to look at. Rows found are always tested against the whole `where`
 // again, so a plan can only be too wide, never wrong.

@@ -1,14 +1,14 @@
 import { assert } from '@kimberlite/base';
-import type { Place } from './cursor.ts';
-import type { KernelError } from '../error.ts';
-import { afterPrefix } from '../values/key.ts';
-import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
-import type { SortedMap } from '../collections/sorted-map.ts';
+import type { Place } from '../cursor.ts';
+import type { KernelError } from '../../error.ts';
+import { afterPrefix } from '../../values/key.ts';
+import { charactersExaminedMax, rowsExaminedMax } from '../../limits.ts';
+import type { SortedMap } from '../../collections/sorted-map.ts';
 import { type KeyRange, suggestIndex } from './plan.ts';
-import type { Matcher } from './where-operators.ts';
-import type { Prepared } from './prepare-query.ts';
-import * as reject from '../rejections/reject.ts';
-import type { StoredRow } from '../values/value.ts';
+import type { Matcher } from './matcher.ts';
+import type { Prepared } from '../prepare-query.ts';
+import * as reject from '../../rejections/reject.ts';
+import type { StoredRow } from '../../values/value.ts';
 
 // Going along the path of a query, within the bounds of what one may cost.
 

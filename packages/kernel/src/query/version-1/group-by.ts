@@ -1,18 +1,18 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { compileGrouping, type Grouping } from '../derived/aggregate.ts';
-import type { KernelError } from '../error.ts';
-import { Group } from '../derived/group.ts';
-import { newEdit } from '../collections/ordered-map.ts';
+import { compileGrouping, type Grouping } from '../../derived/aggregate.ts';
+import type { KernelError } from '../../error.ts';
+import { Group } from '../../derived/group.ts';
+import { newEdit } from '../../collections/ordered-map.ts';
 import { planOf } from './plan.ts';
-import { Matcher } from './where-operators.ts';
-import { prepare, type QueryState } from './prepare-query.ts';
-import { type GroupTable, groupTable, withGroupOfAll } from '../derived/projection.ts';
-import type { Plan, Query } from './query-types.ts';
-import type { QueryTable } from '../state/state.ts';
-import type { Cell, Column } from '../values/value.ts';
+import { Matcher } from './matcher.ts';
+import { prepare, type QueryState } from '../prepare-query.ts';
+import { type GroupTable, groupTable, withGroupOfAll } from '../../derived/projection.ts';
+import type { Plan, Query } from '../query-types.ts';
+import type { QueryTable } from '../../state/state.ts';
+import type { Cell, Column } from '../../values/value.ts';
 import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
-import { indexPartsKey } from '../derived/index-entry.ts';
-import { cellsAt } from '../values/columns.ts';
+import { indexPartsKey } from '../../derived/index-entry.ts';
+import { cellsAt } from '../../values/columns.ts';
 
 // `groupBy` and `aggregates` in a query: the same groups that a projection keeps, made for one answer.
 

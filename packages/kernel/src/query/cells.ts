@@ -1,0 +1,100 @@
+import { cellEnd, int64At, PackedWriter, tags } from '../codec/packed.ts';
+import { valueLengthBytes } from '../pages/record.ts';
+import { cellAt, type Layout } from '../values/columns.ts';
+import { type Packed, RowView } from '../values/row-view.ts';
+import type { StoredRow } from '../values/value.ts';
+import { type Comparable, comparableAt, compareValues } from './comparable.ts';
+import type { Memory } from '../pages/record.ts';
+
+/** Holds the cells of a row that is not stored with all of them packed. */
+const repacked = new PackedWriter();
+
+/**
+ * Locates some packed cells of one row at a time, so that a scan creates no object per row. They are valid until the next
+ * row is loaded by any instance, or the table is written.
+ */
+export class Cells {
+  memory: Packed = repacked;
+  data: DataView = repacked.data;
+  /** By place. Only the places given to the constructor are set. */
+  readonly offsets: number[];
+  /** Bytes of text that have been compared, copied or decoded, as a measure of work. */
+  bytesRead = 0;
+  private readonly table: Layout;
+  private readonly places: readonly number[];
+
+  constructor(table: Layout, places: readonly number[]) {
+    this.table = table;
+    this.places = places;
+    this.offsets = new Array<number>(Math.max(-1, ...places) + 1).fill(0);
+  }
+
+  /** Loads the stored row whose value starts at `from`. */
+  loadValue(memory: Memory, from: number): void {
+    const { offsets } = this;
+    const { data } = memory;
+    const to = from + data.getInt32(from - valueLengthBytes);
+    // A negative version is followed by the expiry time.
+    let at = from + (data.getInt8(from) < 0 ? 16 : 8);
+    for (let place = 0; place < offsets.length; place++) {
+      if (place > 0) at = cellEnd(data, at);
+      if (at >= to) return this.repack(new RowView(memory, from, 0));
+      offsets[place] = at;
+    }
+    if (this.data !== data) {
+      this.memory = memory;
+      this.data = data;
+    }
+  }
+
+  load(row: StoredRow): void {
+    if (row instanceof RowView) this.loadValue(row.memory, row.from);
+    else this.repack(row);
+  }
+
+  private repack(row: StoredRow): void {
+    repacked.reset();
+    for (const place of this.places) {
+      this.offsets[place] = repacked.length;
+      repacked.cell(cellAt(this.table, row, place));
+    }
+    this.bytesRead += repacked.length;
+    this.memory = repacked;
+    this.data = repacked.data;
+  }
+
+  comparable(place: number): Comparable {
+    const value = comparableAt(this.data, this.offsets[place] as number);
+    if (typeof value === 'string') this.bytesRead += value.length;
+    return value;
+  }
+
+  /** Negative if the cell is less than the value. */
+  compare(place: number, value: Comparable): number {
+    const { data } = this;
+    const at = this.offsets[place] as number;
+    const tag = data.getUint8(at);
+    if (typeof value === 'number' && (tag === tags.safeInt || tag === tags.float)) {
+      const cell = tag === tags.safeInt ? int64At(data, at + 1) : data.getFloat64(at + 1);
+      return cell < value ? -1 : cell > value ? 1 : 0;
+    }
+    if (tag < tags.text) return compareValues(comparableAt(data, at), value);
+    return typeof value === 'string' ? this.compareText(at, value, data.getInt32(at + 1)) : 1;
+  }
+
+  startsWith(place: number, prefix: string): boolean {
+    const at = this.offsets[place] as number;
+    if (this.data.getUint8(at) === tags.null || this.data.getInt32(at + 1) < prefix.length) return false;
+    return this.compareText(at, prefix, prefix.length) === 0;
+  }
+
+  /** Compares the first `length` bytes of a text or bytes cell. */
+  private compareText(at: number, value: string, length: number): number {
+    const { data } = this;
+    const shared = Math.min(length, value.length);
+    let i = 0;
+    while (i < shared && data.getUint8(at + 5 + i) === value.charCodeAt(i)) i++;
+    this.bytesRead += i;
+    return i < shared ? data.getUint8(at + 5 + i) - value.charCodeAt(i) : length - value.length;
+  }
+}

@@ -1,0 +1,82 @@
+import { isRecord } from '../values/canonical-json.ts';
+import type { Column, JsonValue } from '../values/value.ts';
+import type { Where } from './query-types.ts';
+
+// A path is the name of a json column followed by steps: `.name`, `["any name"]` or `[3]`. Column names may contain dots,
+// so the longest name that the table has is the column.
+
+export type Step = string | number;
+
+interface Named {
+  readonly columns: readonly Column[];
+  readonly places: ReadonlyMap<string, number>;
+}
+
+export interface JsonPath {
+  readonly place: number;
+  readonly steps: readonly Step[];
+}
+
+// oxlint-disable-next-line no-control-regex
+const stepPattern = /\.([^.[\]]+)|\[(\d{1,9})\]|\[("(?:[^"\\\u0000-\u001f]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*")\]/y;
+
+function parseSteps(text: string, from: number): Step[] | undefined {
+  const steps: Step[] = [];
+  for (stepPattern.lastIndex = from; stepPattern.lastIndex < text.length; ) {
+    const match = stepPattern.exec(text);
+    if (match === null) return undefined;
+    const [, name, index, quoted] = match;
+    steps.push(name ?? (quoted === undefined ? Number(index) : (JSON.parse(quoted) as string)));
+  }
+  return steps;
+}
+
+/** Undefined unless the text is a valid path into one of the table's json columns. */
+export function parsePath({ columns, places }: Named, text: string): JsonPath | undefined {
+  for (let end = text.length - 1; end > 0; end--) {
+    const place = text[end] === '.' || text[end] === '[' ? places.get(text.slice(0, end)) : undefined;
+    if (place === undefined || columns[place]?.type !== 'json') continue;
+    const steps = parseSteps(text, end);
+    return steps && { place, steps };
+  }
+  return undefined;
+}
+
+/** The value at the end of the steps, or null if there is none. */
+export function valueAtPath(root: JsonValue, steps: readonly Step[]): JsonValue {
+  let value: unknown = root;
+  for (const step of steps) {
+    if (typeof step === 'number') value = Array.isArray(value) ? value[step] : null;
+    else value = isRecord(value) && Object.hasOwn(value, step) ? value[step] : null;
+  }
+  return (value ?? null) as JsonValue;
+}
+
+function pinnedSpelling(table: Named, name: string): string {
+  const path = table.places.has(name) ? undefined : parsePath(table, name);
+  if (path === undefined) return name;
+  const column = (table.columns[path.place] as Column).name;
+  const [first] = path.steps;
+  if (name[column.length] !== '.' || typeof first !== 'string') return name;
+  return `${column}[${JSON.stringify(first)}]${name.slice(column.length + 1 + first.length)}`;
+}
+
+/**
+ * Respells each path with its first step in brackets. A projection's condition is compiled again whenever a checkpoint is
+ * read, and a column named `meta.city` that was added in between must not change its meaning.
+ */
+export function withPinnedPaths(table: Named, where: Where): Where {
+  const pinned: Record<string, Where[string]> = {};
+  const repeated: Where[] = [];
+  for (const [name, member] of Object.entries(where)) {
+    if (name === 'not') pinned[name] = withPinnedPaths(table, member as Where);
+    else if (name === 'and' || name === 'or') {
+      pinned[name] = (member as readonly Where[]).map((item) => withPinnedPaths(table, item));
+    } else {
+      const spelling = pinnedSpelling(table, name);
+      if (Object.hasOwn(pinned, spelling)) repeated.push({ [spelling]: member });
+      else pinned[spelling] = member;
+    }
+  }
+  return repeated.length === 0 ? pinned : { and: [pinned, ...repeated] };
+}

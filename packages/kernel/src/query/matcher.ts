@@ -1,0 +1,104 @@
+import { unreachable } from '@kimberlite/base';
+import { cellEnd } from '../codec/packed.ts';
+import { showCell } from '../values/cell.ts';
+import type { Layout } from '../values/columns.ts';
+import { readCell } from '../values/row-view.ts';
+import type { Column, JsonValue, StoredRow } from '../values/value.ts';
+import { Cells } from './cells.ts';
+import { type DecodedTest, foldCase, passesDecoded } from './decoded-test.ts';
+import { valueAtPath } from './json-path.ts';
+import { placesIn, type Predicate, type Test } from './where-operators.ts';
+
+const unchanged = (text: string): string => text;
+
+/** Decoding a value and testing it take about as long as comparing this many bytes. */
+const decodeBytes = 128;
+
+/** Evaluates a condition on rows. */
+export class Matcher {
+  readonly cells: Cells;
+  private readonly predicate: Predicate;
+  private readonly columns: readonly Column[];
+  /** The current row's decoded cells by place, and its last folded text. Many conditions may share them. */
+  private decoded: (JsonValue | undefined)[] | null = null;
+  private unfolded = '';
+  private folded = '';
+
+  /** `otherPlaces` are located in `cells` as well. */
+  constructor(predicate: Predicate, table: Layout, otherPlaces: readonly number[] = []) {
+    this.predicate = predicate;
+    this.columns = table.columns;
+    this.cells = new Cells(table, [...new Set([...placesIn(predicate), ...otherPlaces])]);
+  }
+
+  matches(row: StoredRow): boolean {
+    this.cells.load(row);
+    return this.matchesLoaded();
+  }
+
+  /** Whether the row in `cells` matches. */
+  matchesLoaded(): boolean {
+    this.decoded = null;
+    return this.holds(this.predicate);
+  }
+
+  /** Validation has bounded the depth. */
+  private holds(predicate: Predicate): boolean {
+    switch (predicate.kind) {
+      case 'test':
+        return this.passes(predicate);
+      case 'and':
+        for (const part of predicate.parts) {
+          if (!(part.kind === 'test' ? this.passes(part) : this.holds(part))) return false;
+        }
+        return true;
+      case 'or':
+        for (const part of predicate.parts) if (this.holds(part)) return true;
+        return false;
+      case 'not':
+        return !this.holds(predicate.parts[0] as Predicate);
+      case 'in':
+        for (const value of predicate.values) if (this.cells.compare(predicate.place, value) === 0) return true;
+        return false;
+      case 'decoded':
+        return this.passesDecoded(predicate);
+      default:
+        return unreachable(predicate);
+    }
+  }
+
+  private passes({ operator, place, value }: Test): boolean {
+    if (operator === 'prefix') return this.cells.startsWith(place, value as string);
+    const order = this.cells.compare(place, value);
+    if (order === 0) return operator === 'eq' || operator === 'gte' || operator === 'lte';
+    if (order > 0) return operator === 'gt' || operator === 'gte' || operator === 'ne';
+    return operator === 'lt' || operator === 'lte' || operator === 'ne';
+  }
+
+  private passesDecoded({ place, steps, operator, operands, ignoreCase }: DecodedTest): boolean {
+    const { cells } = this;
+    const at = cells.offsets[place] as number;
+    cells.bytesRead += decodeBytes + cellEnd(cells.data, at) - at;
+    this.decoded ??= [];
+    this.decoded[place] ??= this.decode(place, at);
+    const value = valueAtPath(this.decoded[place], steps);
+    const fold = ignoreCase ? (text: string): string => this.fold(text) : unchanged;
+    return operands.some((operand) => passesDecoded(operator, value, operand, fold));
+  }
+
+  /** Bytes become a byte string. */
+  private decode(place: number, at: number): JsonValue {
+    const { type } = this.columns[place] as Column;
+    return (
+      type === 'bytes' ? this.cells.comparable(place) : showCell(type, readCell(this.cells.memory, at))
+    ) as JsonValue;
+  }
+
+  private fold(text: string): string {
+    if (text !== this.unfolded) {
+      this.unfolded = text;
+      this.folded = foldCase(text);
+    }
+    return this.folded;
+  }
+}

@@ -1,0 +1,116 @@
+import { err, isWellFormed, nestingMax, ok, protocolVersion, type Result } from '@kimberlite/base';
+import type { KernelError } from '../error.ts';
+import { conditionsMax } from '../limits.ts';
+import type { Where } from '../query/query-types.ts';
+import { withSqlNulls } from '../query/sql-nulls.ts';
+import { invalidField } from '../rejections/reject.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { invalid, isName, type Unknowns, valueProblem } from './validate-value.ts';
+
+const version1Operators = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'prefix'] as const;
+export type Operator = (typeof version1Operators)[number] | 'contains';
+const conditionMembers: readonly string[] = [...version1Operators, 'contains', 'ignoreCase'];
+
+/** Shared by all levels of one `where`. */
+export interface Allowance {
+  /** The number of conditions that may still follow. */
+  left: number;
+  /** The protocol version whose syntax applies. */
+  readonly version: number;
+}
+
+/** Characters of a path into a JSON column, including the column's name. */
+const pathLengthMax = 1_024;
+
+/** Characters that `contains` searches for. A search for a longer text can take quadratic time. */
+const containsLengthMax = 256;
+/** The number of conditions that a `contains` counts as, because it reads the whole value. */
+const containsWeight = 4;
+
+/** Whether the text may be a column name followed by steps. Only the table can tell where the name ends. */
+const isPath = (text: string): boolean =>
+  text.length <= pathLengthMax && isWellFormed(text) && /^[A-Za-z_][\w-]*[.[]/.test(text);
+
+function ignoreCaseProblem({ ignoreCase, ...operators }: Unknowns, path: string): KernelError | undefined {
+  if (typeof ignoreCase !== 'boolean') return invalidField(path, ['flag', ignoreCase]);
+  const names = Object.keys(operators);
+  if (names.length > 0 && !(ignoreCase && names.some((name) => /^[lg]t/.test(name)))) return undefined;
+  return invalidField(path, ['rule', 'needs eq, ne, in, prefix or contains, and does not apply to lt, lte, gt or gte']);
+}
+
+function checkCondition(value: unknown, path: string, depth: number, allowance: Allowance): KernelError | undefined {
+  if (!isRecord(value)) {
+    const problem = valueProblem(value, depth);
+    return problem === undefined ? undefined : invalidField(path, problem);
+  }
+  const known: readonly string[] = allowance.version > 1 ? conditionMembers : version1Operators;
+  const operators = Object.keys(value);
+  if (operators.length === 0 || !operators.every((operator) => known.includes(operator))) {
+    return invalidField(path, ['condition', known.join(', ')]);
+  }
+  for (const operator of operators) {
+    const operand = value[operator];
+    if (operator === 'contains') {
+      allowance.left -= containsWeight - 1;
+      if ((typeof operand === 'string' || operand instanceof Uint8Array) && operand.length > containsLengthMax) {
+        return invalidField(`${path}.contains`, ['rule', `must be at most ${containsLengthMax} characters long`]);
+      }
+    }
+    if (operator !== 'in') {
+      const problem = valueProblem(operand, depth);
+      if (problem !== undefined) return invalidField(`${path}.${operator}`, problem);
+      continue;
+    }
+    if (!Array.isArray(operand) || operand.length > conditionsMax) {
+      return invalidField(`${path}.in`, ['inList', conditionsMax]);
+    }
+    // The first value was counted with the condition.
+    allowance.left -= Math.max(operand.length - 1, 0);
+    for (let i = 0; i < operand.length; i++) {
+      const problem = valueProblem(operand[i], depth);
+      if (problem !== undefined) return invalidField(`${path}.in[${i}]`, problem);
+    }
+  }
+  return 'ignoreCase' in value ? ignoreCaseProblem(value, `${path}.ignoreCase`) : undefined;
+}
+
+/** `depth` counts both lists and objects. */
+export function whereProblem(value: unknown, path: string, allowance: Allowance, depth = 0): KernelError | undefined {
+  if (!isRecord(value)) return invalidField(path, ['where', value]);
+  if (depth >= nestingMax) return invalidField(path, ['whereDepth', nestingMax]);
+  for (const name of Object.keys(value)) {
+    const member = value[name];
+    const here = `${path}.${name}`;
+    if (--allowance.left < 0) return invalidField(path, ['conditionCount', conditionsMax]);
+    if (name === 'and' || name === 'or') {
+      if (!Array.isArray(member) || member.length === 0) return invalidField(here, ['conditionList']);
+      for (let i = 0; i < member.length; i++) {
+        const problem = whereProblem(member[i], `${here}[${i}]`, allowance, depth + 2);
+        if (problem !== undefined) return problem;
+      }
+      continue;
+    }
+    const problem =
+      name === 'not'
+        ? whereProblem(member, here, allowance, depth + 1)
+        : isName(name) || (allowance.version > 1 && isPath(name))
+          ? checkCondition(member, here, depth, allowance)
+          : invalidField(path, ['whereColumn', name]);
+    if (problem !== undefined) return problem;
+  }
+  return allowance.left < 0 ? invalidField(path, ['valueCount', conditionsMax]) : undefined;
+}
+
+/** Validates conditions on one table. If `nulls` is `'sql'`, the result is rewritten so that it needs no such option. */
+export function checkWhere(
+  value: unknown,
+  version: number = protocolVersion,
+  nulls?: unknown,
+): Result<Where, KernelError> {
+  if (nulls !== undefined && nulls !== 'sql' && nulls !== 'lowest') {
+    return invalid('nulls', ['rule', 'must be "sql" or "lowest"']);
+  }
+  const problem = whereProblem(value, 'where', { left: conditionsMax, version });
+  if (problem !== undefined) return err(problem);
+  return nulls === 'sql' ? checkWhere(withSqlNulls(value as Where), version) : ok(value as Where);
+}
