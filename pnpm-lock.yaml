@@ -270,6 +270,18 @@ importers:
         specifier: workspace:*
         version: link:../wire
 
+  packages/testing:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/node':
+        specifier: workspace:*
+        version: link:../node
+
   packages/vsr:
     dependencies:
       '@kimberlite/base':

@@ -20,6 +20,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire'], pure: false },
   sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'client'], pure: false },
   node: { path: 'packages/node', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'auth'], pure: false },
+  testing: { path: 'packages/testing', may: ['base', 'client', 'node'], pure: false },
   dashboard: {
     path: 'packages/dashboard',
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'replay', 'client'],

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -25,6 +25,12 @@ const packages = [
   { project: sdkOnly, file: `kimberlite-client-${version}.tgz`, specifier: '@kimberlite/client' },
 ];
 let basePort: number;
+
+function typeCheck(project: Project, files: readonly string[]): Promise<string> {
+  const compiler = join(repository, 'node_modules/typescript/bin/tsc');
+  const flags = ['--strict', '--noEmit', '--target', 'es2022', '--module', 'node16'];
+  return project.run(process.execPath, compiler, ...flags, ...files);
+}
 
 beforeAll(async () => {
   const flags = ['--loglevel=error', '--offline', `--cache=${join(directory.path, 'cache')}`];
@@ -74,9 +80,7 @@ describe.each(packages)('$specifier', ({ project, file, specifier }) => {
   test('has strict types for ES modules and CommonJS', async () => {
     const files = ['application.mts', 'application.cts'];
     for (const name of files) project.write(name, `${application}\n// @ts-expect-error\nconnect({ endpoints: 1 });`);
-    const compiler = join(repository, 'node_modules/typescript/bin/tsc');
-    const flags = ['--strict', '--noEmit', '--target', 'es2022', '--module', 'node16'];
-    expect(await project.run(process.execPath, compiler, ...flags, ...files)).toBe('');
+    expect(await typeCheck(project, files)).toBe('');
   });
 
   test('bundles for a browser', async () => {
@@ -103,6 +107,45 @@ test('kimberlite/auth signs a token', async () => {
        .then((token) => console.log(readUnverifiedToken(token).role));`,
   );
   expect(await full.run(process.execPath, 'sign.cjs')).toBe('read\n');
+});
+
+describe('kimberlite/testing', () => {
+  test.each([
+    ['mjs', `import { startDatabase } from 'kimberlite/testing';`],
+    ['cjs', `const { startDatabase } = require('kimberlite/testing');`],
+  ])('serves an .%s file, writes no file and lets the process exit', async (extension, importLine) => {
+    full.write(
+      `testing.${extension}`,
+      `${importLine}
+       startDatabase().then(async (db) => {
+         await db.createTenant({ tenantId: 1, name: 'clinic' });
+         console.log((await db.query({ tenantId: 0, table: '$tenants' })).rows[0].name);
+         await db.close();
+         // This timer fires only if something else keeps the process alive.
+         setTimeout(() => {
+           console.error(process.getActiveResourcesInfo());
+           process.exit(1);
+         }, 500).unref();
+       });`,
+    );
+    const before = readdirSync(full.path);
+    expect(await full.run(process.execPath, `testing.${extension}`)).toBe('clinic\n');
+    expect(readdirSync(full.path)).toEqual(before);
+  });
+
+  test('has strict types for ES modules and CommonJS', async () => {
+    const files = ['testing.mts', 'testing.cts'];
+    const source = `import type { Database } from 'kimberlite/client';
+      import { startDatabase } from 'kimberlite/testing';
+      export async function use(application: (db: Database, endpoint: string) => void) {
+        await using db = await startDatabase({ directory: 'data' });
+        application(db, db.endpoint);
+        // @ts-expect-error
+        await startDatabase({ directory: 1 });
+      }`;
+    for (const name of files) full.write(name, source);
+    expect(await typeCheck(full, files)).toBe('');
+  });
 });
 
 describe('the installed CLI', () => {

@@ -7,7 +7,7 @@ import {
   op,
   type Result,
 } from '@kimberlite/base';
-import { type Disk, formatLog, type LogError, openLog } from '@kimberlite/log';
+import { type Disk, formatLog, type FormatOptions, type Geometry, type LogError, openLog } from '@kimberlite/log';
 import {
   type DurableState,
   encodeDurableState,
@@ -20,7 +20,8 @@ import {
   restoredDurableState,
 } from '@kimberlite/vsr';
 import type { NodeConfig } from './config/config.ts';
-import { createDirectory, openDataDirectory } from './storage/data-directory.ts';
+import { createDirectory, type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
+import { createMemoryDisk } from './storage/memory-disk.ts';
 import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { StartError } from './start-error.ts';
 
@@ -29,7 +30,24 @@ import { StartError } from './start-error.ts';
  * has lost acknowledged writes must not rejoin under the same identity.
  */
 export function formatNode(config: NodeConfig): Promise<void> {
-  return prepare(config, initialDurableState(config.checkpointInterval ?? checkpointIntervalOpsDefault));
+  return prepare(config, foundingState(config));
+}
+
+const foundingState = (config: NodeConfig): DurableState =>
+  initialDurableState(config.checkpointInterval ?? checkpointIntervalOpsDefault);
+
+/** Small files, because a start allocates and reads them in full. */
+const memoryGeometry: Geometry = { segmentBytes: 4_194_304, headerSlots: 4096 };
+
+/** Creates and formats a data directory in memory. Closing it discards the data. */
+export async function formatInMemory(config: NodeConfig): Promise<DataDirectory> {
+  if (config.replicas.length > 1) {
+    // A replica that restarts empty could vote away acknowledged writes.
+    throw new StartError(`only a single node can run in memory, but \`replicas\` lists ${config.replicas.length}`);
+  }
+  const disk = createMemoryDisk();
+  await format(config, foundingState(config), { disk, geometry: memoryGeometry });
+  return { path: '(memory)', disk, lockWarning: undefined, watch: () => {}, close: async () => disk.clear() };
 }
 
 /**
@@ -105,28 +123,27 @@ async function prepare(
   durable: DurableState,
   fill: (disk: Disk) => Promise<void> = async () => {},
 ): Promise<void> {
-  const { dataDir, clusterId, replica } = config;
+  const { dataDir } = config;
   await makeDirectory(dataDir);
   const directory = await openDataDirectory(dataDir);
   try {
-    const formatted = await new Promise<Result<void, LogError>>((resolve) =>
-      formatLog(
-        {
-          disk: directory.disk,
-          hasher: nodeHasher,
-          crc32: nodeCrc32,
-          cluster: clusterId,
-          replica,
-          superblock: encodeDurableState(durable),
-        },
-        resolve,
-      ),
-    );
-    if (!formatted.ok) throw new StartError(`${dataDir} cannot be formatted: ${formatted.error.message}`);
+    await format(config, durable, { disk: directory.disk });
     await fill(directory.disk);
   } finally {
     await directory.close();
   }
+}
+
+async function format(
+  { dataDir, clusterId, replica }: NodeConfig,
+  durable: DurableState,
+  target: Pick<FormatOptions, 'disk' | 'geometry'>,
+): Promise<void> {
+  const identity = { hasher: nodeHasher, crc32: nodeCrc32, cluster: clusterId, replica };
+  const formatted = await new Promise<Result<void, LogError>>((resolve) =>
+    formatLog({ superblock: encodeDurableState(durable), ...identity, ...target }, resolve),
+  );
+  if (!formatted.ok) throw new StartError(`${dataDir} cannot be formatted: ${formatted.error.message}`);
 }
 
 async function makeDirectory(path: string): Promise<void> {

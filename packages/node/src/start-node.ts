@@ -15,6 +15,7 @@ import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
 import { authModeOf } from './config/security-config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
+import { formatInMemory } from './format-node.ts';
 import { createLogger } from './logging/logger.ts';
 import { NodeMetrics } from './admin/metrics.ts';
 import { PeerNetwork } from './network/peer/peer-network.ts';
@@ -52,6 +53,16 @@ export interface StartOptions {
    * @default JSON lines on stderr
    */
   readonly journal?: Journal;
+  /**
+   * Starts a new, empty single node whose data stays in memory and ends with it. `dataDir` is not used.
+   * @default false
+   */
+  readonly inMemory?: boolean;
+  /**
+   * Whether `/metrics` describes the process too. Those collectors cannot be stopped, so they outlive the node.
+   * @default true
+   */
+  readonly processMetrics?: boolean;
 }
 
 /** A node whose ports are open. Await `opened` for its replica to start. */
@@ -83,8 +94,9 @@ export interface RunningNode {
  * that names the fix.
  */
 export async function startNode(options: StartOptions): Promise<RunningNode> {
-  const securityFiles = loadSecurityFiles(options.config);
-  const directory = await openDataDirectory(options.config.dataDir);
+  const { config, inMemory = false } = options;
+  const securityFiles = loadSecurityFiles(config);
+  const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
   const node = new Node(options, directory, securityFiles);
   try {
     await node.listen();
@@ -102,7 +114,7 @@ class Node {
   private readonly config: NodeConfig;
   private readonly directory: DataDirectory;
   private readonly journal: Journal;
-  private readonly metrics = new NodeMetrics();
+  private readonly metrics: NodeMetrics;
   private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   private readonly wipedPeerCheck: WipedPeerCheck;
@@ -124,7 +136,9 @@ class Node {
   private fatal: Error | null = null;
   private stopping: Promise<void> | undefined;
 
-  constructor({ config, pages, journal }: StartOptions, directory: DataDirectory, securityFiles: SecurityFiles) {
+  constructor(options: StartOptions, directory: DataDirectory, securityFiles: SecurityFiles) {
+    const { config, pages, journal, inMemory = false, processMetrics = true } = options;
+    this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
@@ -139,7 +153,7 @@ class Node {
       this.leave = resolve;
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
-    this.wipedPeerCheck = new WipedPeerCheck(config.dataDir, this.journal, config.replicas.length);
+    this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.journal, config.replicas.length);
     this.descriptors = planDescriptors(config.clientsMax + (authModeOf(config) === 'require' ? unauthenticatedMax : 0));
     this.security = new NodeSecurity(config, securityFiles, this.journal, this.metrics);
     this.authorize = adminAccess(this.security.authenticator, () => this.host);
@@ -208,7 +222,8 @@ class Node {
       }),
     );
     const { endpoint, adminUrl } = this.urls();
-    const { replica, clusterId, replicas, dataDir } = this.config;
+    const { replica, clusterId, replicas } = this.config;
+    const dataDir = this.directory.path;
     const about = { cluster: clusterId, replicas: replicas.map(formatAddress), dataDir, endpoint, adminUrl, version };
     this.journal.write('info', `replica ${replica} of ${replicas.length} is starting`, { ...about, pid: process.pid });
     return {
@@ -337,7 +352,7 @@ class Node {
   }
 
   private makeHostOptions(fatal: (error: Error) => void): HostOptions<KernelState> {
-    const { clusterId, replica, dataDir, scrubSeconds, clientQueueBytes } = this.config;
+    const { clusterId, replica, scrubSeconds, clientQueueBytes } = this.config;
     const effects = createAppliedEffects(this.journal, this.metrics);
     return {
       cluster: clusterId,
@@ -374,7 +389,7 @@ class Node {
       members: () => this.members(),
       connections: () => this.connections(),
       warnings: () => this.security.warnings(),
-      describe: () => ({ ...this.urls(), dataDir, pid: process.pid, version }),
+      describe: () => ({ ...this.urls(), dataDir: this.directory.path, pid: process.pid, version }),
     };
   }
 }

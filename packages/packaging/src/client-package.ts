@@ -8,7 +8,7 @@ import { vendor } from './vendor.ts';
 export function writeClientPackage(repository: string, destination: string): void {
   const source = join(repository, 'packages/client');
   writeEntryPoints(join(destination, 'dist'), ['client']);
-  vendor(source, join(destination, 'dist'));
+  vendor([source], join(destination, 'dist'));
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
   const readme = readFileSync(join(source, 'README.md'), 'utf8');

@@ -27,11 +27,11 @@ function packClient(npmFlags: readonly string[]): number {
 const [step, ...flags] = process.argv.slice(2);
 switch (step) {
   case 'entry-points':
-    writeEntryPoints(join(repository, 'dist'), ['client', 'auth']);
+    writeEntryPoints(join(repository, 'dist'), ['client', 'auth', 'testing']);
     await bundleCli(repository);
     break;
   case 'prepare':
-    vendor(join(repository, 'packages/cli'), join(repository, 'dist'));
+    vendor([join(repository, 'packages/cli'), join(repository, 'packages/testing')], join(repository, 'dist'));
     undoGlobalLink(repository, process.env);
     break;
   case 'pack-client':

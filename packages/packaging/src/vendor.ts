@@ -9,10 +9,10 @@ const shippedPaths = ['dist', 'src', 'bin/kimberlite.js'];
 type Sources = Map<string, string>;
 
 /**
- * Replaces `destination/node_modules` with copies of a package and everything it needs at run time.
+ * Replaces `destination/node_modules` with copies of packages and everything they need at run time.
  * Optional dependencies are left out: they are native add-ons, which would tie the tarball to one platform.
  */
-export function vendor(packageDirectory: string, destination: string): void {
+export function vendor(packageDirectories: readonly string[], destination: string): void {
   const modules = join(destination, 'node_modules');
   const topLevel: Sources = new Map();
 
@@ -35,10 +35,9 @@ export function vendor(packageDirectory: string, destination: string): void {
   };
 
   rmSync(modules, { recursive: true, force: true });
-  const source = realpathSync(packageDirectory);
-  const { name } = readManifest(source);
-  topLevel.set(name, source);
-  place(name, source, modules, new Map());
+  const roots = packageDirectories.map((path) => [readManifest(path).name, realpathSync(path)] as const);
+  for (const [name, source] of roots) topLevel.set(name, source);
+  for (const [name, source] of roots) place(name, source, modules, new Map());
 }
 
 function dependenciesOf(source: string): [name: string, directory: string][] {

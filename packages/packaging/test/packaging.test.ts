@@ -30,14 +30,14 @@ test('each vendored package loads the versions it was installed with', () => {
   put('app/c', 'c1');
   put('app/a/b', 'b2', 'c');
   put('app/a/c', 'c2');
-  vendor(join(root, 'app'), join(root, 'out'));
+  vendor([join(root, 'app')], join(root, 'out'));
   const loaded = createRequire(join(root, 'out/main.js'))('app');
   expect(loaded).toEqual(['app', ['a1', ['b2', ['c2']], ['c2']], ['b1'], ['c1']]);
 });
 
 test('a missing dependency stops the packaging', () => {
   put('app', 'app', 'absent');
-  expect(() => vendor(join(root, 'app'), join(root, 'out'))).toThrow('needs absent');
+  expect(() => vendor([join(root, 'app')], join(root, 'out'))).toThrow('needs absent');
 });
 
 test('only the global link to the clone of a git install is undone', () => {

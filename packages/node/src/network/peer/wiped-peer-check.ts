@@ -35,6 +35,8 @@ interface Remembered {
   readonly firstOp?: string | undefined;
 }
 
+const nothing: Remembered = { replicas: [] };
+
 const checksumOf = ({ replicas, founded, began, firstOp }: Remembered): string => {
   const isOld = [founded, began, firstOp].every((value) => value === undefined);
   return nodeHasher(encodeUtf8(JSON.stringify(isOld ? replicas : { replicas, founded, began, firstOp })));
@@ -46,7 +48,8 @@ const checksumOf = ({ replicas, founded, began, firstOp }: Remembered): string =
  * the time when all nodes were stopped; without it, or with a damaged one, the memory begins anew.
  */
 export class WipedPeerCheck {
-  private readonly directory: string;
+  /** Null for a node in memory, which saves nothing. */
+  private readonly directory: string | null;
   private readonly journal: Journal;
   private readonly known: (PeerRecord | null)[];
   /**
@@ -62,10 +65,10 @@ export class WipedPeerCheck {
   private changed = false;
   private again: NodeJS.Timeout | undefined;
 
-  constructor(directory: string, journal: Journal, replicaCount: number) {
+  constructor(directory: string | null, journal: Journal, replicaCount: number) {
     this.directory = directory;
     this.journal = journal;
-    const { replicas, founded, began, firstOp } = read(join(directory, fileName));
+    const { replicas, founded, began, firstOp } = directory === null ? nothing : read(join(directory, fileName));
     this.began = began;
     this.firstOp = firstOp;
     this.known = [...replicas];
@@ -165,6 +168,7 @@ export class WipedPeerCheck {
   }
 
   private async replace(text: string): Promise<void> {
+    if (this.directory === null) return;
     const path = join(this.directory, fileName);
     const file = await open(`${path}.new`, 'w', 0o600);
     try {
@@ -178,7 +182,6 @@ export class WipedPeerCheck {
 }
 
 function read(path: string): Remembered {
-  const nothing = { replicas: [] };
   try {
     const parsed = stored.safeParse(JSON.parse(readFileSync(path, 'utf8')));
     return parsed.success && parsed.data.checksum === checksumOf(parsed.data) ? parsed.data : nothing;
