@@ -29,6 +29,7 @@ const valid = callers(read, ...Object.keys(scopes));
 const invalid = ['no token', 'expired', 'revoked', 'wrong key', 'wrong cluster', 'altered'];
 
 const notes = { tenantId: 1, table: 'notes' };
+const secret = { tenantId: 1, table: 'secret' };
 const key = { id: 1 };
 const upsert = (table) => ({ type: 'Upsert', table, row: key });
 const locks = { tenantId: 1, table: '_locks', columns: { name: 'text', holder: 'text' }, primaryKey: ['name'] };
@@ -69,7 +70,17 @@ const commands = [
   ['Insert', { ...notes, row: key }, ofTable(write)],
   ['Upsert', { ...notes, row: key }, ofTable(write)],
   ['Update', { ...notes, key, set: { text: 'a' } }, ofTable(write)],
+  ['Update', { ...notes, key, set: { text: 'a' }, returning: true }, ofTable(write)],
+  ['Increment', { ...notes, key, max: { text: 'b' }, returning: true }, ofTable(write)],
+  ['Increment', { ...secret, key, max: { text: 'b' }, returning: true }, ofTenant(write)],
+  ['InsertMany', { ...notes, rows: [{ id: 2 }], returning: true }, ofTable(write)],
+  ['InsertMany', { ...secret, rows: [{ id: 2 }] }, ofTenant(write)],
+  ['UpdateWhere', { ...notes, where: {}, set: { text: 'c' }, returning: true }, ofTable(write)],
+  ['UpdateWhere', { ...secret, where: {}, set: { text: 'c' } }, ofTenant(write)],
+  ['DeleteWhere', { ...notes, where: { id: 2 }, returning: true }, ofTable(write)],
+  ['DeleteWhere', { ...secret, where: {} }, ofTenant(write)],
   ['Delete', { ...notes, key }, ofTable(write)],
+  ['Transaction', { tenantId: 1, commands: [{ type: 'DeleteWhere', ...secret, where: {} }] }, ofTenant(write)],
   ['Transaction', { tenantId: 1, if: [{ table: 'notes', key }], commands: [upsert('notes')] }, ofTable(write)],
   ['Transaction', { tenantId: 1, if: [{ table: 'secret', key }], commands: [upsert('notes')] }, ofTenant(write)],
   ['Transaction', { tenantId: 1, commands: [upsert('notes'), upsert('secret')] }, ofTenant(write)],

@@ -81,6 +81,13 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     when: 'A non-nullable column is null, or is omitted and has no default.',
     by: [insert({ id: 2 })],
   },
+  NumericOverflow: {
+    when: 'The result of `add` does not fit its column, or a table has used all generated ids.',
+    by: [
+      { type: 'AlterTable', tenantId: 1, table: 'patients', add: { visits: { type: 'int', default: 1 } } },
+      { type: 'Increment', tenantId: 1, table: 'patients', key: { id: 1 }, add: { visits: '9223372036854775807' } },
+    ],
+  },
   DuplicateKey: {
     when: 'There is a row with this primary key.',
     by: [insert({ id: 1, name: 'Eva' })],
@@ -98,11 +105,11 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [insert({ id: 2, name: 'x'.repeat(2_000) })],
   },
   PreconditionFailed: {
-    when: 'The row does not match `ifVersion` or a precondition of the transaction.',
+    when: 'The row does not match `ifVersion`, the `where` of an `Increment`, or a precondition of the transaction.',
     by: [{ type: 'Update', tenantId: 1, table: 'patients', key: { id: 1 }, set: { name: 'Eva' }, ifVersion: 1 }],
   },
   QuotaExceeded: {
-    when: 'A limit is reached. `scope` names it: `cluster` (budget), `tenant` (bytes), `heap`, `rows`, `tables` or `rate`. Size limits do not block reads or deletes.',
+    when: 'A limit is reached. `scope` names it: `cluster` (budget), `tenant` (bytes), `heap`, `rows`, `tables`, `rate` or [`batch`](limits.md#writes-to-many-rows). Size limits do not block reads or deletes.',
     by: [{ type: 'SetBudget', budgetBytes: 1 }, insert({ id: 2, name: 'Eva' })],
   },
   QueryTooExpensive: {

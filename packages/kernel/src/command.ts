@@ -1,4 +1,4 @@
-import type { Aggregates, Query, Where } from './query/query-types.ts';
+import type { Aggregates, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
 import type { Fields } from './values/packed-fields.ts';
 import type { Column, ColumnInput, Row } from './values/value.ts';
 
@@ -8,6 +8,16 @@ import type { Column, ColumnInput, Row } from './values/value.ts';
 interface Idempotent {
   /** Deduplicates retries: 1 to 128 UTF-8 bytes chosen by the client, kept in the tenant's idempotency window. */
   readonly idempotencyId?: string;
+}
+
+interface Creating extends Idempotent {
+  /** Succeeds without a change if the name is taken. Definitions are not compared. Needs protocol version 2. */
+  readonly ifNotExists?: boolean;
+}
+
+interface Dropping extends Idempotent {
+  /** Succeeds without a change if there is nothing to remove. Needs protocol version 2. */
+  readonly ifExists?: boolean;
 }
 
 /** A tenant's limits. An omitted quota is unlimited. */
@@ -23,7 +33,7 @@ export interface Quotas {
   readonly idempotencyWindow?: number;
 }
 
-export interface CreateTenant extends Idempotent, Quotas {
+export interface CreateTenant extends Creating, Quotas {
   readonly type: 'CreateTenant';
   /** An integer from 1 to 2^53-1. */
   readonly tenantId: number;
@@ -42,12 +52,12 @@ export interface SetQuota extends Idempotent {
   readonly idempotencyWindow?: number | null;
 }
 
-export interface DeleteTenant extends Idempotent {
+export interface DeleteTenant extends Dropping {
   readonly type: 'DeleteTenant';
   readonly tenantId: number;
 }
 
-export interface CreateTable extends Idempotent {
+export interface CreateTable extends Creating {
   readonly type: 'CreateTable';
   readonly tenantId: number;
   readonly table: string;
@@ -73,13 +83,13 @@ export interface AlterTable extends Idempotent {
   readonly drop?: readonly string[];
 }
 
-export interface DropTable extends Idempotent {
+export interface DropTable extends Dropping {
   readonly type: 'DropTable';
   readonly tenantId: number;
   readonly table: string;
 }
 
-export interface CreateIndex extends Idempotent {
+export interface CreateIndex extends Creating {
   readonly type: 'CreateIndex';
   readonly tenantId: number;
   readonly table: string;
@@ -90,7 +100,7 @@ export interface CreateIndex extends Idempotent {
   readonly unique: boolean;
 }
 
-export interface DropIndex extends Idempotent {
+export interface DropIndex extends Dropping {
   readonly type: 'DropIndex';
   readonly tenantId: number;
   readonly index: string;
@@ -100,7 +110,7 @@ export interface DropIndex extends Idempotent {
  * Creates a materialized view, updated on every write, with one row per group of rows that match `where`. It is queried
  * like a table, at a cost that depends only on its own size.
  */
-export interface CreateProjection extends Idempotent {
+export interface CreateProjection extends Creating {
   readonly type: 'CreateProjection';
   readonly tenantId: number;
   /** Must be unique among the tenant's tables and projections. */
@@ -112,7 +122,7 @@ export interface CreateProjection extends Idempotent {
   readonly aggregates: Aggregates;
 }
 
-export interface DropProjection extends Idempotent {
+export interface DropProjection extends Dropping {
   readonly type: 'DropProjection';
   readonly tenantId: number;
   readonly projection: string;
@@ -126,14 +136,22 @@ export interface Expiring {
   readonly ttlMs?: number;
 }
 
-export interface Insert<F = Row> extends Idempotent, Expiring {
+export interface Returning {
+  /**
+   * Returns each row as written, or as it was when deleted: `true` for all columns, or a list that may include `$version`
+   * and `$expiresAt`. Needs protocol version 2.
+   */
+  readonly returning?: true | readonly string[];
+}
+
+export interface Insert<F = Row> extends Idempotent, Expiring, Returning {
   readonly type: 'Insert';
   readonly tenantId: number;
   readonly table: string;
   readonly row: F;
 }
 
-export interface Update<F = Row> extends Idempotent, Expiring {
+export interface Update<F = Row> extends Idempotent, Expiring, Returning {
   readonly type: 'Update';
   readonly tenantId: number;
   readonly table: string;
@@ -146,7 +164,7 @@ export interface Update<F = Row> extends Idempotent, Expiring {
 }
 
 /** Inserts the row, or replaces all of it. */
-export interface Upsert<F = Row> extends Idempotent, Expiring {
+export interface Upsert<F = Row> extends Idempotent, Expiring, Returning {
   readonly type: 'Upsert';
   readonly tenantId: number;
   readonly table: string;
@@ -155,7 +173,7 @@ export interface Upsert<F = Row> extends Idempotent, Expiring {
   readonly ifVersion?: number;
 }
 
-export interface Delete<F = Row> extends Idempotent {
+export interface Delete<F = Row> extends Idempotent, Returning {
   readonly type: 'Delete';
   readonly tenantId: number;
   readonly table: string;
@@ -163,8 +181,69 @@ export interface Delete<F = Row> extends Idempotent {
   readonly ifVersion?: number;
 }
 
-/** The commands that change one row. */
+/** The commands that write or delete one row as given. */
 export type RowCommand<F = Row> = Insert<F> | Update<F> | Upsert<F> | Delete<F>;
+
+/** New values for columns outside the primary key. Give at least one field, and each column in only one of them. */
+export interface Assignments {
+  /** Stores the given values. */
+  readonly set?: Row;
+  /** Adds to int, float or timestamp (microseconds) columns. A stored null counts as 0. Overflow is rejected. */
+  readonly add?: Row;
+  /** Stores the lesser of the current and the given value. The given value replaces a stored null. */
+  readonly min?: Row;
+  /** Stores the greater of the current and the given value. The given value replaces a stored null. */
+  readonly max?: Row;
+}
+
+/** Updates one row from its current values. Needs protocol version 2. */
+export interface Increment extends Idempotent, Expiring, Returning, Assignments {
+  readonly type: 'Increment';
+  readonly tenantId: number;
+  readonly table: string;
+  /** Every primary key column, and nothing else. */
+  readonly key: Row;
+  /** Requires the row to match before the change. Otherwise the command is rejected with PreconditionFailed. */
+  readonly where?: Where;
+  readonly ifVersion?: number;
+}
+
+/** Inserts all of the rows or none. Needs protocol version 2. */
+export interface InsertMany extends Idempotent, Expiring, Returning {
+  readonly type: 'InsertMany';
+  readonly tenantId: number;
+  readonly table: string;
+  /** Up to 10,000 rows. */
+  readonly rows: readonly Row[];
+}
+
+/** Selects rows as a query does. */
+interface Matching extends Idempotent, Returning {
+  readonly tenantId: number;
+  readonly table: string;
+  /** `{}` matches every row. */
+  readonly where: Where;
+  /** @default primary key order */
+  readonly orderBy?: readonly OrderBy[];
+  /** Maximum rows, from 1 to 10,000. Large rows can end the command earlier; the result has `more`. @default 10000 */
+  readonly limit?: number;
+}
+
+/** Atomically updates the first rows that match. Needs protocol version 2. */
+export interface UpdateWhere extends Matching, Expiring, Assignments {
+  readonly type: 'UpdateWhere';
+}
+
+/** Atomically deletes the first rows that match. Needs protocol version 2. */
+export interface DeleteWhere extends Matching {
+  readonly type: 'DeleteWhere';
+}
+
+/** The commands that can change several rows. */
+export type BulkCommand = InsertMany | UpdateWhere | DeleteWhere;
+
+/** The commands that change rows. A transaction may hold any of them. */
+export type WriteCommand<F = Row> = RowCommand<F> | Increment | BulkCommand;
 
 /** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition {
@@ -189,7 +268,7 @@ export interface Transaction<F = Row> extends Idempotent {
   readonly tenantId: number;
   readonly if: readonly Precondition[];
   /** At least one command, all for this tenant and without their own idempotency ids. */
-  readonly commands: readonly RowCommand<F>[];
+  readonly commands: readonly WriteCommand<F>[];
 }
 
 /** A read that goes through the log. Takes no idempotency id: it changes nothing. */
@@ -252,7 +331,7 @@ export type Command<F = Row> =
   | DropIndex
   | CreateProjection
   | DropProjection
-  | RowCommand<F>
+  | WriteCommand<F>
   | Transaction<F>
   | QueryCommand
   | Checkpoint
@@ -282,12 +361,22 @@ export type ClientCommand = Command<Fields>;
 
 export type LoggedCommand = ClientCommand | InternalCommand;
 
-/** The input form of a command in a transaction. It inherits the transaction's tenant. */
-export type RowCommandInput = RowCommand extends infer C
-  ? C extends RowCommand
-    ? Omit<C, 'tenantId' | 'idempotencyId'> & { readonly tenantId?: number }
-    : never
+interface NullsOption {
+  /** How `where` treats null. `validate` rewrites the condition and removes the option. @default 'lowest' */
+  readonly nulls?: Nulls;
+}
+
+type WithNulls<C> = C extends Increment | UpdateWhere | DeleteWhere ? C & NullsOption : C;
+
+export type PreconditionInput = Precondition & NullsOption;
+
+type InTransaction<C> = C extends WriteCommand
+  ? Omit<WithNulls<C>, 'tenantId' | 'idempotencyId'> & { readonly tenantId?: number }
   : never;
+
+/** The input form of a command in a transaction. It inherits the transaction's tenant. */
+export type WriteCommandInput = InTransaction<WriteCommand>;
+export type RowCommandInput = InTransaction<RowCommand>;
 
 /** Commands whose input form allows shorthand. */
 interface Loose {
@@ -298,15 +387,15 @@ interface Loose {
     readonly add?: Readonly<Record<string, ColumnInput>> | readonly Column[];
   };
   readonly CreateIndex: Omit<CreateIndex, 'unique'> & { readonly unique?: boolean };
-  readonly CreateProjection: Omit<CreateProjection, 'groupBy'> & { readonly groupBy?: readonly string[] };
+  readonly CreateProjection: Omit<CreateProjection, 'groupBy'> & NullsOption & { readonly groupBy?: readonly string[] };
   readonly SetRetention: Omit<SetRetention, 'retainBytes' | 'retainSeconds'> &
     Partial<Pick<SetRetention, 'retainBytes' | 'retainSeconds'>>;
   readonly Transaction: Omit<Transaction, 'if' | 'commands'> & {
-    readonly if?: readonly Precondition[];
-    readonly commands: readonly RowCommandInput[];
+    readonly if?: readonly PreconditionInput[];
+    readonly commands: readonly WriteCommandInput[];
   };
   readonly Query: QueryCommand | ({ readonly type: 'Query'; readonly idempotencyId?: never } & Query);
 }
 
 /** The input form of a command. `validate` normalises it to a `Command`. */
-export type CommandInput = Exclude<Command, { readonly type: keyof Loose }> | Loose[keyof Loose];
+export type CommandInput = WithNulls<Exclude<Command, { readonly type: keyof Loose }>> | Loose[keyof Loose];

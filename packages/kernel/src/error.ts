@@ -6,7 +6,7 @@ interface Rejection<Code extends string> {
   readonly message: string;
   /** True when the same command may succeed later without being changed. */
   readonly retryable: boolean;
-  /** Which part of a transaction this is about: `if[0]`, or `commands[2]`. */
+  /** Which part of a transaction or an InsertMany this is about: `if[0]`, `commands[2]` or `commands[2].rows[7]`. */
   readonly at?: string;
 }
 
@@ -29,6 +29,7 @@ export type KernelError =
   | (Rejection<'ColumnAlreadyExists'> & InTable & { readonly column: string })
   | (Rejection<'TypeMismatch'> & InTable & { readonly column: string; readonly expected: string; readonly got: string })
   | (Rejection<'NotNullViolation'> & InTable & { readonly column: string })
+  | (Rejection<'NumericOverflow'> & InTable & { readonly column: string })
   | (Rejection<'DuplicateKey'> & InTable & { readonly key: Row; readonly version: number })
   | (Rejection<'UniqueViolation'> & InTable & { readonly index: string; readonly key: Row })
   | (Rejection<'RowNotFound'> & InTable & { readonly key: Row })
@@ -57,6 +58,10 @@ export type KernelError =
       readonly commandsPerSecond: number;
       /** Milliseconds until the quota resets. */
       readonly retryAfterMs: number;
+    })
+  | (Rejection<'QuotaExceeded'> & {
+      /** The commands committed just before used up a shared limit. The command was not run; send it again at once. */
+      readonly scope: 'batch';
     })
   | (Rejection<'QueryTooExpensive'> &
       InTable & {

@@ -32,7 +32,7 @@ export {
 export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';
-export type * from './outcome.ts';
+export * from './outcome.ts';
 export { answerColumns } from './query/version-1/group-by.ts';
 export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';

@@ -51,6 +51,21 @@ export const rowsExaminedMax = 50_000;
 export const charactersExaminedMax = 8_388_608;
 /** Maximum bytes of rows in one page: half a reply, which leaves space for metadata. */
 export const queryReplyBytesMax = 1_048_576;
+/** Maximum rows of one InsertMany, UpdateWhere or DeleteWhere. */
+export const bulkRowsMax = queryLimitMax;
+/** Maximum bytes of the old and new rows of one such command, give or take a row. */
+export const bulkBytesMax = 16_777_216;
+/**
+ * Work after which an op, or a transaction, starts no further such command. The unit is the time to examine one row. Bounds
+ * how long an op blocks the event loop, and is above what an op full of ordinary InsertMany commands takes.
+ */
+export const bulkWorkMax = 500_000;
+/** Work counted for each row written, for each index and projection that it is written to, and for each of its bytes. */
+export const bulkWork = { row: 4, derived: 2, byte: 1 / 128 } as const;
+/** Maximum packed bytes of the rows that one command, or one request, returns: half a reply. */
+export const returnedBytesMax = queryReplyBytesMax;
+/** The same for all requests of one op. Bounds the replies that one op encodes and stores. */
+export const opReturnedBytesMax = 16_777_216;
 /** Maximum rows expired by one command. Bounds how long it blocks the event loop. */
 export const expiredRowsMax = 512;
 /** Maximum time to live, in milliseconds: 100 years. */
@@ -79,7 +94,7 @@ export const revocationsKept = 10_000;
 export const revocationGraceUs = 604_800_000_000;
 /** Maximum revocations pruned by one RevokeTokens. More than one, so that the list shrinks. */
 export const revocationsPrunedPerCommand = 4;
-/** Free budget, in bytes, required to store an idempotent outcome. Exceeds the size of an outcome. */
+/** Free budget, in bytes, required to store an idempotent outcome. Exceeds the size of one without returned rows. */
 export const outcomeReserveBytes = 8_192;
 /** The state budget in bytes until SetBudget changes it. A node's memory must hold this plus working memory. */
 export const budgetBytesDefault = 1_073_741_824;

@@ -1,5 +1,26 @@
 import type { KernelError } from './error.ts';
 import type { QueryAnswer } from './query/query-types.ts';
+import type { Row } from './values/value.ts';
+
+/** A write to one row with `returning`, or one that generated an id, which returns the primary key. */
+export interface RowResult {
+  readonly row: Row;
+  /** Only of an Upsert. */
+  readonly inserted?: boolean;
+}
+
+/** InsertMany, UpdateWhere and DeleteWhere. */
+export interface CountResult {
+  /** The number of rows written or deleted. */
+  readonly count: number;
+  /** Whether further rows matched and were left unchanged. InsertMany omits it. */
+  readonly more?: boolean;
+}
+
+/** The same with `returning`, or if InsertMany generated ids. The rows are in the order in which they were written. */
+export interface RowsResult extends CountResult {
+  readonly rows: readonly Row[];
+}
 
 /** The data that a successful command returns. */
 export type CommandResult =
@@ -8,10 +29,17 @@ export type CommandResult =
   | QueryAnswer
   /** Upsert: true if the row was inserted, false if it was replaced. */
   | { readonly inserted: boolean }
+  | RowResult
+  | CountResult
+  | RowsResult
+  /** A repeated write whose `row` or `rows` were erased, because its tenant has been deleted. */
+  | { readonly erased: true }
+  /** A command with `ifNotExists` or `ifExists`: true if it changed nothing. */
+  | { readonly skipped: boolean }
   /** CreateIndex: the rows indexed so far. `$indexes` shows the progress of a build. */
-  | { readonly indexedRows: number; readonly state: 'ready' | 'building' }
+  | { readonly indexedRows: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
   /** CreateProjection: the groups so far. `$projections` shows the progress of a build. */
-  | { readonly groups: number; readonly state: 'ready' | 'building' }
+  | { readonly groups: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
   /** Checkpoint, Compact: accepted; the state machine schedules, the node does it. */
   | { readonly scheduled: true };
 
@@ -30,3 +58,15 @@ export type Outcome =
       readonly result?: CommandResult;
     }
   | { readonly ok: false; readonly error: KernelError; readonly position: number };
+
+export const isQueryAnswer = (result: CommandResult): result is QueryAnswer => 'position' in result;
+
+const noRows: readonly Row[] = [];
+
+/** The rows in the result of a write or a transaction. */
+export function returnedBy(result: CommandResult | null): readonly Row[] {
+  if (result === null) return noRows;
+  if ('results' in result) return result.results.flatMap(returnedBy);
+  if ('row' in result) return [result.row];
+  return 'rows' in result && 'count' in result ? result.rows : noRows;
+}

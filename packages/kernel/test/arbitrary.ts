@@ -38,6 +38,12 @@ const columns = {
   must: 'int',
 };
 
+const generatedColumns = {
+  ...columns,
+  id: { type: 'int', generated: 'id' },
+  born: { type: 'timestamp?', generated: 'now' },
+};
+
 const member = {
   name: fc.option(name),
   score: fc.constantFrom(-0, 0, 1.5, -1e300, 5),
@@ -53,6 +59,7 @@ const must = fc.constantFrom<unknown>(1, 2, 3, '9223372036854775807', 2n ** 62n)
 const goodRow = fc.tuple(id, must, some).map(([i, m, rest]) => ({ id: i, must: m, ...rest }));
 const oddRow = fc.constantFrom<Record<string, unknown>>(
   { id: 1 },
+  { must: 7 },
   { id: 1, must: 'x' },
   { id: 1, must: 1, ghost: 2 },
   { id: null, must: 1 },
@@ -109,11 +116,39 @@ const expiry = fc.oneof(
 const expiring = (type: string, members: Record<string, fc.Arbitrary<unknown>>): fc.Arbitrary<unknown> =>
   fc.tuple(of(type, members), expiry).map(([command, when]) => ({ ...(command as object), ...when }));
 
+const returning = mostly<unknown>(undefined, [true, true, ['doc', 'id', '$version'], ['ghost']], 3);
+const assignments = fc.constantFrom<object>(
+  { add: { must: 1 } },
+  { add: { must: 2n ** 63n - 2n } },
+  { add: { score: 0.25, born: 5 }, set: { flag: true } },
+  { min: { name: 'x' }, max: { data: 'AAE=' } },
+  { add: { name: 1 } },
+  { max: { id: 1 } },
+);
+const assigning = (type: string, members: Record<string, fc.Arbitrary<unknown>>): fc.Arbitrary<unknown> =>
+  fc.tuple(expiring(type, members), assignments).map(([command, how]) => ({ ...(command as object), ...how }));
+const matching = {
+  tenantId,
+  table,
+  where: fc.oneof(where, fc.constant({})),
+  orderBy: fc.constantFrom(undefined, [{ column: 'must', direction: 'desc' }]),
+  limit: fc.constantFrom(undefined, 1, 2),
+  returning,
+};
+const guard = fc.option(where, { nil: undefined, freq: 2 });
+
 const data = fc.oneof(
-  { weight: 6, arbitrary: expiring('Insert', { tenantId, table, row }) },
-  { weight: 4, arbitrary: expiring('Update', { tenantId, table, key, set, ifVersion }) },
-  { weight: 4, arbitrary: expiring('Upsert', { tenantId, table, row, ifVersion }) },
-  { weight: 3, arbitrary: of('Delete', { tenantId, table, key, ifVersion }) },
+  { weight: 6, arbitrary: expiring('Insert', { tenantId, table, row, returning }) },
+  { weight: 4, arbitrary: expiring('Update', { tenantId, table, key, set, ifVersion, returning }) },
+  { weight: 4, arbitrary: expiring('Upsert', { tenantId, table, row, ifVersion, returning }) },
+  { weight: 3, arbitrary: of('Delete', { tenantId, table, key, ifVersion, returning }) },
+  { weight: 2, arbitrary: assigning('Increment', { tenantId, table, key, where: guard, ifVersion, returning }) },
+  {
+    weight: 2,
+    arbitrary: expiring('InsertMany', { tenantId, table, rows: fc.array(row, { maxLength: 3 }), returning }),
+  },
+  { weight: 2, arbitrary: assigning('UpdateWhere', matching) },
+  { weight: 1, arbitrary: of('DeleteWhere', matching) },
 );
 
 const withoutId = (command: unknown): unknown => {
@@ -151,7 +186,8 @@ const schema = fc.oneof(
   of('CreateTable', {
     tenantId,
     table,
-    columns: fc.constant(columns),
+    columns: fc.constantFrom<unknown>(columns, generatedColumns),
+    ifNotExists: mostly(undefined, [true], 3),
     primaryKey: fc.constantFrom(['id'], ['id'], ['must', 'id']),
   }),
   of('CreateIndex', {
@@ -194,7 +230,7 @@ const view = fc.record({
 const rare = fc.oneof(
   of('DropProjection', { tenantId, projection: fc.constantFrom('v', 'w') }),
   of('DeleteTenant', { tenantId }),
-  of('DropTable', { tenantId, table }),
+  of('DropTable', { tenantId, table, ifExists: mostly(undefined, [true], 3) }),
   of('DropIndex', { tenantId, index: fc.constantFrom('i', 'j', 'by_name', 'by_must') }),
   of('Checkpoint', {}),
   of('Compact', {}),
@@ -238,7 +274,7 @@ export const crowdedCommand: fc.Arbitrary<unknown> = fc.constantFrom<unknown>(
 
 export const seeding: readonly unknown[] = [
   { type: 'CreateTenant', tenantId: 1, name: 'one' },
-  { type: 'CreateTable', tenantId: 1, table: 'a', columns, primaryKey: ['id'] },
+  { type: 'CreateTable', tenantId: 1, table: 'a', columns: generatedColumns, primaryKey: ['id'] },
   { type: 'CreateIndex', tenantId: 1, table: 'a', index: 'by_must', columns: ['must'], unique: true },
   { type: 'CreateIndex', tenantId: 1, table: 'a', index: 'by_name', columns: ['name', 'born'] },
   {

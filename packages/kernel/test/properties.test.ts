@@ -22,7 +22,7 @@ import { expiryKey } from '../src/state/expiry.ts';
 import { indexEntryKey } from '../src/derived/index-entry.ts';
 import { namedKey } from '../src/values/key.ts';
 import { commands, committed, crowdedCommand, crowdedState, rawCommand, seeding } from './arbitrary.ts';
-import { rejections } from './rejections.ts';
+import { allRejections } from './rejections.ts';
 import { plainEffect } from './plain-effects.ts';
 
 const bytes = (state: KernelState): string => Buffer.from(concatBytes(encode(state))).toString('hex');
@@ -248,7 +248,7 @@ test('arbitrary commands reach every kind of command and every error, and none t
             const { type } = accepted[i] as Command;
             codes.add(code);
             // Any command can come with an id that another one has used.
-            if (code !== 'DuplicateIdempotencyId' && !(code in rejections[type])) unlisted.add(`${type}: ${code}`);
+            if (code !== 'DuplicateIdempotencyId' && !(code in allRejections[type])) unlisted.add(`${type}: ${code}`);
             expect(outcome.error.message.length).toBeGreaterThan(10);
             expect(last(applied.effects[i] as readonly Effect[]).type).toBe('NotifyClient');
             // What is remembered of it, or built behind it, may be what fills the cluster.
@@ -275,6 +275,7 @@ test('arbitrary commands reach every kind of command and every error, and none t
     ColumnAlreadyExists: true,
     TypeMismatch: true,
     NotNullViolation: true,
+    NumericOverflow: true,
     DuplicateKey: true,
     UniqueViolation: true,
     RowNotFound: true,

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { type CommandInput, storeOutcome, validate } from '../src/index.ts';
 import { asReadBack, Kernel } from './kernel.ts';
-import { before, rejections } from './rejections.ts';
+import { allRejections, before } from './rejections.ts';
 
-const entries = Object.entries(rejections).flatMap(([type, provoked]) =>
+const entries = Object.entries(allRejections).flatMap(([type, provoked]) =>
   Object.entries(provoked).map(([code, commands]) => [type, code, commands] as const),
 );
 

@@ -1,4 +1,5 @@
 import {
+  type BulkCommand,
   type CommandInput,
   type CommandType,
   columnsMax,
@@ -91,7 +92,18 @@ const ofValues = (make: (values: object) => CommandInput): Provoked => ({
 const transaction = (...commands: CommandInput[]): CommandInput =>
   ({ type: 'Transaction', tenantId: 1, commands }) as CommandInput;
 
-export const rejections: { readonly [Type in CommandType]: Provoked } = {
+const increment = (rest: object): CommandInput => ({ type: 'Increment', ...at, key, ...rest });
+const insertMany = (values: object): CommandInput => ({ type: 'InsertMany', ...at, rows: [{ ...row, ...values }] });
+const updateWhere = (rest: object): CommandInput => ({ type: 'UpdateWhere', ...at, where: key, ...rest });
+const deleteWhere = (where: object): CommandInput => ({ type: 'DeleteWhere', ...at, where }) as CommandInput;
+const counted = alter({ add: { n: { type: 'int', default: 1 } } });
+const overflowing = { add: { n: 2n ** 63n - 1n } };
+const crowd = many(rowsExaminedMax, (i) => insert({ id: i + 10, name: `n${i}` }));
+
+type NewerType = 'Increment' | BulkCommand['type'];
+
+/** Those that protocol version 1 has too. */
+export const rejections: { readonly [Type in Exclude<CommandType, NewerType>]: Provoked } = {
   CreateTenant: {
     TenantAlreadyExists: [{ type: 'CreateTenant', tenantId: 1, name: 'again' }],
     QuotaExceeded: [noRoom, { type: 'CreateTenant', tenantId: 2, name: 'two' }],
@@ -173,10 +185,7 @@ export const rejections: { readonly [Type in CommandType]: Provoked } = {
     TypeMismatch: [ask({ where: { id: 'one' } })],
     InvalidCommand: [ask({ cursor: 'of another query' })],
     PositionUnavailable: [ask({ at: 9_999 })],
-    QueryTooExpensive: [
-      ...many(rowsExaminedMax, (i) => insert({ id: i + 10, name: `n${i}` })),
-      ask({ where: { doc: 1 } }),
-    ],
+    QueryTooExpensive: [...crowd, ask({ where: { doc: 1 } })],
   },
   Checkpoint: {},
   Compact: {},
@@ -184,4 +193,30 @@ export const rejections: { readonly [Type in CommandType]: Provoked } = {
   RevokeTokens: {},
   SetQuota: { TenantNotFound: [{ type: 'SetQuota', tenantId: 9, quotaRows: 1 }] },
   SetRetention: { TenantNotFound: [{ type: 'SetRetention', tenantId: 9 }] },
+};
+
+export const allRejections: { readonly [Type in CommandType]: Provoked } = {
+  ...rejections,
+  Increment: {
+    ...inTable(increment({ max: { name: 'b' } })),
+    ...ofValues((set) => increment({ set })),
+    RowNotFound: [increment({ max: { name: 'b' }, key: { id: 9 } })],
+    PreconditionFailed: [increment({ max: { name: 'b' }, where: { name: 'z' } })],
+    InvalidCommand: [increment({ add: { id: 1 } })],
+    NumericOverflow: [counted, increment(overflowing)],
+  },
+  InsertMany: { ...inTable(insertMany({})), ...ofValues(insertMany), DuplicateKey: [insertMany({ id: 1 })] },
+  UpdateWhere: {
+    ...inTable(updateWhere({ set: { name: 'b' } })),
+    ...ofValues((set) => updateWhere({ set })),
+    InvalidCommand: [updateWhere({ min: { id: 1 } })],
+    NumericOverflow: [counted, updateWhere(overflowing)],
+  },
+  DeleteWhere: {
+    ...inTable(deleteWhere({})),
+    ColumnNotFound: [deleteWhere({ ghost: 1 })],
+    TypeMismatch: [deleteWhere({ id: 'one' })],
+    QueryTooExpensive: [...crowd, deleteWhere({ doc: 1 })],
+  },
+  Transaction: { ...rejections.Transaction, NumericOverflow: [counted, transaction(increment(overflowing))] },
 };

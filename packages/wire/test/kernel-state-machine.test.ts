@@ -73,7 +73,7 @@ describe('the kernel over bytes', () => {
     for (const { checksum } of requests) expect(own.admit(body, checksum).ok).toBe(true);
     // What is remembered needs no body.
     const remembered = requests.map((each) => {
-      const [outcome] = outcomesOf(own.apply(own.initial(), { ...each, body: new Uint8Array() }).reply);
+      const [outcome] = outcomesOf(own.apply(own.initial(), { ...each, body: new Uint8Array(), version: 2 }).reply);
       return outcome?.ok === false && outcome.error.code === 'TenantNotFound';
     });
     expect(remembered).toEqual(requests.map((_, i) => i >= 4));

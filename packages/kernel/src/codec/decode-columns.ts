@@ -10,7 +10,7 @@ export function readColumns(value: Plain | undefined): readonly Column[] | undef
   if (!Array.isArray(value) || value.length > columnPlacesMax) return undefined;
   const items: readonly unknown[] = value;
   const named = checkColumns(items.filter((item) => !isNameless(item)));
-  if (!named.ok) return undefined;
+  if (!named.ok || named.value.some(({ lastId }) => lastId !== undefined)) return undefined;
   const columns: Column[] = [];
   let next = 0;
   for (const item of items) {
@@ -27,5 +27,7 @@ const isNameless = (item: unknown): item is Nameless => isRecord(item) && item['
 function readDropped(item: Nameless): Column | undefined {
   const column = checkColumns([{ ...item, name: 'dropped' }]);
   const [found] = column.ok ? column.value : [];
-  return found?.nullable === true && found.default === undefined ? dropped(found) : undefined;
+  return found?.nullable === true && found.default === undefined && found.generated === undefined
+    ? dropped(found)
+    : undefined;
 }

@@ -91,7 +91,7 @@ function readRate(value: Plain | undefined): Rate | undefined {
 }
 
 /** Null where none is written, undefined where it is none. */
-const readQuota = (value: Plain | undefined): number | null | undefined =>
+const readOptional = (value: Plain | undefined): number | null | undefined =>
   value === undefined ? null : isWhole(value) ? value : undefined;
 
 function readTenant(into: PartialState, key: string, value: Plain): boolean {
@@ -104,9 +104,9 @@ function readTenant(into: PartialState, key: string, value: Plain): boolean {
   const tenantId = intOfKey(key);
   if (!isWhole(tenantId) || tenantId === 0 || !checkTitle(name, '').ok || typeof name !== 'string') return false;
   if (!isWhole(created) || !(quotaBytes === null || isWhole(quotaBytes))) return false;
-  const quotaRows = readQuota(tenant['quotaRows']);
-  const quotaTables = readQuota(tenant['quotaTables']);
-  const idempotencyWindow = readQuota(tenant['idempotencyWindow']);
+  const quotaRows = readOptional(tenant['quotaRows']);
+  const quotaTables = readOptional(tenant['quotaTables']);
+  const idempotencyWindow = readOptional(tenant['idempotencyWindow']);
   if (idempotencyWindow === undefined || idempotencyWindow === 0) return false;
   const rate = given.includes('rate') ? readRate(tenant['rate']) : null;
   if (quotaRows === undefined || quotaTables === undefined || rate === undefined) return false;
@@ -130,7 +130,8 @@ function readPlaces(value: Plain | undefined, count: number): readonly number[] 
 }
 
 function readTable(into: PartialState, key: string, value: Plain): boolean {
-  const table = members(value, ['tenantId', 'name', 'columns', 'key', 'created']);
+  const given = isRecord(value) && Object.hasOwn(value, 'lastId') ? ['lastId'] : [];
+  const table = members(value, ['tenantId', 'name', 'columns', 'key', 'created', ...given]);
   if (table === undefined) return false;
   const { tenantId, name, created } = table;
   if (!isWhole(tenantId) || !isName(name) || !isWhole(created)) return false;
@@ -141,7 +142,9 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   if (keyPlaces === undefined) return false;
   const keyNames = keyPlaces.map((place) => (columns[place] as Column).name);
   if (!checkPrimaryKey(columns, keyNames).ok) return false;
-  const read = makeTable({ tenantId, name, columns, keyPlaces, created }, emptyRows());
+  const lastId = readOptional(table['lastId']);
+  if (lastId === undefined || (lastId !== null) !== columns.some(({ generated }) => generated === 'id')) return false;
+  const read = makeTable({ tenantId, name, columns, keyPlaces, created, lastId }, emptyRows());
   read.edit = into.edit;
   into.tables = into.tables.set(key, read, into.edit);
   tenant.tables += 1;

@@ -1,26 +1,36 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { recordChange } from '../changes/record-change.ts';
-import type { Delete, Insert, RowCommand, Update, Upsert } from '../command.ts';
+import type { Delete, Expiring, Increment, Insert, InsertMany, RowCommand, Update, Upsert } from '../command.ts';
 import { includes } from '../derived/background-build.ts';
 import { entryProblem, indexEntryKey, indexPartsKey, rowKey } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
 import { keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
 import { addEntry } from '../pages/entry-map.ts';
+import type { Where } from '../query/query-types.ts';
+import { Matcher } from '../query/matcher.ts';
+import { compileWhere } from '../query/where-operators.ts';
 import * as reject from '../rejections/reject.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { expiryOf, moveExpiry } from '../state/expiry.ts';
 import { RowRecord } from '../state/row-record.ts';
 import type { TableState } from '../state/state.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import { keyNames } from '../values/columns.ts';
+import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
+import type { Row } from '../values/value.ts';
+import { assign, checkAssignments } from './assignments.ts';
 import { buildKey, buildRow, shownKey } from './build-row.ts';
+import { lacksId, noteId, withGenerated } from './generated-columns.ts';
+import { type ReturnedRows, returnedRows } from './returning.ts';
 
-// Insert, Update, Upsert and Delete. Each finds its table and builds the new row. `writeRow` and `removeRow` then check
+// The commands for one row. Each finds its table and builds the new row. `writeRow` and `removeRow` then check
 // everything else before they change anything. They change the table's rows last, because that invalidates the old row's view.
 
 type Failure = KernelError | undefined;
+/** Null if the command returns no rows. */
+type Returned = ReturnedRows | null;
 
 /** The new row, and the hash of the old one. */
 const record = new RowRecord();
@@ -137,40 +147,74 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
 }
 
-/** Builds a whole row in `record`, and returns its key. */
-function buildWholeRow(
+/** Writes the row in `record`, and adds it to the rows that the command returns, if any. */
+function writeAndReturn(
   draft: Draft,
   table: TableState,
-  command: Insert<Fields> | Upsert<Fields>,
-): string | KernelError {
-  record.begin(draft.position, expiryOf(draft, command));
-  const failure = buildRow(record, table, command.row, null);
-  if (failure !== undefined) return failure;
-  const key = rowKey(table, record.view());
-  return keyProblem(table, key) ?? key;
+  key: string,
+  old: RowView | null,
+  returned: Returned,
+): Failure {
+  return returned?.add(draft, table, record.view()) ?? writeRow(draft, table, key, old);
 }
 
-function applyInsert(draft: Draft, table: TableState, command: Insert<Fields>): Failure {
-  const key = buildWholeRow(draft, table, command);
-  if (typeof key !== 'string') return key;
-  const old = table.rows.get(key);
-  if (old !== undefined) return reject.duplicateKey(table, shownKey(table, command.row), old.version);
-  return writeRow(draft, table, key, null);
+/** Writes a whole row. Only an Upsert may replace one, and sets the result. */
+export function insertRow(
+  draft: Draft,
+  table: TableState,
+  given: Fields,
+  command: Insert<Fields> | Upsert<Fields> | InsertMany,
+  returned: Returned,
+): Failure {
+  const complete = table.generated.length === 0 ? null : withGenerated(draft, table, rowOfFields(given));
+  if (complete?.ok === false) return complete.error;
+  const fields = complete === null ? given : complete.value;
+  record.begin(draft.position, expiryOf(draft, command));
+  const invalid = buildRow(record, table, fields, null);
+  if (invalid !== undefined) return invalid;
+  const key = rowKey(table, record.view());
+  const tooLong = keyProblem(table, key);
+  if (tooLong !== undefined) return tooLong;
+  const old = table.rows.get(key) ?? null;
+  const version = old?.version ?? 0;
+  const isUpsert = command.type === 'Upsert';
+  if (!isUpsert && old !== null) return reject.duplicateKey(table, shownKey(table, fields), version);
+  if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
+    return reject.preconditionFailed(table, shownKey(table, fields), command.ifVersion, version);
+  }
+  // `writeRow` would copy the table, and the id must be noted in that same copy.
+  const own = complete === null ? table : draft.ownTable(table);
+  const failure = writeAndReturn(draft, own, key, old, returned);
+  if (failure !== undefined) return failure;
+  if (complete !== null) noteId(draft, own, complete.value);
+  if (isUpsert) draft.result = old === null ? inserted : replaced;
+  return undefined;
 }
 
 const inserted = Object.freeze({ inserted: true });
 const replaced = Object.freeze({ inserted: false });
 
-function applyUpsert(draft: Draft, table: TableState, command: Upsert<Fields>): Failure {
-  const key = buildWholeRow(draft, table, command);
-  if (typeof key !== 'string') return key;
-  const old = table.rows.get(key) ?? null;
-  const version = old?.version ?? 0;
-  if (command.ifVersion !== undefined && command.ifVersion !== version) {
-    return reject.preconditionFailed(table, shownKey(table, command.row), command.ifVersion, version);
-  }
-  const failure = writeRow(draft, table, key, old);
-  if (failure === undefined) draft.result = old === null ? inserted : replaced;
+/** A stored row and its key. */
+interface Existing {
+  readonly key: string;
+  readonly old: RowView;
+}
+
+export function updateRow(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  set: Fields,
+  expiring: Expiring,
+  returned: Returned,
+): Failure {
+  record.begin(draft.position, expiryOf(draft, expiring, old.expiresAt));
+  return buildRow(record, table, set, old) ?? writeAndReturn(draft, table, key, old, returned);
+}
+
+export function deleteRow(draft: Draft, table: TableState, { key, old }: Existing, returned: Returned): Failure {
+  const failure = returned?.add(draft, table, old);
+  if (failure === undefined) removeRow(draft, table, key, old);
   return failure;
 }
 
@@ -182,7 +226,29 @@ export function checkedKey(table: TableState, fields: Fields): string | KernelEr
   return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
 }
 
-function applyToExisting(draft: Draft, table: TableState, command: Update<Fields> | Delete<Fields>): Failure {
+/** Why the row with this key does not satisfy `where`. */
+export function whereFailure(draft: Draft, table: TableState, key: Fields, row: RowView, where: Where): Failure {
+  const predicate = compileWhere(table, where, draft.version);
+  if (!predicate.ok) return predicate.error;
+  if (new Matcher(predicate.value, table).matches(row)) return undefined;
+  return reject.columnsDiffer(table, shownKey(table, key), Object.keys(where), row.version);
+}
+
+function incrementRow(draft: Draft, table: TableState, row: Existing, command: Increment, returned: Returned): Failure {
+  const assignments = checkAssignments(table, command);
+  if (!assignments.ok) return assignments.error;
+  const unmet = command.where && whereFailure(draft, table, command.key, row.old, command.where);
+  if (unmet !== undefined) return unmet;
+  const set = assign(table, assignments.value, row.old);
+  return set.ok ? updateRow(draft, table, row, set.value, command, returned) : set.error;
+}
+
+function applyToExisting(
+  draft: Draft,
+  table: TableState,
+  command: Update<Fields> | Delete<Fields> | Increment,
+  returned: Returned,
+): Failure {
   const key = checkedKey(table, command.key);
   if (typeof key !== 'string') return key;
   const old = table.rows.get(key);
@@ -191,29 +257,31 @@ function applyToExisting(draft: Draft, table: TableState, command: Update<Fields
   if (ifVersion !== undefined && ifVersion !== old.version) {
     return reject.preconditionFailed(table, shownKey(table, command.key), ifVersion, old.version);
   }
-  if (command.type === 'Delete') {
-    removeRow(draft, table, key, old);
-    return undefined;
+  switch (command.type) {
+    case 'Update':
+      return updateRow(draft, table, { key, old }, command.set, command, returned);
+    case 'Delete':
+      return deleteRow(draft, table, { key, old }, returned);
+    case 'Increment':
+      return incrementRow(draft, table, { key, old }, command, returned);
+    default:
+      return unreachable(command);
   }
-  record.begin(draft.position, expiryOf(draft, command, old.expiresAt));
-  return buildRow(record, table, command.set, old) ?? writeRow(draft, table, key, old);
 }
 
 /** Applies one command, or returns its rejection and changes nothing. */
-export function applyRowCommand(draft: Draft, command: RowCommand<Fields>): Failure {
+export function applyRowCommand(draft: Draft, command: RowCommand<Fields> | Increment): Failure {
   const { tenantId, table: name } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(tenantId, name);
   if (table === undefined) return draft.missingTable(tenantId, name);
-  switch (command.type) {
-    case 'Insert':
-      return applyInsert(draft, table, command);
-    case 'Upsert':
-      return applyUpsert(draft, table, command);
-    case 'Update':
-    case 'Delete':
-      return applyToExisting(draft, table, command);
-    default:
-      return unreachable(command);
-  }
+  const isWhole = command.type === 'Insert' || command.type === 'Upsert';
+  const generatesId = isWhole && table.lastId !== null && lacksId(table, command.row);
+  const returned = returnedRows(table, command.returning ?? (generatesId ? keyNames(table) : undefined));
+  if (returned !== null && isError(returned)) return returned;
+  const failure = isWhole
+    ? insertRow(draft, table, command.row, command, returned)
+    : applyToExisting(draft, table, command, returned);
+  if (failure === undefined && returned !== null) draft.result = { row: returned.rows[0] as Row, ...draft.result };
+  return failure;
 }

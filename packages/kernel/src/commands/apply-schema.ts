@@ -129,7 +129,7 @@ export function applySetRetention(draft: Draft, command: SetRetention): Failure 
 }
 
 export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
-  const { tenantId, table: name, columns, primaryKey } = command;
+  const { tenantId, table: name, primaryKey } = command;
   const tenant = draft.tenant(tenantId);
   if (tenant === undefined) return reject.tenantNotFound(tenantId);
   if (draft.table(tenantId, name) !== undefined || draft.projections.has(namedKey(tenantId, name))) {
@@ -141,9 +141,12 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
   if (tenant.quotaTables !== null && tenant.tables >= tenant.quotaTables) {
     return reject.tooMany('tables', tenant.tables, tenant.quotaTables);
   }
+  const id = command.columns.find(({ generated }) => generated === 'id');
+  const lastId = id === undefined ? null : (id.lastId ?? 0);
+  const columns = command.columns.map(({ lastId: _lastId, ...column }) => column);
   const keyPlaces = primaryKey.map((wanted) => columns.findIndex((column) => column.name === wanted));
   assert(!keyPlaces.includes(-1), 'validation saw every primary key column');
-  const table = makeTable({ tenantId, name, columns, keyPlaces, created: draft.position }, emptyRows());
+  const table = makeTable({ tenantId, name, columns, keyPlaces, created: draft.position, lastId }, emptyRows());
   table.edit = draft.edit;
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   const full = draft.growthProblem(tenantId, bytes);

@@ -28,7 +28,10 @@ import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../reject
 import { isInternal } from './internal-commands.ts';
 import { applyRevokeTokens } from './revoke-tokens.ts';
 import { fireTimers, tellTimer } from './timers.ts';
-import { applyTransaction } from './transaction.ts';
+import { commandWeight } from './command-weight.ts';
+import { returnAgain } from './returning.ts';
+import { applyOrSkip } from './skip-schema.ts';
+import { applyAtomically, applyTransaction } from './transaction.ts';
 import { withVersion1Wording } from '../rejections/version-1-wording.ts';
 import { utf8Key } from '../values/key.ts';
 import { reclaim } from './reclaim.ts';
@@ -84,29 +87,34 @@ function execute(draft: Draft, command: LoggedCommand): KernelError | undefined 
     case 'Update':
     case 'Upsert':
     case 'Delete':
+    case 'Increment':
       return applyRowCommand(draft, command);
+    case 'InsertMany':
+    case 'UpdateWhere':
+    case 'DeleteWhere':
+      return applyAtomically(draft, command);
     case 'Transaction':
       return applyTransaction(draft, command);
     case 'Query':
       return runQuery(draft, command);
     case 'CreateTenant':
-      return applyCreateTenant(draft, command);
+      return applyOrSkip(draft, command, applyCreateTenant);
     case 'DeleteTenant':
-      return applyDeleteTenant(draft, command);
+      return applyOrSkip(draft, command, applyDeleteTenant);
     case 'CreateTable':
-      return applyCreateTable(draft, command);
+      return applyOrSkip(draft, command, applyCreateTable);
     case 'AlterTable':
       return applyAlterTable(draft, command);
     case 'DropTable':
-      return applyDropTable(draft, command);
+      return applyOrSkip(draft, command, applyDropTable);
     case 'CreateIndex':
-      return applyCreateIndex(draft, command);
+      return applyOrSkip(draft, command, applyCreateIndex);
     case 'DropIndex':
-      return applyDropIndex(draft, command);
+      return applyOrSkip(draft, command, applyDropIndex);
     case 'CreateProjection':
-      return applyCreateProjection(draft, command);
+      return applyOrSkip(draft, command, applyCreateProjection);
     case 'DropProjection':
-      return applyDropProjection(draft, command);
+      return applyOrSkip(draft, command, applyDropProjection);
     case 'Checkpoint':
       // For tenants that were deleted under protocol version 1.
       eraseTenantNames(draft);
@@ -174,7 +182,9 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
       return { ok: false, error: duplicateIdempotencyId(id, known.position), position: draft.position };
     }
     const first = restoreOutcome(known.outcome);
-    return first.ok ? { ...first, isReplay: true } : first;
+    if (!first.ok) return first;
+    const error = first.result && returnAgain(draft, first.result);
+    return error === undefined ? { ...first, isReplay: true } : { ok: false, error, position: draft.position };
   }
   const full = needsRoomForOutcome(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
   if (full !== undefined) {
@@ -208,7 +218,7 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
     command.type === 'Query' || isInternal(command) ? undefined : (entry.idempotencyId ?? command.idempotencyId);
   const outcome =
     id === undefined || isInternal(command) ? runFirst(draft, command) : runOnce(draft, command, id, entry.version);
-  if (draft.work.size > 0) continueWork(draft, workRows(command));
+  if (draft.work.size > 0) continueWork(draft, workRows(command, outcome));
   if (draft.accounting > 1) reclaim(draft);
   // Last: what is remembered of a command takes room as well, and so does what is built behind it.
   if (!wasNearlyFull && isBudgetNearlyUsed(draft)) alertOfBudget(draft);
@@ -216,9 +226,9 @@ function applyOne(draft: Draft, entry: CommittedCommand): Outcome {
 }
 
 /** Rows of unfinished work that go with a command. More than it can write itself, or those who write never let it end. */
-function workRows(command: LoggedCommand): number {
+function workRows(command: LoggedCommand, outcome: Outcome): number {
   if (command.type === 'ContinueWork') return workRowsMax;
-  return command.type === 'Transaction' ? workRowsPerCommand * command.commands.length : workRowsPerCommand;
+  return workRowsPerCommand * commandWeight(command, outcome.ok && !outcome.isReplay ? outcome.result : undefined);
 }
 
 /** Goes on with the oldest unfinished work. Every command does a little of it, whatever becomes of the command itself. */

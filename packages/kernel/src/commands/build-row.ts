@@ -107,7 +107,8 @@ function fillRow(table: TableState, row: Row): Failure {
   return Object.keys(row).length === found ? undefined : unknownColumn(table, row);
 }
 
-function fillSet(table: TableState, set: Row): Failure {
+/** Checks an update's `set`. */
+export function fillSet(table: TableState, set: Row): Failure {
   for (let place = 0; place < table.columns.length; place++) cells[place] = undefined;
   for (const name of Object.keys(set)) {
     const place = table.places.get(name);

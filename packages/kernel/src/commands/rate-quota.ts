@@ -1,4 +1,5 @@
 import { assert } from '@kimberlite/base';
+import { commandWeight } from './command-weight.ts';
 import { emitQuotaAlert } from './quota-alerts.ts';
 import type { ClientCommand, LoggedCommand } from '../command.ts';
 import { Digest } from '../state/digest.ts';
@@ -42,7 +43,7 @@ export function countCommand(draft: Draft, command: LoggedCommand): void {
   if (rate === null) return;
   const tenant = draft.ownTenant(windowTenant(command as ClientCommand));
   const before = countedNow(rate, draft.timestamp);
-  const commands = before + (command.type === 'Transaction' ? command.commands.length : 1);
+  const commands = before + commandWeight(command, draft.result);
   const now = second(draft.timestamp);
   const mark = rate.commandsPerSecond * quotaMarkShare;
   const isNews = before < mark && commands >= mark && now - rate.toldSecond >= rateTellSeconds;

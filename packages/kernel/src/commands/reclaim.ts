@@ -1,6 +1,6 @@
 import { releaseHistory } from '../changes/record-change.ts';
 import type { OrderedMap } from '../collections/ordered-map.ts';
-import { changeBytesMax, idempotencyWindowMin, reclaimedIdsPerOp, reclaimSliceBytes } from '../limits.ts';
+import { changeBytesMax, reclaimedIdsPerOp, reclaimSliceBytes } from '../limits.ts';
 import type { Draft } from '../state/draft.ts';
 import { changeWindow } from '../state/idempotency.ts';
 import { guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
@@ -32,7 +32,7 @@ function reclaimIds(draft: Draft, bytes: number): void {
     const bytesMax = window.usedBytes - bytes;
     for (; reclaimed < reclaimedIdsPerOp && window.usedBytes > bytesMax; reclaimed++) {
       const oldest = oldestOutcome(window);
-      if (oldest === undefined || window.outcomes.size <= idempotencyWindowMin) return;
+      if (oldest === undefined || window.usedBytes === guaranteedBytes(window)) return;
       removeOutcome(window, oldest, draft.edit);
     }
   });

@@ -1,13 +1,12 @@
 import { assert } from '@kimberlite/base';
-import { applyRowCommand, checkedKey } from './apply-row.ts';
+import { applyBulkCommand } from './apply-bulk.ts';
+import { applyRowCommand, checkedKey, whereFailure } from './apply-row.ts';
 import { shownKey } from './build-row.ts';
-import type { Precondition, RowCommand, Transaction } from '../command.ts';
+import type { BulkCommand, LoggedCommand, Precondition, Transaction, WriteCommand } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
-import { Matcher } from '../query/matcher.ts';
-import { compileWhere } from '../query/where-operators.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import * as reject from '../rejections/reject.ts';
 
@@ -28,11 +27,20 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
     return reject.preconditionFailed(table, shownKey(table, condition.key), expected, actual);
   }
   if (where === undefined) return undefined;
-  const predicate = compileWhere(table, where, draft.version);
-  if (!predicate.ok) return predicate.error;
   assert(row !== undefined, 'validation rejects where combined with exists: false');
-  if (new Matcher(predicate.value, table).matches(row)) return undefined;
-  return reject.columnsDiffer(table, shownKey(table, condition.key), Object.keys(where), actual);
+  return whereFailure(draft, table, condition.key, row, where);
+}
+
+export const isBulk = (command: LoggedCommand): command is BulkCommand =>
+  command.type === 'InsertMany' || command.type === 'UpdateWhere' || command.type === 'DeleteWhere';
+
+/** Applies a command for several rows outside a transaction. */
+export function applyAtomically(draft: Draft, command: BulkCommand): KernelError | undefined {
+  const fork = draft.fork();
+  const problem = applyBulkCommand(fork, command);
+  if (problem === undefined) draft.become(fork);
+  else draft.drop(fork);
+  return problem;
 }
 
 export function applyTransaction(draft: Draft, command: Transaction<Fields>): KernelError | undefined {
@@ -46,13 +54,13 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
     const problem = objection(draft, tenantId, conditions[i] as Precondition);
     if (problem !== undefined) return reject.within(`if[${i}]`, problem);
   }
-  // What is rejected has changed nothing, so a command that is alone needs no fork.
-  const fork = commands.length === 1 ? draft : draft.fork();
+  // A rejected write to one row has changed nothing, so it needs no fork if it is alone.
+  const fork = commands.length === 1 && !commands.some(isBulk) ? draft : draft.fork();
   const results: (CommandResult | null)[] = [];
   for (let i = 0; i < commands.length; i++) {
-    const each = commands[i] as RowCommand<Fields>;
+    const each = commands[i] as WriteCommand<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
-    const problem = applyRowCommand(fork, each);
+    const problem = isBulk(each) ? applyBulkCommand(fork, each) : applyRowCommand(fork, each);
     if (problem !== undefined) {
       if (fork !== draft) draft.drop(fork);
       return reject.within(`commands[${i}]`, problem);

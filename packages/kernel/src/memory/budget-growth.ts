@@ -1,11 +1,11 @@
-import type { ClientCommand, Insert, Update, Upsert } from '../command.ts';
-import { keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
+import type { ClientCommand, WriteCommand } from '../command.ts';
+import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax } from '../limits.ts';
 import { needsRoomForOutcome } from '../state/idempotency.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import { keyOf, pendingHeapBytes, sizeSamples } from './heap-estimate.ts';
-import { heapGrowthBytes } from './heap-growth.ts';
+import { heapGrowthBytes, matchesMax } from './heap-growth.ts';
 import { sampleRows } from './row-sample.ts';
 
 // How much of the budget a command may take, for admission control. No outcome or hash depends on it. What the state keeps
@@ -45,7 +45,14 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
     case 'Insert':
     case 'Upsert':
     case 'Update':
-      return heapGrowthBytes(state, command) + writeBytes(state, command, sentBytes);
+    case 'Increment':
+      return heapGrowthBytes(state, command) + writeBytes(state, command, sentBytes, 1);
+    case 'InsertMany': {
+      const { length } = command.rows;
+      return heapGrowthBytes(state, command) + writeBytes(state, command, sentBytes / (length || 1), length);
+    }
+    case 'UpdateWhere':
+      return heapGrowthBytes(state, command) + writeBytes(state, command, sentBytes, matchesMax(state, command));
     case 'Transaction': {
       const share = sentBytes / command.commands.length;
       return command.commands.reduce((bytes, part) => bytes + budgetGrowthBytes(state, part, share), 0);
@@ -62,11 +69,8 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
   }
 }
 
-function writeBytes(
-  state: KernelState,
-  write: Insert<Fields> | Upsert<Fields> | Update<Fields>,
-  sentBytes: number,
-): number {
+/** For `rows` rows, each with values of `sentBytes`. */
+function writeBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: number, rows: number): number {
   const table = state.tables.get(namedKey(write.tenantId, write.table));
   if (table === undefined) return 0;
   const { rowBytes: rowOverheadBytes, entryBytes } = overheads[state.accounting];
@@ -75,7 +79,9 @@ function writeBytes(
     rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
   }
   const indexEntryBytes = 2 * Math.min(keyBytesMax, rowBytes) + entryBytes;
-  return Math.ceil(
-    rowCopies * (Math.min(rowBytesMax, rowBytes) + rowOverheadBytes) + table.indexes.length * indexEntryBytes,
-  );
+  const allRowsBytes = Math.min(bulkBytesMax, rows * (Math.min(rowBytesMax, rowBytes) + rowOverheadBytes));
+  // An idempotency window keeps the returned rows, whose other columns may be far larger than the command.
+  const storedBytes = (rows * table.rowBytes) / (table.rows.size || 1);
+  const resultBytes = write.returning === undefined ? 0 : Math.min(returnedBytesMax, allRowsBytes + storedBytes);
+  return Math.ceil(rowCopies * allRowsBytes + rows * table.indexes.length * indexEntryBytes + resultBytes);
 }

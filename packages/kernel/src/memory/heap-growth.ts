@@ -1,14 +1,14 @@
 import { compileGrouping } from '../derived/aggregate.ts';
 import { toCell } from '../values/cell.ts';
 import { cellAt } from '../values/columns.ts';
-import type { ClientCommand, Insert, Update, Upsert } from '../command.ts';
+import type { ClientCommand, Increment, Update, UpdateWhere, WriteCommand } from '../command.ts';
 import { groupHeapBytes, projectionHeapBytes } from './heap-estimate.ts';
 import { needsRoomForOutcome, windowTenant } from '../state/idempotency.ts';
 import { findOutcome } from '../state/idempotency-window.ts';
 import { findPackedRow } from '../query/point-read.ts';
 import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import { namedKey, tenantKey, utf8Key } from '../values/key.ts';
-import { keyBytesMax } from '../limits.ts';
+import { bulkRowsMax, keyBytesMax } from '../limits.ts';
 import type { KernelState } from '../state/state.ts';
 import type { Cell, Column } from '../values/value.ts';
 
@@ -30,7 +30,12 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
     case 'Insert':
     case 'Upsert':
     case 'Update':
+    case 'Increment':
       return rowGrowthBytes(state, command);
+    case 'InsertMany':
+      return command.rows.length * rowGrowthBytes(state, command);
+    case 'UpdateWhere':
+      return matchesMax(state, command) * rowGrowthBytes(state, command);
     case 'Transaction':
       return command.commands.reduce((bytes, part) => bytes + heapGrowthBytes(state, part), 0);
     case 'CreateProjection': {
@@ -47,7 +52,11 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
   }
 }
 
-function rowGrowthBytes(state: KernelState, command: Insert<Fields> | Upsert<Fields> | Update<Fields>): number {
+/** The most rows that the command can update. At least one, since earlier commands may be about to insert some. */
+export const matchesMax = (state: KernelState, command: UpdateWhere): number =>
+  Math.min(command.limit ?? bulkRowsMax, Math.max(1, tableOf(state, command)?.rows.size ?? 0));
+
+function rowGrowthBytes(state: KernelState, command: WriteCommand<Fields>): number {
   if (state.projections.size === 0) return writeBytes;
   let bytes = writeBytes;
   for (const key of tableOf(state, command)?.projections ?? []) {
@@ -68,17 +77,18 @@ export function keepsSize(state: KernelState, command: ClientCommand): boolean {
     if (window !== undefined && findOutcome(window, utf8Key(command.idempotencyId)) !== undefined) return true;
   }
   if (command.type === 'Transaction') return command.commands.every((part) => keepsSize(state, part));
-  return command.type === 'Update' && updateKeepsSize(state, command);
+  return (command.type === 'Update' || command.type === 'Increment') && updateKeepsSize(state, command);
 }
 
-function updateKeepsSize(state: KernelState, update: Update<Fields>): boolean {
+function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment): boolean {
   const found = findPackedRow(state, update.tenantId, update.table, update.key);
   if (found === undefined) return false;
   const { table, row } = found;
   // The kernel answers RowNotFound, by which a client learns that it has lost its lock.
   if (row === null) return true;
   let growth = 0;
-  for (const [name, value] of Object.entries(rowOfFields(update.set))) {
+  const values = update.type === 'Update' ? rowOfFields(update.set) : { ...update.set, ...update.min, ...update.max };
+  for (const [name, value] of Object.entries(values)) {
     const place = table.places.get(name);
     if (place === undefined) continue;
     const cell = value === null ? null : toCell((table.columns[place] as Column).type, value);

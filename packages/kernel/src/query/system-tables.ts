@@ -140,17 +140,19 @@ function showDefault(given: Value): JsonValue {
   return typeof given === 'object' && given !== null ? canonicalJson(given) : given;
 }
 
-const showColumn = ({ name, type, nullable, default: given }: Column): JsonValue => ({
+const showColumn = ({ name, type, nullable, default: given, generated }: Column, lastId: number | null): JsonValue => ({
   name,
   type: nullable ? `${type}?` : type,
   ...(given === undefined ? {} : { default: showDefault(given) }),
+  ...(generated && { generated }),
+  ...(generated === 'id' && { lastId }),
 });
 
 function tableCells(state: Catalogue, table: TableState): Cell[] {
   const indexes = table.indexes.map((key) => state.indexes.get(key)?.name ?? '');
   return [
     table.name,
-    canonicalJson(table.columns.filter((each) => !isDropped(each)).map(showColumn)),
+    canonicalJson(table.columns.filter((each) => !isDropped(each)).map((each) => showColumn(each, table.lastId))),
     canonicalJson(table.keyPlaces.map((place) => nameAt(table, place))),
     canonicalJson(indexes),
     table.rows.size,

@@ -521,7 +521,7 @@ export const invalidInLog = defineRejection('invalidInLog', (path: string) =>
   invalidCommand(path, 'is not valid; send it again to see the reason'),
 );
 
-const stateTransitionFailed = (reason: string): KernelError => ({
+export const stateTransitionFailed = (reason: string): KernelError => ({
   code: 'StateTransitionFailed',
   message: reason,
   retryable: false,

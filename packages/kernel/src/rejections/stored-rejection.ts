@@ -10,7 +10,7 @@ import type { Outcome } from '../outcome.ts';
 export const storedRejectionsVersion = 2;
 
 export interface StoredRejection {
-  /** The name under which `reject.ts` defines it. */
+  /** The name under which it is defined. */
   readonly kind: string;
   /** Plain data. */
   readonly args: readonly unknown[];
@@ -44,11 +44,12 @@ export function defineRejection<Args extends readonly unknown[]>(kind: string, b
   return (...args) => storedAs({ kind, args }, build(...args));
 }
 
-/** The same rejection, attributed to one part of a transaction. */
+/** The same rejection, attributed to one part of a command. Nested parts form a path: `commands[1].rows[7]`. */
 export function within(part: string, error: KernelError): KernelError {
   const stored = storedForm(error);
-  const attributed = { ...error, message: `${part}: ${error.message}`, at: part };
-  return stored === undefined ? attributed : storedAs({ kind: stored.kind, args: stored.args, at: part }, attributed);
+  const at = error.at === undefined ? part : `${part}.${error.at}`;
+  const attributed = { ...error, message: `${part}${error.at === undefined ? ': ' : '.'}${error.message}`, at };
+  return stored === undefined ? attributed : storedAs({ kind: stored.kind, args: stored.args, at }, attributed);
 }
 
 const damaged = 'the command was rejected, but the stored reason is damaged; send it again as a new command';

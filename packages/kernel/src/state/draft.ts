@@ -161,7 +161,7 @@ export class Draft {
   private soFar(): KernelState {
     assert(this.usedBytes >= 0, 'the bytes of state are never negative');
     const metrics: Metrics = { applied: this.applied, rejected: this.rejected, replayed: this.replayed };
-    const { op, examined, answerBytes, filled, reclaimed } = spentIn(this, this.op);
+    const { op, examined, answerBytes, filled, reclaimed, writes } = spentIn(this, this.op);
     return {
       position: this.position,
       op: this.op,
@@ -183,7 +183,7 @@ export class Draft {
       work: this.work,
       digest: this.digest,
       metrics,
-      spent: { op, examined, answerBytes, filled, reclaimed, changeBytes: this.opChangeBytes },
+      spent: { op, examined, answerBytes, filled, reclaimed, changeBytes: this.opChangeBytes, writes },
       branch: this.edit.branch,
     };
   }
@@ -223,9 +223,10 @@ export class Draft {
     Object.assign(this, fork);
   }
 
-  /** Ends a fork that is not taken over. */
+  /** Ends a fork that is not taken over. The work that it did still counts. */
   drop(fork: Draft): void {
     dropEdit(fork.edit);
+    this.spent = fork.spent;
     this.setOpChangeBytes(fork.opChangeBytes);
   }
 

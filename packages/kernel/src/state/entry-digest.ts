@@ -57,14 +57,16 @@ const columnPlain = (column: Column): Plain => ({
   type: column.type,
   nullable: column.nullable,
   default: column.default,
+  generated: column.generated,
 });
 
-export const tablePlain = (table: TableState): Plain => ({
+export const tablePlain = (table: TableState, columns = columnsPlain(table.columns)): Plain => ({
   tenantId: table.tenantId,
   name: table.name,
-  columns: columnsPlain(table.columns),
+  columns,
   key: table.keyPlaces,
   created: table.created,
+  lastId: table.lastId ?? undefined,
 });
 
 export const indexPlain = (index: IndexState): Plain => ({

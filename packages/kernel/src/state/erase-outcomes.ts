@@ -1,5 +1,5 @@
 import type { KernelError, KernelErrorCode } from '../error.ts';
-import type { Outcome } from '../outcome.ts';
+import { type CommandResult, isQueryAnswer, type Outcome, returnedBy } from '../outcome.ts';
 import { erasedAnswer, erasedRejection } from '../rejections/reject.ts';
 import { restoreOutcome, storedForm, storeOutcome } from '../rejections/stored-rejection.ts';
 import { tenantKey } from '../values/key.ts';
@@ -37,23 +37,41 @@ function blankFields(error: KernelError): KernelError {
   return Object.fromEntries(blanked) as KernelError;
 }
 
+function withoutRows(result: CommandResult): CommandResult {
+  if ('results' in result) return { results: result.results.map((part) => part && withoutRows(part)) };
+  if (returnedBy(result).length === 0) return result;
+  const kept = Object.entries(result).filter(([name]) => name !== 'row' && name !== 'rows');
+  return { ...Object.fromEntries(kept), erased: true };
+}
+
+/** A tenant that was created after the position has only reused the id. */
+function existsSince(
+  state: Pick<KernelState, 'tenants'>,
+  tenantId: number | null | undefined,
+  position: number,
+): boolean {
+  const tenant = typeof tenantId === 'number' ? findTenant(state, tenantId) : undefined;
+  return tenant !== undefined && tenant.created < position;
+}
+
 /**
- * Removes what may belong to a deleted tenant, or returns the same object. Writes keep their results and rejections their
- * codes, so a retry still learns whether its command took effect. An outcome that names no tenant may belong to any.
+ * Removes what may belong to a deleted tenant, or returns the same object. Writes stay successes and rejections keep their
+ * codes, so a retry still learns whether its command took effect. `owner` is the tenant of a write that returned rows. An
+ * outcome of an unknown tenant may belong to any.
  */
-export function eraseOutcome(state: Pick<KernelState, 'tenants'>, outcome: Outcome): Outcome {
+export function eraseOutcome(state: Pick<KernelState, 'tenants'>, outcome: Outcome, owner?: number): Outcome {
   const { position } = outcome;
   if (outcome.ok) {
-    return outcome.result !== undefined && 'rows' in outcome.result
-      ? { ok: false, error: erasedAnswer(), position }
-      : outcome;
+    const { result } = outcome;
+    if (result === undefined) return outcome;
+    if (isQueryAnswer(result)) return { ok: false, error: erasedAnswer(), position };
+    const isKept = returnedBy(result).length === 0 || existsSince(state, owner, position);
+    return isKept ? outcome : { ...outcome, result: withoutRows(result) };
   }
   const { error } = outcome;
   const kind = storedForm(error)?.kind;
   if (harmless.includes(error.code) || kind === 'erasedAnswer' || kind === 'erasedRejection') return outcome;
-  const tenant = 'tenantId' in error && error.tenantId !== null ? findTenant(state, error.tenantId) : undefined;
-  // A tenant that was created after the outcome has only reused the id.
-  if (tenant !== undefined && tenant.created < position) return outcome;
+  if ('tenantId' in error && existsSince(state, error.tenantId, position)) return outcome;
   return { ok: false, error: erasedRejection(blankFields(error)), position };
 }
 

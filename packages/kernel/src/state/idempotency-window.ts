@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import type { Edit } from '../collections/ordered-map.ts';
-import { idempotencyWindowMin } from '../limits.ts';
+import { idempotencyWindowMin, outcomeReserveBytes } from '../limits.ts';
 import { ByteMap } from '../pages/byte-map.ts';
 import {
   byteStringAt,
@@ -45,9 +45,14 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
   };
 }
 
+/** Only outcomes with returned rows can exceed this. Without it, one tenant's outcomes could fill the cluster's budget. */
+const guaranteedBytesMax = idempotencyWindowMin * outcomeReserveBytes;
+
 /** The share of a window's bytes that its first `idempotencyWindowMin` ids account for. The rest can be reclaimed. */
-export const guaranteedBytes = ({ outcomes: { size }, usedBytes }: IdempotencyWindow): number =>
-  size <= idempotencyWindowMin ? usedBytes : Math.floor((usedBytes / size) * idempotencyWindowMin);
+export function guaranteedBytes({ outcomes: { size }, usedBytes }: IdempotencyWindow): number {
+  const bytes = size <= idempotencyWindowMin ? usedBytes : Math.floor((usedBytes / size) * idempotencyWindowMin);
+  return Math.min(bytes, guaranteedBytesMax);
+}
 
 /** The outcome with this id, however old. */
 export function findOutcome({ ids, outcomes }: IdempotencyWindow, idKey: string): OutcomeView | undefined {

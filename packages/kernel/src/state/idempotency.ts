@@ -58,6 +58,9 @@ export function needsRoomForOutcome(command: ClientCommand): boolean {
     case 'Insert':
     case 'Update':
     case 'Upsert':
+    case 'Increment':
+    case 'InsertMany':
+    case 'UpdateWhere':
     case 'CreateTenant':
     case 'CreateTable':
     case 'AlterTable':
@@ -67,6 +70,7 @@ export function needsRoomForOutcome(command: ClientCommand): boolean {
     case 'Transaction':
       return command.commands.some(needsRoomForOutcome);
     case 'Delete':
+    case 'DeleteWhere':
     case 'DeleteTenant':
     case 'DropTable':
     case 'DropIndex':

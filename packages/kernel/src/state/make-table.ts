@@ -39,7 +39,7 @@ function keptColumn(column: Column, cell: Cell | undefined): Column {
 export function columnLayout(
   columns: readonly Column[],
   keyPlaces: readonly number[],
-): Pick<TableState, 'columns' | 'places' | 'defaults' | 'keyPlaces' | 'inKey'> {
+): Pick<TableState, 'columns' | 'places' | 'defaults' | 'keyPlaces' | 'inKey' | 'generated'> {
   const places = new Map<string, number>();
   for (const [place, column] of columns.entries()) if (!isDropped(column)) places.set(column.name, place);
   const defaults = columns.map(defaultCell);
@@ -49,6 +49,7 @@ export function columnLayout(
     defaults,
     keyPlaces,
     inKey: columns.map((_, i) => keyPlaces.includes(i)),
+    generated: columns.filter(({ generated }) => generated !== undefined),
   };
 }
 
@@ -58,11 +59,12 @@ export interface TableParts {
   readonly columns: readonly Column[];
   readonly keyPlaces: readonly number[];
   readonly created: number;
+  readonly lastId?: number | null;
 }
 
 /** A table from its schema and the map for its rows. */
 export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows> {
-  const { tenantId, name, columns, keyPlaces, created } = parts;
+  const { tenantId, name, columns, keyPlaces, created, lastId = null } = parts;
   assert(columns.length > 0, 'a table has columns');
   return {
     edit: null,
@@ -70,6 +72,7 @@ export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows>
     tenantId,
     name,
     ...columnLayout(columns, keyPlaces),
+    lastId,
     created,
     indexes: [],
     projections: [],

@@ -32,6 +32,8 @@ export const copyTable = (table: TableState, edit: Edit): TableState => ({
   defaults: table.defaults,
   keyPlaces: table.keyPlaces,
   inKey: table.inKey,
+  generated: table.generated,
+  lastId: table.lastId,
   created: table.created,
   indexes: table.indexes,
   projections: table.projections,

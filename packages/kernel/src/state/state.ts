@@ -65,6 +65,10 @@ export interface TableState<Rows = RowMap> {
   readonly keyPlaces: readonly number[];
   /** True for each place that is in the primary key. */
   readonly inKey: readonly boolean[];
+  /** The columns with `generated`. */
+  readonly generated: readonly Column[];
+  /** The highest id below 2^53 that the generated id column has held, at least 0. Null if there is no such column. */
+  lastId: number | null;
   readonly created: number;
   /** Keys of its indexes in state, ascending. */
   indexes: readonly string[];
@@ -115,6 +119,19 @@ export interface Metrics {
   readonly replayed: number;
 }
 
+/** The work of commands for several rows (see `bulkWork`), and the bytes of the rows that writes return. */
+export interface WritesSpent {
+  readonly opWork: number;
+  readonly opBytes: number;
+  /** The session that was counted last, and its bytes since another was. A request's commands are consecutive. */
+  readonly session: number;
+  readonly sessionBytes: number;
+  /** The command that was counted last. */
+  readonly position: number;
+  readonly commandWork: number;
+  readonly commandBytes: number;
+}
+
 /** What the commands of one op have taken so far: all that is in an op is applied in one turn. */
 export interface Spent {
   readonly op: number;
@@ -127,6 +144,7 @@ export interface Spent {
   readonly reclaimed: number;
   /** Bytes of the changes it stored, including those of rejected transactions. */
   readonly changeBytes: number;
+  readonly writes: WritesSpent;
 }
 
 /** The replicated state that results from applying the log. */
@@ -188,7 +206,15 @@ export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spare
 /** The budget in use, including the part that can be reclaimed. */
 export const budgetUseBytes = (state: KernelState): number => state.usedBytes + reclaimableBytes(state);
 
-const nothingSpent = { examined: 0, answerBytes: 0, filled: 0, reclaimed: 0, changeBytes: 0 } as const;
+const noWrites = { opWork: 0, opBytes: 0, session: 0, sessionBytes: 0, position: 0, commandWork: 0, commandBytes: 0 };
+const nothingSpent = {
+  examined: 0,
+  answerBytes: 0,
+  filled: 0,
+  reclaimed: 0,
+  changeBytes: 0,
+  writes: noWrites,
+} as const;
 
 /** The work already done in this op. */
 export const spentIn = ({ spent }: Pick<KernelState, 'spent'>, op: number): Spent =>

@@ -3,19 +3,20 @@ import { isRecord } from '../values/canonical-json.ts';
 import type { AlterTable } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
-import { checkColumns } from './validate-schema.ts';
+import { checkColumns, strayId } from './validate-schema.ts';
 import { checkName, checkNames, invalid, type Unknowns } from './validate-value.ts';
 import type { Column } from '../values/value.ts';
 
 type Alterations = Pick<AlterTable, 'add' | 'rename' | 'drop'>;
 
 /** Rows that are there get no value, so each new column needs something to show in them. */
-function checkAdd(value: unknown): Result<readonly Column[], KernelError> {
-  const columns = checkColumns(value, 'add');
+function checkAdd(value: unknown, version: number): Result<readonly Column[], KernelError> {
+  const columns = checkColumns(value, 'add', version);
   if (!columns.ok) return columns;
   const bare = columns.value.find((column) => !column.nullable && column.default === undefined);
   if (bare === undefined) return columns;
-  return invalid(`add.${bare.name}`, ['addedColumn']);
+  const path = `add.${bare.name}`;
+  return bare.generated === 'id' ? strayId(path) : invalid(path, ['addedColumn']);
 }
 
 function checkRename(value: unknown): Result<Readonly<Record<string, string>>, KernelError> {
@@ -34,10 +35,10 @@ function checkRename(value: unknown): Result<Readonly<Record<string, string>>, K
 }
 
 /** What AlterTable is to do: at least one thing. */
-export function checkAlterations(value: Unknowns): Result<Alterations, KernelError> {
+export function checkAlterations(value: Unknowns, version: number): Result<Alterations, KernelError> {
   const found: { -readonly [K in keyof Alterations]: Alterations[K] } = {};
   if (value['add'] !== undefined) {
-    const add = checkAdd(value['add']);
+    const add = checkAdd(value['add'], version);
     if (!add.ok) return add;
     found.add = add.value;
   }

@@ -14,7 +14,8 @@ export function checkDefinition(value: Unknowns, version: number = protocolVersi
   const aggregates = checkAggregates(value['aggregates'], groupBy.value, version);
   if (!aggregates.ok) return aggregates;
   const definition = { groupBy: groupBy.value, aggregates: aggregates.value };
-  if (value['where'] === undefined) return ok(definition);
-  const where = checkWhere(value['where'], version);
-  return where.ok ? ok({ ...definition, where: where.value }) : where;
+  const given = value['where'];
+  const where = checkWhere(given === undefined ? {} : given, version, value['nulls']);
+  if (!where.ok) return where;
+  return ok(given === undefined ? definition : { ...definition, where: where.value });
 }

@@ -13,23 +13,23 @@ export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', 
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
 
-function checkSelect(value: unknown, version: number): Result<readonly string[], KernelError> {
+export function checkSelect(value: unknown, version: number, path = 'select'): Result<readonly string[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > columnsMax + 2) {
-    return invalid('select', ['select', columnsMax + 2]);
+    return invalid(path, ['select', columnsMax + 2]);
   }
   const select: string[] = [];
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
     const isSpecial = item === '$version' || item === '$expiresAt' || (item === '*' && version > 1);
-    const name = isSpecial ? ok(item) : checkName(item, `select[${i}]`);
+    const name = isSpecial ? ok(item) : checkName(item, `${path}[${i}]`);
     if (!name.ok) return name;
-    if (select.includes(name.value)) return invalid(`select[${i}]`, ['duplicateName', name.value]);
+    if (select.includes(name.value)) return invalid(`${path}[${i}]`, ['duplicateName', name.value]);
     select.push(name.value);
   }
   return ok(select);
 }
 
-function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
+export function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > keyColumnsMax) {
     return invalid('orderBy', ['orderBy', keyColumnsMax]);
   }

@@ -6,9 +6,9 @@ import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkName, checkRow, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
 /** What a command has from elsewhere: of the tenant, one in a transaction says nothing. */
-type Given = { readonly idempotencyId?: string; readonly tenantId?: number };
+export type Given = { readonly idempotencyId?: string; readonly tenantId?: number };
 
-/** The members each of them may have. */
+/** The members each of them may have in protocol version 1. */
 export const rowCommandMembers = {
   Insert: ['type', 'idempotencyId', 'tenantId', 'table', 'row', 'expiresAt', 'ttlMs'],
   Update: ['type', 'idempotencyId', 'tenantId', 'table', 'key', 'set', 'ifVersion', 'expiresAt', 'ttlMs'],
@@ -43,13 +43,13 @@ export function addGiven(command: Optional, ifVersion: number | undefined, { ide
   if (idempotencyId !== undefined) command.idempotencyId = idempotencyId;
 }
 
-function checkIfVersion(value: Unknowns, low: number): Result<number | undefined, KernelError> {
+export function checkIfVersion(value: Unknowns, low: number): Result<number | undefined, KernelError> {
   const ifVersion = value['ifVersion'];
   return ifVersion === undefined ? ok(undefined) : checkWhole(ifVersion, 'ifVersion', low, Number.MAX_SAFE_INTEGER);
 }
 
 /** Adds to a new command when its row expires, if it says so. */
-function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelError> {
+export function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelError> {
   const { expiresAt, ttlMs } = value;
   if (expiresAt !== undefined && ttlMs !== undefined) return invalid('ttlMs', ['twoExpiries']);
   if (ttlMs !== undefined) {
@@ -67,11 +67,12 @@ function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelErr
   return ok(undefined);
 }
 
-function checkInsert(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+/** From protocol version 2 the row may be empty, for a table whose key is generated. */
+function checkInsert(value: Unknowns, given: Given, version: number): Result<RowCommand, KernelError> {
   const at = checkTable(value, given);
   if (!at.ok) return at;
   const { tenantId, table } = at.value;
-  const row = checkRow(value['row'], 'row');
+  const row = checkRow(value['row'], 'row', version > 1);
   if (!row.ok) return row;
   const command: Insert = { type: 'Insert', tenantId, table, row: row.value };
   addGiven(command, undefined, given);
@@ -126,10 +127,11 @@ export function checkRowCommand(
   type: RowCommand['type'],
   value: Unknowns,
   given: Given,
+  version: number,
 ): Result<RowCommand, KernelError> {
   switch (type) {
     case 'Insert':
-      return checkInsert(value, given);
+      return checkInsert(value, given, version);
     case 'Update':
       return checkUpdate(value, given);
     case 'Upsert':

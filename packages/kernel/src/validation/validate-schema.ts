@@ -1,9 +1,9 @@
-import { ok, type Result } from '@kimberlite/base';
+import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import { showCell, toCell } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
-import { checkMembers, checkName, checkValue, invalid } from './validate-value.ts';
+import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
 const types = ['int', 'float', 'text', 'bool', 'bytes', 'timestamp', 'json'] as const;
@@ -38,8 +38,24 @@ function checkColumn(
   if (given !== undefined && typeof given !== 'boolean') return invalid(`${path}.nullable`, ['flag', given]);
   const nullable = type.value.nullable || given === true;
   const fallback = value['default'];
-  if (fallback === undefined) return ok({ name, type: type.value.type, nullable });
-  return checkDefault({ name, type: type.value.type, nullable }, fallback, `${path}.default`);
+  const column = checkGenerated({ name, type: type.value.type, nullable }, value, path);
+  return !column.ok || fallback === undefined ? column : checkDefault(column.value, fallback, `${path}.default`);
+}
+
+function checkGenerated(column: Column, value: Unknowns, path: string): Result<Column, KernelError> {
+  const { generated, lastId } = value;
+  if (lastId !== undefined && generated !== 'id') {
+    return invalid(`${path}.lastId`, ['rule', 'is allowed only with generated: "id"']);
+  }
+  if (generated === undefined) return ok(column);
+  if (generated === 'now' && column.type === 'timestamp') return ok({ ...column, generated });
+  if (generated !== 'id' || column.type !== 'int' || column.nullable || value['default'] !== undefined) {
+    const rule = 'must be "id" on an int column without null or a default, or "now" on a timestamp column';
+    return invalid(`${path}.generated`, ['rule', rule]);
+  }
+  if (lastId === undefined) return ok({ ...column, generated });
+  const last = checkWhole(lastId, `${path}.lastId`, 0, Number.MAX_SAFE_INTEGER);
+  return last.ok ? ok({ ...column, generated, lastId: last.value }) : last;
 }
 
 function checkDefault(column: Column, given: unknown, path: string): Result<Column, KernelError> {
@@ -55,10 +71,15 @@ function checkDefault(column: Column, given: unknown, path: string): Result<Colu
 }
 
 /** `{ id: "int", … }` or a list of `{ name, type, … }`, as a list in the given order. */
-export function checkColumns(value: unknown, at = 'columns'): Result<readonly Column[], KernelError> {
+export function checkColumns(
+  value: unknown,
+  at = 'columns',
+  version = protocolVersion,
+): Result<readonly Column[], KernelError> {
   const given: [unknown, unknown, string][] = [];
   // In the record form the member's own name counts; a `name` inside could only contradict it.
   const known = Array.isArray(value) ? ['name', 'type', 'nullable', 'default'] : ['type', 'nullable', 'default'];
+  if (version > 1) known.push('generated', 'lastId');
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && i <= columnsMax; i++) {
       const item: unknown = value[i];
@@ -83,7 +104,7 @@ export function checkColumns(value: unknown, at = 'columns'): Result<readonly Co
   return ok(columns);
 }
 
-/** The primary key's columns exist, are not nullable and have an order. */
+/** The primary key's columns exist, are not nullable and have an order. They include the generated id, if any. */
 export function checkPrimaryKey(columns: readonly Column[], key: readonly string[]): Result<void, KernelError> {
   for (const [i, name] of key.entries()) {
     const path = `primaryKey[${i}]`;
@@ -92,5 +113,11 @@ export function checkPrimaryKey(columns: readonly Column[], key: readonly string
     if (column.nullable) return invalid(path, ['nullableKey', name]);
     if (column.type === 'json') return invalid(path, ['jsonKey', name]);
   }
-  return ok(undefined);
+  const stray = columns
+    .filter(({ generated }) => generated === 'id')
+    .find(({ name }, i) => i > 0 || !key.includes(name));
+  return stray === undefined ? ok(undefined) : strayId(`columns.${stray.name}`);
 }
+
+export const strayId = (path: string) =>
+  invalid(path, ['rule', 'a table can have one generated id, which must be in its primary key']);

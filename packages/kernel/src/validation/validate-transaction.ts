@@ -1,12 +1,13 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { Precondition, RowCommand, Transaction } from '../command.ts';
+import type { Precondition, Transaction, WriteCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { conditionsMax, transactionPartsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
-import { type Allowance, whereProblem } from './validate-where.ts';
-import { addGiven, checkRowCommand, rowCommandMembers } from './validate-row-command.ts';
+import { type Allowance, checkWhere, whereProblem } from './validate-where.ts';
+import { checkWrite, writeMembers } from './validate-write.ts';
+import { addGiven, rowCommandMembers } from './validate-row-command.ts';
 import {
   checkMembers,
   checkName,
@@ -17,35 +18,33 @@ import {
   type Unknowns,
 } from './validate-value.ts';
 
-const rowCommandTypes = Object.keys(rowCommandMembers) as readonly RowCommand['type'][];
-
-const isRowCommandType = (value: unknown): value is RowCommand['type'] =>
-  rowCommandTypes.some((type) => type === value);
-
-function checkCommand(value: unknown, tenantId: number): Result<RowCommand, KernelError> {
+function checkCommand(value: unknown, tenantId: number, version: number): Result<WriteCommand, KernelError> {
   if (!isRecord(value)) return invalid('', ['part', value]);
   const { type, tenantId: own = tenantId } = value;
-  if (!isRowCommandType(type)) {
-    return invalid('type', ['partType', rowCommandTypes.join(', '), type]);
-  }
+  const members: Readonly<Record<string, readonly string[]>> = version > 1 ? writeMembers : rowCommandMembers;
+  const allowed = typeof type === 'string' && Object.hasOwn(members, type) ? members[type] : undefined;
+  if (allowed === undefined) return invalid('type', ['partType', Object.keys(members).join(', '), type]);
   if (own !== tenantId) return invalid('tenantId', ['partTenant', tenantId]);
   if (value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['partIdempotencyId']);
   }
-  const known = checkMembers(value, '', rowCommandMembers[type]);
-  return known.ok ? checkRowCommand(type, value, { tenantId }) : known;
+  const known = checkMembers(value, '', allowed);
+  return known.ok ? checkWrite(type as WriteCommand['type'], value, { tenantId }, version) : known;
 }
+
+const version1PreconditionMembers = ['table', 'key', 'exists', 'version', 'where'];
+const preconditionMembers = [...version1PreconditionMembers, 'nulls'];
 
 /** `allowance`: conditions that all preconditions together may still have. */
 function checkPrecondition(value: unknown, allowance: Allowance): Result<Precondition, KernelError> {
   if (!isRecord(value)) return invalid('', ['precondition', value]);
-  const known = checkMembers(value, '', ['table', 'key', 'exists', 'version', 'where']);
+  const known = checkMembers(value, '', allowance.version > 1 ? preconditionMembers : version1PreconditionMembers);
   if (!known.ok) return known;
   const table = checkName(value['table'], 'table');
   if (!table.ok) return table;
   const key = checkRow(value['key'], 'key');
   if (!key.ok) return key;
-  const { exists, version, where } = value;
+  const { exists, version, where, nulls } = value;
   const condition: { -readonly [K in keyof Precondition]: Precondition[K] } = { table: table.value, key: key.value };
   if (exists !== undefined && typeof exists !== 'boolean') return invalid('exists', ['flag', exists]);
   if (exists === false) {
@@ -57,9 +56,12 @@ function checkPrecondition(value: unknown, allowance: Allowance): Result<Precond
     if (!checked.ok) return checked;
     condition.version = checked.value;
   }
+  const rewritten =
+    nulls === undefined ? ok(where) : checkWhere(where === undefined ? {} : where, allowance.version, nulls);
+  if (!rewritten.ok) return rewritten;
   if (where === undefined) return ok(condition);
-  const problem = whereProblem(where, 'where', allowance);
-  return problem === undefined ? ok({ ...condition, where: where as Where }) : err(problem);
+  const problem = whereProblem(rewritten.value, 'where', allowance);
+  return problem === undefined ? ok({ ...condition, where: rewritten.value as Where }) : err(problem);
 }
 
 /** Each part of a list, or the first rejection with the place it is about. */
@@ -91,7 +93,7 @@ export function checkTransaction(
   const allowance = { left: conditionsMax, version };
   const conditions = checkParts(value['if'] ?? [], 'if', 0, (part) => checkPrecondition(part, allowance));
   if (!conditions.ok) return conditions;
-  const commands = checkParts(value['commands'], 'commands', 1, (part) => checkCommand(part, tenantId.value));
+  const commands = checkParts(value['commands'], 'commands', 1, (part) => checkCommand(part, tenantId.value, version));
   if (!commands.ok) return commands;
   const transaction: Transaction = {
     type: 'Transaction',

@@ -101,7 +101,7 @@ export function checkValue(value: unknown, path: string): Result<Value, KernelEr
 }
 
 /** A record of column names to values, copied. */
-export function checkRow(value: unknown, path: string): Result<Row, KernelError> {
+export function checkRow(value: unknown, path: string, mayBeEmpty = false): Result<Row, KernelError> {
   if (!isRecord(value)) return invalid(path, ['row', value]);
   const row: Record<string, Value> = {};
   let count = 0;
@@ -113,7 +113,7 @@ export function checkRow(value: unknown, path: string): Result<Row, KernelError>
     if (problem !== undefined) return invalid(`${path}.${name}`, problem);
     row[name] = member as Value;
   }
-  return count > 0 ? ok(row) : invalid(path, ['emptyRow']);
+  return count > 0 || mayBeEmpty ? ok(row) : invalid(path, ['emptyRow']);
 }
 
 /** Refuses members nobody asked for: a misspelt option must not be silently ignored. */

@@ -7,8 +7,8 @@ import { checkAlterations } from './validate-alter.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
 import { checkQuery, queryMembers, version1QueryMembers } from './validate-query.ts';
-import { checkRevokeTokens, revocationProtocolVersion } from './validate-revocation.ts';
-import { checkRowCommand, checkTable, rowCommandMembers } from './validate-row-command.ts';
+import { checkRevokeTokens } from './validate-revocation.ts';
+import { checkTable, rowCommandMembers } from './validate-row-command.ts';
 import { checkTransaction } from './validate-transaction.ts';
 import {
   checkIdempotencyId,
@@ -21,48 +21,56 @@ import {
   invalid,
   type Unknowns,
 } from './validate-value.ts';
+import { checkWrite, writeMembers } from './validate-write.ts';
 
 type Checked = Result<Command, KernelError>;
-type Base = { readonly idempotencyId?: string };
+/** The options that several commands share. */
+type Base = { idempotencyId?: string; ifNotExists?: true; ifExists?: true };
 
 const version1Quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'] as const;
 const quotaNames = [...version1Quotas, 'idempotencyWindow'] as const;
 
-/** The members each command may have. */
-const members: Readonly<Record<CommandType, readonly string[]>> = {
-  CreateTenant: ['type', 'idempotencyId', 'tenantId', 'name', ...quotaNames],
-  DeleteTenant: ['type', 'idempotencyId', 'tenantId'],
-  CreateTable: ['type', 'idempotencyId', 'tenantId', 'table', 'columns', 'primaryKey'],
-  AlterTable: ['type', 'idempotencyId', 'tenantId', 'table', 'add', 'rename', 'drop'],
-  DropTable: ['type', 'idempotencyId', 'tenantId', 'table'],
-  CreateIndex: ['type', 'idempotencyId', 'tenantId', 'table', 'index', 'columns', 'unique'],
-  CreateProjection: ['type', 'idempotencyId', 'tenantId', 'projection', 'table', 'where', 'groupBy', 'aggregates'],
-  DropProjection: ['type', 'idempotencyId', 'tenantId', 'projection'],
-  DropIndex: ['type', 'idempotencyId', 'tenantId', 'index'],
+const common = ['type', 'idempotencyId', 'tenantId'];
+
+/** The commands of protocol version 1 and their members. Rejections list both, so their order is frozen too. */
+const version1Members = {
+  CreateTenant: [...common, 'name', ...version1Quotas],
+  DeleteTenant: common,
+  CreateTable: [...common, 'table', 'columns', 'primaryKey'],
+  AlterTable: [...common, 'table', 'add', 'rename', 'drop'],
+  DropTable: [...common, 'table'],
+  CreateIndex: [...common, 'table', 'index', 'columns', 'unique'],
+  CreateProjection: [...common, 'projection', 'table', 'where', 'groupBy', 'aggregates'],
+  DropProjection: [...common, 'projection'],
+  DropIndex: [...common, 'index'],
   ...rowCommandMembers,
-  Transaction: ['type', 'idempotencyId', 'tenantId', 'if', 'commands'],
-  Query: ['type', 'query', ...queryMembers],
+  Transaction: [...common, 'if', 'commands'],
+  Query: ['type', 'query', ...version1QueryMembers],
   Checkpoint: ['type', 'idempotencyId'],
   Compact: ['type', 'idempotencyId'],
   SetBudget: ['type', 'idempotencyId', 'budgetBytes'],
-  SetQuota: ['type', 'idempotencyId', 'tenantId', ...quotaNames],
-  SetRetention: ['type', 'idempotencyId', 'tenantId', 'retainBytes', 'retainSeconds'],
+  SetQuota: [...common, ...version1Quotas],
+  SetRetention: [...common, 'retainBytes', 'retainSeconds'],
+};
+
+/** The members each command may have. */
+const members: Readonly<Record<CommandType, readonly string[]>> = {
+  ...version1Members,
+  ...writeMembers,
+  CreateTenant: [...common, 'name', ...quotaNames, 'ifNotExists'],
+  DeleteTenant: [...common, 'ifExists'],
+  CreateTable: [...version1Members.CreateTable, 'ifNotExists'],
+  DropTable: [...version1Members.DropTable, 'ifExists'],
+  CreateIndex: [...version1Members.CreateIndex, 'ifNotExists'],
+  DropIndex: [...version1Members.DropIndex, 'ifExists'],
+  CreateProjection: [...version1Members.CreateProjection, 'nulls', 'ifNotExists'],
+  DropProjection: [...version1Members.DropProjection, 'ifExists'],
+  Query: ['type', 'query', ...queryMembers],
+  SetQuota: [...common, ...quotaNames],
   RevokeTokens: ['type', 'idempotencyId', 'tokenId', 'subject', 'expiresAt'],
 };
 
-const version1Members: typeof members = {
-  ...members,
-  Query: ['type', 'query', ...version1QueryMembers],
-  CreateTenant: members.CreateTenant.filter((name) => name !== 'idempotencyWindow'),
-  SetQuota: members.SetQuota.filter((name) => name !== 'idempotencyWindow'),
-};
-
 export const commandTypes = Object.keys(members) as readonly CommandType[];
-
-const isCommandType = (value: unknown, version: number): value is CommandType =>
-  typeof value === 'string' &&
-  Object.hasOwn(members, value) &&
-  (value !== 'RevokeTokens' || version >= revocationProtocolVersion);
 
 function checkCreateTenant(value: Unknowns, base: Base): Checked {
   const tenantId = checkTenantId(value['tenantId']);
@@ -79,10 +87,10 @@ function checkCreateTenant(value: Unknowns, base: Base): Checked {
   return ok({ type: 'CreateTenant', tenantId: tenantId.value, name: name.value, ...base, ...quotas });
 }
 
-function checkCreateTable(value: Unknowns, base: Base): Checked {
+function checkCreateTable(value: Unknowns, base: Base, version: number): Checked {
   const at = checkTable(value);
   if (!at.ok) return at;
-  const columns = checkColumns(value['columns']);
+  const columns = checkColumns(value['columns'], 'columns', version);
   if (!columns.ok) return columns;
   const primaryKey = checkNames(value['primaryKey'], 'primaryKey', keyColumnsMax);
   if (!primaryKey.ok) return primaryKey;
@@ -166,11 +174,11 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
       return tenantId.ok ? ok({ type, tenantId: tenantId.value, ...base }) : tenantId;
     }
     case 'CreateTable':
-      return checkCreateTable(value, base);
+      return checkCreateTable(value, base, version);
     case 'AlterTable': {
       const at = checkTable(value);
       if (!at.ok) return at;
-      const alterations = checkAlterations(value);
+      const alterations = checkAlterations(value, version);
       return alterations.ok ? ok({ type, ...at.value, ...alterations.value, ...base }) : alterations;
     }
     case 'DropTable': {
@@ -197,7 +205,11 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
     case 'Update':
     case 'Upsert':
     case 'Delete':
-      return checkRowCommand(type, value, base);
+    case 'Increment':
+    case 'InsertMany':
+    case 'UpdateWhere':
+    case 'DeleteWhere':
+      return checkWrite(type, value, base, version);
     case 'Transaction':
       return checkTransaction(value, base, version);
     case 'Query':
@@ -218,21 +230,33 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
   }
 }
 
+function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<Base, KernelError> {
+  const base: Base = {};
+  if (idempotencyId !== undefined) {
+    const id = checkIdempotencyId(idempotencyId);
+    if (!id.ok) return id;
+    base.idempotencyId = id.value;
+  }
+  // No command has both.
+  const name = ifExists === undefined ? 'ifNotExists' : 'ifExists';
+  const flag = ifExists === undefined ? ifNotExists : ifExists;
+  if (flag === true) base[name] = flag;
+  return flag === undefined || typeof flag === 'boolean' ? ok(base) : invalid(name, ['flag', flag]);
+}
+
 function check(value: unknown, version: number): Checked {
   if (!isRecord(value)) return invalid('', ['command', value]);
   const type = value['type'];
-  if (!isCommandType(type, version)) {
-    const types = commandTypes.filter((each) => isCommandType(each, version));
-    return invalid('type', ['commandType', types.join(', '), type]);
-  }
+  const inVersion: Readonly<Record<string, readonly string[]>> = version > 1 ? members : version1Members;
+  const allowed = typeof type === 'string' && Object.hasOwn(inVersion, type) ? inVersion[type] : undefined;
+  if (allowed === undefined) return invalid('type', ['commandType', Object.keys(inVersion).join(', '), type]);
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['queryIdempotencyId']);
   }
-  const known = checkMembers(value, '', (version === 1 ? version1Members : members)[type]);
+  const known = checkMembers(value, '', allowed);
   if (!known.ok) return known;
-  if (value['idempotencyId'] === undefined) return checkTyped(type, value, {}, version);
-  const idempotencyId = checkIdempotencyId(value['idempotencyId']);
-  return idempotencyId.ok ? checkTyped(type, value, { idempotencyId: idempotencyId.value }, version) : idempotencyId;
+  const base = checkBase(value);
+  return base.ok ? checkTyped(type as CommandType, value, base.value, version) : base;
 }
 
 /**

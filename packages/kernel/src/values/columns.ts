@@ -17,6 +17,10 @@ export const dropped = ({ type }: Column): Column => ({ name: '', type, nullable
 /** The names of a table's columns, in order, for messages. */
 export const columnNames = (table: Pick<TableState, 'places'>): readonly string[] => [...table.places.keys()];
 
+/** The names of the primary key's columns, in key order. */
+export const keyNames = ({ keyPlaces, columns }: Pick<TableState, 'keyPlaces' | 'columns'>): readonly string[] =>
+  keyPlaces.map((place) => (columns[place] as Column).name);
+
 export type Layout = Pick<TableState, 'columns' | 'defaults'>;
 
 /**

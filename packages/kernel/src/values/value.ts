@@ -40,10 +40,17 @@ export interface Column {
   readonly type: ColumnType;
   readonly nullable: boolean;
   readonly default?: Value;
+  /**
+   * Fills the column when a new row omits it. `id` is for one int column of the primary key, and gives rising ids that are
+   * never reused. `now` is for timestamp columns, and gives the commit timestamp. Needs protocol version 2.
+   */
+  readonly generated?: 'id' | 'now';
+  /** Only in CreateTable, with `generated: 'id'`: generated ids start after this one. @default 0 */
+  readonly lastId?: number;
 }
 
 /** The input form of a column: `"int"`, `"text?"` (nullable), or an object. */
 export type ColumnInput =
   | ColumnType
   | `${ColumnType}?`
-  | { readonly type: ColumnType | `${ColumnType}?`; readonly nullable?: boolean; readonly default?: Value };
+  | ({ readonly type: ColumnType | `${ColumnType}?` } & Partial<Omit<Column, 'name' | 'type'>>);

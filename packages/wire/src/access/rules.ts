@@ -45,10 +45,15 @@ const isLockTable = ({ table, columns, primaryKey }: CreateTable): boolean =>
 
 const commandRules: { readonly [Type in CommandType]: Rule<Extract<ClientCommand, { readonly type: Type }>> } = {
   Query: (grant, { query }) => queryDenial(grant, query),
+  // The write role includes the read role, which `returning` and `where` need.
   Insert: tableWriter,
   Update: tableWriter,
   Upsert: tableWriter,
   Delete: tableWriter,
+  Increment: tableWriter,
+  InsertMany: tableWriter,
+  UpdateWhere: tableWriter,
+  DeleteWhere: tableWriter,
   Transaction: (grant, { tenantId, if: preconditions, commands }) =>
     firstDenial([...preconditions, ...commands], ({ table }) => need(grant, 'Transaction', 'write', tenantId, table)) ??
     firstDenial(commands, (command) => commandDenial(grant, command)),

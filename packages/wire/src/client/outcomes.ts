@@ -1,6 +1,7 @@
 import { assert, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
 import {
   type CommandResult,
+  isQueryAnswer,
   type KernelError,
   type Outcome,
   replyTooLarge,
@@ -26,12 +27,13 @@ export const packedOutcome = (outcome: StoredOutcome): Packed =>
     ? [outcome.position, outcome.op, outcome.timestamp, outcome.isReplay, outcome.result ?? null]
     : [outcome.position, outcome.error];
 
-const isAnswer = (result: CommandResult): boolean => 'rows' in result;
-
-/** What stays of an outcome when all of them together are too large: never whether the command took effect. */
+/**
+ * What stays of an outcome when all of them together are too large: never whether the command took effect.
+ * The rows that writes return always stay, because the kernel bounds them to half a reply.
+ */
 export function cutOutcome(outcome: Outcome): Outcome {
   if (outcome.ok) {
-    if (outcome.result === undefined || !isAnswer(outcome.result)) return outcome;
+    if (outcome.result === undefined || !isQueryAnswer(outcome.result)) return outcome;
     return { ok: false, position: outcome.position, error: replyTooLarge(replyBytesMax) };
   }
   const message = outcome.error.message.slice(0, cutMessageLengthMax);

@@ -20,7 +20,7 @@ export function encodeOutcomeRun(outcomes: readonly Outcome[]): Uint8Array | nul
     if (!outcome.ok || outcome.isReplay || outcome.position !== position + i) return null;
     const { result } = outcome;
     if (result === undefined) continue;
-    if (!('inserted' in result)) return null;
+    if (!('inserted' in result) || 'row' in result) return null;
     results[i] = result.inserted ? inserted : replaced;
   }
   return packStable([position, op, timestamp, results]);

@@ -21,6 +21,7 @@ import {
   encodeChunks,
   initialState,
   invalidInLog,
+  isQueryAnswer,
   type KernelError,
   type KernelState,
   type LoggedCommand,
@@ -36,6 +37,7 @@ import {
   type QueryState,
   readInternal,
   refounded,
+  returnedBy,
   rowsExaminedMax,
   spentIn,
   stateHash,
@@ -57,14 +59,7 @@ import { AdmittedCommands } from './admitted-commands.ts';
 import { answerGet } from './answer-get.ts';
 import { encodeQueryAnswer } from '../client/answers.ts';
 import { type ChangeFeed, changeFeed } from '../client/changes.ts';
-import {
-  type AdmissionError,
-  type BodyCommand,
-  decodeBody,
-  decodeQuery,
-  encodeCommands,
-  readCommands,
-} from '../client/commands.ts';
+import { type AdmissionError, decodeBody, decodeQuery, encodeCommands, readCommands } from '../client/commands.ts';
 import { readCompactGet } from '../compact/key-query.ts';
 import { encodeOutcomeRun } from '../compact/outcome-run.ts';
 import { Unvalidated } from '../compact/request-body.ts';
@@ -74,7 +69,8 @@ import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeVersion1Outcomes } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
-import { explainedReply, needsVersion2 } from './premature-commands.ts';
+import { explainedReply } from './premature-commands.ts';
+import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 
 // The kernel as the replica sees it: bytes in, bytes out. Everything here runs on every replica for every
@@ -95,6 +91,8 @@ interface Run {
   /** The protocol version in force. */
   readonly version: number;
   readonly outcomes: Outcome[];
+  /** The tenant of each outcome with returned rows, by its index. */
+  readonly owners: Map<number, number>;
   readonly effects: Effect[];
   /** Of the cursors among the outcomes, each of which may be as long as the row it names. */
   cursorBytes: number;
@@ -110,6 +108,17 @@ interface Run {
 
 const hasStableReplies = ({ version }: Run): boolean => isInForce('stable-replies', version);
 
+function noteOutcome(run: Run, command: LoggedCommand, outcome: Outcome): void {
+  const index = run.outcomes.push(outcome) - 1;
+  if (!outcome.ok) return;
+  const { result } = outcome;
+  if (command.type === 'DeleteTenant') {
+    run.deleted ||= !outcome.isReplay && !(result !== undefined && 'skipped' in result && result.skipped);
+  } else if (result !== undefined && returnedBy(result).length > 0 && 'tenantId' in command) {
+    run.owners.set(index, command.tenantId);
+  }
+}
+
 function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, session: SessionNumber): void {
   if (commands.length === 0) return;
   const first = run.state.position + 1;
@@ -118,10 +127,7 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   const entries = commands.map((command, i) => ({ position: first + i, op, timestamp, session, command, version }));
   const { state, outcomes, effects } = applyBatch(run.state, entries);
   run.state = state;
-  run.outcomes.push(...outcomes);
-  run.deleted ||= outcomes.some(
-    (outcome, i) => commands[i]?.type === 'DeleteTenant' && outcome.ok && !outcome.isReplay,
-  );
+  for (let i = 0; i < outcomes.length; i++) noteOutcome(run, commands[i] as LoggedCommand, outcomes[i] as Outcome);
   // The notification is the reply; everything else is handed on.
   for (const own of effects) {
     for (const effect of own) {
@@ -151,7 +157,7 @@ function applyQuery(run: Run, command: QueryCommand, when: When, session: Sessio
   const outcome = run.outcomes[run.outcomes.length - 1];
   assert(outcome !== undefined, 'a query has an outcome');
   if (!outcome.ok) return spend(isCostly(outcome.error, asked) ? rowsExaminedMax + 1 : 1, 0);
-  assert(outcome.result !== undefined && 'rows' in outcome.result, 'a successful query has an answer');
+  assert(outcome.result !== undefined && isQueryAnswer(outcome.result), 'a successful query has an answer');
   const { plan, ...answer } = outcome.result;
   assert(plan !== undefined, 'an explained answer has a plan');
   spend(plan.examined + 1, (hasStableReplies(run) ? packStable : pack)(answer.rows).length);
@@ -189,6 +195,20 @@ function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError
   applyValid(run, writes, request, request.session);
 }
 
+/** Decodes a request, and validates each command by the protocol version in force. */
+function readLogged(
+  { body, client }: AppliedRequest,
+  version: number,
+  allowsCompact: boolean,
+): Result<readonly Result<LoggedCommand, KernelError>[], WireError> {
+  const decoded = decodeBody(body, allowsCompact);
+  if (!decoded.ok) return decoded;
+  const read = client === systemClient ? readInternal : (value: unknown) => validateInVersion(value, version);
+  return ok(
+    decoded.value.commands.map((command) => (command instanceof Unvalidated ? read(command.value) : ok(command))),
+  );
+}
+
 function apply(
   state: KernelState,
   request: AppliedRequest,
@@ -198,6 +218,7 @@ function apply(
     state,
     version: request.version ?? firstVersion,
     outcomes: [],
+    owners: new Map(),
     effects: [],
     cursorBytes: 0,
     checkpoint: false,
@@ -206,27 +227,25 @@ function apply(
     dueChanged: false,
   };
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', run.version);
-  // Admission validates by the newest version, which may not be in force yet.
-  const isPremature = admitted !== undefined && run.version === firstVersion && admitted.some(needsVersion2);
-  const isUsable = admitted !== undefined && !isPremature && isCompactRequest === isCompact(request.body);
-  if (isUsable) applyAll(run, admitted.map(ok), request);
-  else {
-    const commands = decodeBody(request.body, isCompactRequest);
-    const read: (value: unknown) => Result<LoggedCommand, KernelError> =
-      request.client === systemClient ? readInternal : (value) => validateInVersion(value, run.version);
-    const check = (command: BodyCommand) => (command instanceof Unvalidated ? read(command.value) : ok(command));
-    if (commands.ok) applyAll(run, commands.value.commands.map(check), request);
-    else rejectInvalid(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
-  }
+  // Admission validates by the newest version. It also removes options that version 1 rejects, so only the body can tell.
+  const isUsable = admitted !== undefined && run.version > firstVersion && isCompactRequest === isCompact(request.body);
+  const commands = isUsable ? ok(admitted.map(ok)) : readLogged(request, run.version, isCompactRequest);
+  if (commands.ok) applyAll(run, commands.value, request);
+  else rejectInvalid(run, invalid(`The request cannot be read: ${commands.error.message}.`), request);
+  const isPremature = admitted !== undefined && !isUsable && commands.ok && commands.value.some((each) => !each.ok);
   const { checkpoint, compact, deleted, dueChanged } = run;
   const short = isCompactRequest ? encodeOutcomeRun(run.outcomes) : null;
-  const stable = short === null && hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run)) : undefined;
+  const stable =
+    short === null && hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run), run.owners) : undefined;
   const reply = short ?? stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
   return {
     state: run.state,
     reply,
     ...(stable && stable.storedReply !== reply && { storedReply: stable.storedReply }),
-    ...(isPremature && { storedReply: reply, reply: explainedReply(admitted, run.outcomes, isTooMuch(run)) }),
+    ...(isPremature && {
+      storedReply: reply,
+      reply: explainedReply(admitted, commands.value, run.outcomes, isTooMuch(run)),
+    }),
     effects: run.effects,
     ...(checkpoint && { checkpoint }),
     ...(compact && { compact }),

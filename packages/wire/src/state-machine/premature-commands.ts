@@ -1,8 +1,9 @@
+import type { Result } from '@kimberlite/base';
 import {
   changeBytesMax,
   type ClientCommand,
+  type KernelError,
   type Outcome,
-  validateInVersion,
   withVersion1Wording,
 } from '@kimberlite/kernel';
 import { encodeOutcomes } from '../client/outcomes.ts';
@@ -13,53 +14,31 @@ import { encodeOutcomes } from '../client/outcomes.ts';
 const advice =
   'needs protocol version 2, but version 1 is in force; upgrade and start every node, then retry when `kimberlite status --json` shows versionInForce 2';
 
-/** A valid command that version 1 finds invalid uses a newer operator, aggregate or field. */
-function newerSyntax(command: ClientCommand): readonly [feature: string, path: string] | undefined {
-  const valid = validateInVersion(command, 1);
-  if (valid.ok) return undefined;
-  const path = 'path' in valid.error ? valid.error.path : '';
-  return [`${path || 'the command'} uses a feature that`, path];
+/** What the command uses that version 1 lacks. `path` is the field at which version 1 rejects it. */
+function newerFeature(command: ClientCommand, path: string): string {
+  if (command.type === 'RevokeTokens' || (command.type === 'Query' && path === 'table')) return 'token revocation';
+  if (path === 'retainBytes') return `retainBytes above ${changeBytesMax}`;
+  if (path !== 'type') return path === 'idempotencyWindow' ? path : `${path || 'the command'} uses a feature that`;
+  return command.type === 'Transaction' ? 'this type of command' : command.type;
 }
 
-/** What the command uses that version 1 lacks, and the field that asks for it. */
-function newerFeature(command: ClientCommand): readonly [feature: string, path: string] | undefined {
-  switch (command.type) {
-    case 'RevokeTokens':
-      return ['token revocation', 'type'];
-    case 'Query':
-      return command.query.table === '$revocations' ? ['token revocation', 'table'] : newerSyntax(command);
-    case 'CreateProjection':
-      return newerSyntax(command);
-    case 'Transaction':
-      return command.if.some(({ where }) => where !== undefined) ? newerSyntax(command) : undefined;
-    case 'CreateTenant':
-    case 'SetQuota':
-      return command.idempotencyWindow === undefined ? undefined : ['idempotencyWindow', 'idempotencyWindow'];
-    case 'SetRetention':
-      return (command.retainBytes ?? 0) > changeBytesMax
-        ? [`retainBytes above ${changeBytesMax}`, 'retainBytes']
-        : undefined;
-    default:
-      return undefined;
-  }
-}
-
-export const needsVersion2 = (command: ClientCommand): boolean => newerFeature(command) !== undefined;
-
+/** The reply to admitted commands, some of which failed the validation of version 1. */
 export function explainedReply(
-  commands: readonly ClientCommand[],
+  admitted: readonly ClientCommand[],
+  inVersion1: readonly Result<unknown, KernelError>[],
   outcomes: readonly Outcome[],
   isTooMuch: boolean,
 ): Uint8Array {
   const explained = outcomes.map((outcome, i): Outcome => {
-    const command = commands[i];
-    const newer = command && newerFeature(command);
-    if (newer === undefined) return withVersion1Wording(outcome);
-    const [feature, path] = newer;
+    const [command, checked] = [admitted[i], inVersion1[i]];
+    if (command === undefined || checked?.ok !== false) return withVersion1Wording(outcome);
+    const { at } = checked.error;
+    const path = 'path' in checked.error ? checked.error.path : '';
+    const message = `${at === undefined ? '' : `${at}: `}${newerFeature(command, path)} ${advice}`;
     return {
       ok: false,
       position: outcome.position,
-      error: { code: 'InvalidCommand', message: `${feature} ${advice}`, retryable: false, path },
+      error: { code: 'InvalidCommand', message, retryable: false, path, ...(at !== undefined && { at }) },
     };
   });
   return encodeOutcomes(explained, isTooMuch);

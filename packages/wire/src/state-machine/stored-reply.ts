@@ -12,15 +12,27 @@ import { unpack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeOutcomes, packedOutcome, unpackedOutcome } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 
-// What the session table keeps of a reply from protocol version 2. A reply without rejections is stored as it is sent.
-// Any other is stored as a marker byte and the same list, with each error replaced by its kind and arguments.
+// What the session table keeps of a reply from protocol version 2. A reply without rejections or returned rows is stored as it
+// is sent. Any other is stored as a marker byte and the same list, with each error replaced by its kind and arguments, and
+// with the tenant's id after each result that has returned rows.
 
 /** MessagePack never uses this byte, so no reply on the wire starts with it. */
 const marker = 0xc1;
 
-function store(outcomes: readonly Outcome[]): Uint8Array {
-  const bytes = packStable(outcomes.map((outcome) => packedOutcome(storeOutcome(outcome))));
-  return outcomes.every(({ ok }) => ok) ? bytes : concatBytes([Uint8Array.of(marker), bytes]);
+/** The tenant of each write that returned rows, by its index. Deleting any other tenant must not erase those rows. */
+export type Owners = ReadonlyMap<number, number>;
+
+const noOwners: Owners = new Map();
+/** Fields of a packed success, which its owner follows. */
+const successFields = 5;
+
+function store(outcomes: readonly Outcome[], owners: Owners): Uint8Array {
+  const items = outcomes.map((outcome, i) => {
+    const packed = packedOutcome(storeOutcome(outcome));
+    return owners.size > 0 && owners.has(i) ? [...packed, owners.get(i)] : packed;
+  });
+  const bytes = packStable(items);
+  return owners.size === 0 && outcomes.every(({ ok }) => ok) ? bytes : concatBytes([Uint8Array.of(marker), bytes]);
 }
 
 const reduced = (outcome: Outcome): Outcome =>
@@ -30,12 +42,13 @@ const reduced = (outcome: Outcome): Outcome =>
 export function encodeReply(
   outcomes: readonly Outcome[],
   isTooLarge: boolean,
+  owners = noOwners,
 ): { readonly reply: Uint8Array; readonly storedReply: Uint8Array } {
   const kept = isTooLarge ? outcomes.map(reduced) : outcomes;
-  const storedReply = store(kept);
+  const storedReply = store(kept, owners);
   if (storedReply.length > replyBytesMax) {
     assert(!isTooLarge, 'the outcomes of a request fit into a reply once results are left out');
-    return encodeReply(outcomes, true);
+    return encodeReply(outcomes, true, owners);
   }
   return { reply: storedReply[0] === marker ? encodeOutcomes(kept) : storedReply, storedReply };
 }
@@ -43,28 +56,31 @@ export function encodeReply(
 function readOutcome(item: unknown): Outcome | null {
   const [position, error]: readonly unknown[] = Array.isArray(item) ? item : [];
   if (isNatural(position) && isStoredRejection(error)) return restoreOutcome({ ok: false, position, error });
-  return unpackedOutcome(item);
+  return unpackedOutcome(Array.isArray(item) ? item.slice(0, successFields) : item);
 }
 
 /** Reads a stored reply of any protocol version. Null if it is damaged, or a run of outcomes, which holds no tenant's data. */
-function readOutcomes(stored: Uint8Array): readonly Outcome[] | null {
+function readReply(stored: Uint8Array): { readonly outcomes: readonly Outcome[]; readonly owners: Owners } | null {
   const items = unpack(stored[0] === marker ? stored.subarray(1) : stored);
   if (!items.ok || !Array.isArray(items.value)) return null;
   const outcomes = items.value.map(readOutcome);
-  return outcomes.every((outcome) => outcome !== null) ? outcomes : null;
+  if (!outcomes.every((outcome) => outcome !== null)) return null;
+  const owners = new Map<number, number>();
+  for (const [i, { [successFields]: owner }] of items.value.entries()) if (isNatural(owner)) owners.set(i, owner);
+  return { outcomes, owners };
 }
 
 /** The stored reply without the data of deleted tenants. */
 export function eraseReply(state: KernelState, stored: Uint8Array): Uint8Array {
-  const before = readOutcomes(stored) ?? [];
-  const after = before.map((outcome) => eraseOutcome(state, outcome));
-  return after.every((outcome, i) => outcome === before[i]) ? stored : encodeReply(after, false).storedReply;
+  const { outcomes: before = [], owners = noOwners } = readReply(stored) ?? {};
+  const after = before.map((outcome, i) => eraseOutcome(state, outcome, owners.get(i)));
+  return after.every((outcome, i) => outcome === before[i]) ? stored : encodeReply(after, false, owners).storedReply;
 }
 
 /** Damaged bytes pass unchanged: the client refuses them, and the audit finds them. */
 function rebuildReply(stored: Uint8Array): Uint8Array {
-  const outcomes = readOutcomes(stored);
-  return outcomes === null ? stored : encodeOutcomes(outcomes);
+  const reply = readReply(stored);
+  return reply === null ? stored : encodeOutcomes(reply.outcomes);
 }
 
 /** One frame can repeat a request thousands of times, so each reply is rebuilt only once. */

@@ -1,0 +1,117 @@
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { bulkBytesMax, bulkRowsMax, bulkWork, charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
+import { query } from '../query/query.ts';
+import { insertTooLarge } from '../rejections/reject-write.ts';
+import { within } from '../rejections/reject.ts';
+import type { Draft } from '../state/draft.ts';
+import type { TableState } from '../state/state.ts';
+import { keyNames } from '../values/columns.ts';
+import type { Row } from '../values/value.ts';
+import { checkedKey, deleteRow, insertRow, isError, updateRow } from './apply-row.ts';
+import { assign, checkAssignments } from './assignments.ts';
+import { lacksId } from './generated-columns.ts';
+import { type ReturnedRows, returnedRows } from './returning.ts';
+import { spend, workProblem } from './write-limits.ts';
+
+// InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run on a fork of the draft.
+
+type Failure = KernelError | undefined;
+
+function spendOnRows(draft: Draft, table: TableState, rows: number, bytes: number): void {
+  const rowWork = bulkWork.row + bulkWork.derived * (table.indexes.length + table.projections.length);
+  spend(draft, rows * rowWork + Math.ceil(bytes * bulkWork.byte));
+}
+
+function insertMany(draft: Draft, table: TableState, command: InsertMany): Failure {
+  const { rows } = command;
+  const generatesIds = rows.some((row) => lacksId(table, row));
+  const returned = returnedRows(table, command.returning ?? (generatesIds ? keyNames(table) : undefined));
+  if (returned !== null && isError(returned)) return returned;
+  const bytesBefore = table.rowBytes;
+  let failure: Failure;
+  let count = 0;
+  for (; count < rows.length && failure === undefined; count++) {
+    failure = insertRow(draft, table, rows[count] as Row, command, returned);
+    if (failure !== undefined) failure = within(`rows[${count}]`, failure);
+    else if (table.rowBytes - bytesBefore > bulkBytesMax) failure = insertTooLarge(bulkBytesMax);
+  }
+  spendOnRows(draft, table, count, table.rowBytes - bytesBefore);
+  if (failure === undefined) draft.result = returned === null ? { count } : { count, rows: returned.rows };
+  return failure;
+}
+
+interface Matches {
+  /** The primary keys of the first rows that match: one more than the limit, if there are as many. */
+  readonly keys: readonly Row[];
+  /** Whether the query left out further rows. */
+  readonly isCut: boolean;
+}
+
+function findMatches(
+  draft: Draft,
+  table: TableState,
+  command: UpdateWhere | DeleteWhere,
+): Result<Matches, KernelError> {
+  const { tenantId, where, orderBy, limit = bulkRowsMax } = command;
+  const compared = (characters: number): void =>
+    spend(draft, Math.floor((characters * rowsExaminedMax) / charactersExaminedMax));
+  const asked = { tenantId, table: table.name, where, select: keyNames(table), limit: limit + 1, explain: true };
+  const answer = query({ compared, ...draft }, orderBy === undefined ? asked : { orderBy, ...asked });
+  if (!answer.ok) {
+    if (answer.error.code === 'QueryTooExpensive') spend(draft, rowsExaminedMax);
+    return err(answer.error);
+  }
+  const { rows, cursor, plan } = answer.value;
+  assert(plan !== undefined, 'an explained answer has a plan');
+  spend(draft, plan.examined + 1);
+  return ok({ keys: rows, isCut: cursor !== undefined });
+}
+
+/** All rows are found before the first is changed, so a change cannot make a row match twice. */
+function changeMatches(draft: Draft, table: TableState, command: UpdateWhere | DeleteWhere): Failure {
+  const assignments = command.type === 'UpdateWhere' ? checkAssignments(table, command) : null;
+  if (assignments?.ok === false) return assignments.error;
+  const returned = returnedRows(table, command.returning);
+  if (returned !== null && isError(returned)) return returned;
+  const matches = findMatches(draft, table, command);
+  if (!matches.ok) return matches.error;
+  const { keys, isCut } = matches.value;
+  const countMax = Math.min(keys.length, command.limit ?? bulkRowsMax);
+  let failure: Failure;
+  let count = 0;
+  let bytes = 0;
+  for (; count < countMax && bytes <= bulkBytesMax; count++) {
+    const key = checkedKey(table, keys[count] as Row);
+    const old = typeof key === 'string' ? table.rows.get(key) : undefined;
+    assert(typeof key === 'string' && old !== undefined, 'a row that the query found exists');
+    const oldBytes = old.countedBytes(draft.accounting);
+    const otherBytes = table.rowBytes - oldBytes;
+    if (command.type === 'UpdateWhere' && assignments !== null) {
+      const set = assign(table, assignments.value, old);
+      failure = set.ok ? updateRow(draft, table, { key, old }, set.value, command, returned) : set.error;
+    } else failure = deleteRow(draft, table, { key, old }, returned);
+    if (failure !== undefined) break;
+    bytes += oldBytes + table.rowBytes - otherBytes;
+  }
+  spendOnRows(draft, table, count, bytes);
+  if (failure !== undefined && !endsEarly(returned, count)) return failure;
+  const more = isCut || count < keys.length;
+  draft.result = returned === null ? { count, more } : { count, more, rows: returned.rows };
+  return undefined;
+}
+
+/** A row that does not fit into the reply is left for the next command, provided that this one made progress. */
+const endsEarly = (returned: ReturnedRows | null, count: number): boolean => returned?.isFull === true && count > 0;
+
+/** After a rejection, the caller must drop the draft. */
+export function applyBulkCommand(draft: Draft, command: BulkCommand): Failure {
+  const found = draft.table(command.tenantId, command.table);
+  if (found === undefined) return draft.missingTable(command.tenantId, command.table);
+  const problem = workProblem(draft);
+  if (problem !== undefined) return problem;
+  // Every row is then written to this same object.
+  const table = draft.ownTable(found);
+  return command.type === 'InsertMany' ? insertMany(draft, table, command) : changeMatches(draft, table, command);
+}

@@ -1,0 +1,48 @@
+import type { ClientCommand } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import type { Draft } from '../state/draft.ts';
+import { namedKey } from '../values/key.ts';
+
+// `ifNotExists` and `ifExists`. They excuse only the named object: a missing tenant or table is still rejected, and so is a name
+// that belongs to another kind of object or to an index or projection of another table.
+
+type Conditional = Extract<ClientCommand, { readonly type: `${'Create' | 'Drop'}${string}` | 'DeleteTenant' }>;
+
+function isDone(draft: Draft, command: Conditional): boolean {
+  const { tenantId } = command;
+  if (draft.tenant(tenantId) === undefined) return command.type === 'DeleteTenant';
+  const isFree = (name: string): boolean =>
+    draft.table(tenantId, name) === undefined && !draft.projections.has(namedKey(tenantId, name));
+  switch (command.type) {
+    case 'CreateTenant':
+      return true;
+    case 'DeleteTenant':
+      return false;
+    case 'CreateTable':
+      return draft.table(tenantId, command.table) !== undefined;
+    case 'DropTable':
+      return isFree(command.table);
+    case 'CreateIndex':
+      return draft.indexes.get(namedKey(tenantId, command.index))?.table === command.table;
+    case 'DropIndex':
+      return !draft.indexes.has(namedKey(tenantId, command.index));
+    case 'CreateProjection':
+      return draft.projections.get(namedKey(tenantId, command.projection))?.table === command.table;
+    case 'DropProjection':
+      return isFree(command.projection);
+  }
+}
+
+/** Applies the command, unless its option allows skipping it and there is nothing to do. */
+export function applyOrSkip<C extends Conditional>(
+  draft: Draft,
+  command: C,
+  apply: (draft: Draft, command: C) => KernelError | undefined,
+): KernelError | undefined {
+  const maySkip = 'ifExists' in command ? command.ifExists : 'ifNotExists' in command && command.ifNotExists;
+  if (maySkip !== true) return apply(draft, command);
+  const skipped = isDone(draft, command);
+  const failure = skipped ? undefined : apply(draft, command);
+  if (failure === undefined) draft.result = { ...draft.result, skipped };
+  return failure;
+}

@@ -1,0 +1,47 @@
+import type { KernelError } from '../error.ts';
+import { bulkWorkMax, opReturnedBytesMax, returnedBytesMax } from '../limits.ts';
+import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../rejections/reject-write.ts';
+import type { Draft } from '../state/draft.ts';
+import { spentIn, type WritesSpent } from '../state/state.ts';
+
+// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for commands
+// that are then rejected. A command that exceeds a limit alone is rejected for good; otherwise it may be sent again.
+
+/** What has been spent, with the counts of an earlier session or command reset. */
+function spentNow(draft: Draft): WritesSpent {
+  const { session, position } = draft;
+  const { writes } = spentIn(draft, draft.op);
+  if (writes.position === position) return writes;
+  const { opWork, opBytes } = writes;
+  const sessionBytes = writes.session === session ? writes.sessionBytes : 0;
+  return { opWork, opBytes, session, sessionBytes, position, commandWork: 0, commandBytes: 0 };
+}
+
+export function spend(draft: Draft, work: number, returnedBytes = 0): void {
+  const before = spentNow(draft);
+  const writes = {
+    opWork: before.opWork + work,
+    opBytes: before.opBytes + returnedBytes,
+    session: before.session,
+    sessionBytes: before.sessionBytes + returnedBytes,
+    position: before.position,
+    commandWork: before.commandWork + work,
+    commandBytes: before.commandBytes + returnedBytes,
+  };
+  draft.spent = { ...spentIn(draft, draft.op), writes };
+}
+
+/** Why a command for several rows cannot start. */
+export function workProblem(draft: Draft): KernelError | undefined {
+  const { opWork, commandWork } = spentNow(draft);
+  if (commandWork > bulkWorkMax) return transactionTooExpensive();
+  return opWork - commandWork > bulkWorkMax ? batchLimitReached('work') : undefined;
+}
+
+/** Why this many more bytes of rows cannot be returned. A write is refused rather than its result cut from the reply. */
+export function returnProblem(draft: Draft, bytes: number): KernelError | undefined {
+  const { opBytes, sessionBytes, commandBytes } = spentNow(draft);
+  if (commandBytes + bytes > returnedBytesMax) return resultTooLarge(returnedBytesMax);
+  const fits = sessionBytes + bytes <= returnedBytesMax && opBytes + bytes <= opReturnedBytesMax;
+  return fits ? undefined : batchLimitReached('returned');
+}

@@ -1,0 +1,144 @@
+import { ok, type Result } from '@kimberlite/base';
+import type { Assignments, BulkCommand, Increment, RowCommand, WriteCommand } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { bulkRowsMax } from '../limits.ts';
+import type { OrderBy, Where } from '../query/query-types.ts';
+import type { Row } from '../values/value.ts';
+import { checkOrderBy, checkSelect } from './validate-query.ts';
+import {
+  addGiven,
+  checkExpiry,
+  checkIfVersion,
+  checkRowCommand,
+  checkTable,
+  type Given,
+  rowCommandMembers,
+} from './validate-row-command.ts';
+import { checkRow, checkWhole, invalid, type Unknowns } from './validate-value.ts';
+import { checkWhere } from './validate-where.ts';
+
+// What protocol version 2 adds to the row commands: `returning`, Increment and the commands for several rows.
+
+type Checked = Result<void, KernelError>;
+type NewerCommand = Increment | BulkCommand;
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
+
+/** A command under construction. */
+interface Parts extends Writable<Assignments>, Writable<Given> {
+  type: NewerCommand['type'];
+  table: string;
+  key?: Row;
+  rows?: Row[];
+  where?: Where;
+  orderBy?: readonly OrderBy[];
+  limit?: number;
+}
+
+const operators = ['set', 'add', 'min', 'max'] as const;
+const common = ['type', 'idempotencyId', 'tenantId', 'table', 'returning'];
+const expiring = ['expiresAt', 'ttlMs'];
+const matching = ['where', 'nulls', 'orderBy', 'limit'];
+
+/** The members that each command may have. */
+export const writeMembers: Readonly<Record<WriteCommand['type'], readonly string[]>> = {
+  Insert: [...rowCommandMembers.Insert, 'returning'],
+  Update: [...rowCommandMembers.Update, 'returning'],
+  Upsert: [...rowCommandMembers.Upsert, 'returning'],
+  Delete: [...rowCommandMembers.Delete, 'returning'],
+  Increment: [...common, 'key', ...operators, 'where', 'nulls', 'ifVersion', ...expiring],
+  InsertMany: [...common, 'rows', ...expiring],
+  UpdateWhere: [...common, ...matching, ...operators, ...expiring],
+  DeleteWhere: [...common, ...matching],
+};
+
+function checkAssignments(command: Parts, value: Unknowns): Checked {
+  const assigned = new Set<string>();
+  for (const operator of operators) {
+    if (value[operator] === undefined) continue;
+    const row = checkRow(value[operator], operator);
+    if (!row.ok) return row;
+    for (const [name, operand] of Object.entries(row.value)) {
+      const path = `${operator}.${name}`;
+      if (assigned.has(name)) return invalid(path, ['duplicateName', name]);
+      if (operand === null && operator !== 'set') return invalid(path, ['rule', 'is null; to store null, use set']);
+      assigned.add(name);
+    }
+    command[operator] = row.value;
+  }
+  return assigned.size > 0 ? ok(undefined) : invalid('', ['rule', 'has no changes; specify set, add, min or max']);
+}
+
+function checkRows(command: Parts, { rows }: Unknowns): Checked {
+  if (!Array.isArray(rows) || rows.length > bulkRowsMax) return invalid('rows', ['parts', 0, bulkRowsMax, rows]);
+  command.rows = [];
+  for (let i = 0; i < rows.length; i++) {
+    const row = checkRow(rows[i], `rows[${i}]`, true);
+    if (!row.ok) return row;
+    command.rows.push(row.value);
+  }
+  return ok(undefined);
+}
+
+/** Adds the fields that select the rows to change. Only an Increment may omit `where`. */
+function checkTarget(command: Parts, value: Unknowns, version: number): Checked {
+  const { where, orderBy, limit } = value;
+  const isKeyed = command.type === 'Increment';
+  if (isKeyed) {
+    const key = checkRow(value['key'], 'key');
+    if (!key.ok) return key;
+    command.key = key.value;
+  } else if (where === undefined) return invalid('where', ['rule', 'is missing; to match every row, use {}']);
+  const conditions = checkWhere(where === undefined ? {} : where, version, value['nulls']);
+  if (!conditions.ok) return conditions;
+  if (where !== undefined) command.where = conditions.value;
+  if (orderBy !== undefined) {
+    const order = checkOrderBy(orderBy);
+    if (!order.ok) return order;
+    command.orderBy = order.value;
+  }
+  if (limit !== undefined) {
+    const rows = checkWhole(limit, 'limit', 1, bulkRowsMax);
+    if (!rows.ok) return rows;
+    command.limit = rows.value;
+  }
+  return command.type === 'DeleteWhere' ? ok(undefined) : checkAssignments(command, value);
+}
+
+function checkNewer(
+  type: Parts['type'],
+  value: Unknowns,
+  given: Given,
+  version: number,
+): Result<NewerCommand, KernelError> {
+  const at = checkTable(value, given);
+  if (!at.ok) return at;
+  const command: Parts = { type, tenantId: at.value.tenantId, table: at.value.table };
+  const target = type === 'InsertMany' ? checkRows(command, value) : checkTarget(command, value, version);
+  if (!target.ok) return target;
+  const ifVersion = checkIfVersion(value, 1);
+  if (!ifVersion.ok) return ifVersion;
+  addGiven(command, ifVersion.value, given);
+  const expiry = checkExpiry(command, value);
+  return expiry.ok ? ok(command as NewerCommand) : expiry;
+}
+
+const isRowCommandType = (type: string): type is RowCommand['type'] => Object.hasOwn(rowCommandMembers, type);
+
+/** Checks a command whose members are all known in this protocol version. */
+export function checkWrite(
+  type: WriteCommand['type'],
+  value: Unknowns,
+  given: Given,
+  version: number,
+): Result<WriteCommand, KernelError> {
+  const command = isRowCommandType(type)
+    ? checkRowCommand(type, value, given, version)
+    : checkNewer(type, value, given, version);
+  const { returning } = value;
+  if (!command.ok || returning === undefined) return command;
+  if (returning !== true && !(Array.isArray(returning) && returning.length > 0)) {
+    return invalid('returning', ['rule', 'must be true or a list of column names; omit it to return nothing']);
+  }
+  const columns = returning === true ? ok(true as const) : checkSelect(returning, version, 'returning');
+  return columns.ok ? ok(Object.assign(command.value, { returning: columns.value })) : columns;
+}
