@@ -1,5 +1,7 @@
 import { redactTokens } from '@kimberlite/base';
+import type { Nulls } from '@kimberlite/kernel';
 import { type AccessOptions, openAccess } from './access/access.ts';
+import type { BigintDatabase } from './api/bigint-client.ts';
 import { Database } from './api/database.ts';
 import { Driver, durationRule, isDuration, isSignal, signalRule } from './transport/driver.ts';
 import { failure, KimberliteError } from './session/failure.ts';
@@ -31,6 +33,13 @@ export interface ConnectOptions extends AccessOptions {
    */
   readonly ints?: 'auto' | 'bigint';
   /**
+   * How every condition treats null, unless a query or watch sets its own `nulls`. With `'sql'`, a comparison with null
+   * is unknown and matches nothing. With `'lowest'`, null is below every value, so `lt`, `lte`, `ne` and `not` can match
+   * it. Tables from `defineTable` use `'sql'` regardless.
+   * @default 'lowest'
+   */
+  readonly nulls?: Nulls;
+  /**
    * Receives notices from the cluster, such as a quota that is nearly used. Each is delivered at most once. The
    * callback must not throw.
    */
@@ -60,6 +69,8 @@ const pageAdvice = (origin: string | null): string =>
     ? ''
     : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}. A node with TLS needs a wss:// endpoint, and a certificate that this browser trusts.`;
 
+/** Connects to a cluster, with a client that returns every int column as a bigint. */
+export function connect(options: ConnectOptions & { readonly ints: 'bigint' }): Promise<BigintDatabase>;
 /**
  * Connects to a cluster. Resolves as soon as any replica answers, even if there is currently no primary.
  * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, `Unauthenticated` if the token is
@@ -70,6 +81,7 @@ const pageAdvice = (origin: string | null): string =>
  * const ada = await db.tenant(1).table('patients').get({ id: 1 });
  * await db.close();
  */
+export function connect(options: ConnectOptions): Promise<Database>;
 export async function connect(options: ConnectOptions): Promise<Database> {
   // From plain JavaScript it may be left out, or be a list.
   checkEndpoints((options as Partial<ConnectOptions> | undefined)?.endpoints);
@@ -77,6 +89,8 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   for (const [name, value] of Object.entries({ timeoutMs, connectTimeoutMs })) {
     if (value !== undefined && !isDuration(value)) throw new TypeError(`connect: ${name} ${durationRule}.`);
   }
+  const { nulls = 'lowest' } = options;
+  if (nulls !== 'lowest' && nulls !== 'sql') throw new TypeError(`connect: nulls must be 'sql' or 'lowest'.`);
   if (!isSignal(signal)) throw new TypeError(`connect: signal ${signalRule}.`);
   const timing = { ...options.timing, ...(timeoutMs === undefined ? {} : { callTimeoutMs: timeoutMs }) };
   const abortedFailure = (): KimberliteError =>
@@ -89,7 +103,7 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   const driver = new Driver(access, endpoints, timing, options.onNotice ?? (() => {}));
   const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
   const welcomed = await driver.open(connectTimeoutMs, lookupMs, signal);
-  if (welcomed) return new Database(driver, ints);
+  if (welcomed) return new Database(driver, ints, nulls);
   const unresolved = endpoints.filter(here.awaitsDns).map((endpoint) => `${endpoint}: ${awaitsDnsText}`);
   const troubles = [...unresolved, ...driver.look().troubles];
   const tokenProblem =

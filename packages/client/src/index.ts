@@ -11,11 +11,27 @@ export type {
   QueryResult,
   ReadOptions,
   RowWriteOptions,
+  ScanOptions,
   TableQuery,
+  TableQueryInput,
   TransactionResult,
   WriteOptions,
   WriteResult,
 } from './api/call-types.ts';
+export type { BigintDatabase, BigintTenant } from './api/bigint-client.ts';
+export type { Counted, CreateOptions, DropOptions, Matched, Pending, SchemaResult } from './api/write-types.ts';
+export { LiveQuery } from './live/live-query.ts';
+export type { LiveOptions, LiveResult, LiveSnapshot } from './live/live-types.ts';
+export {
+  type ColumnDefinition,
+  defineTable,
+  type IndexDefinition,
+  type TableDefinition,
+} from './schema/define-table.ts';
+export type { MigrateOptions, Migration, Schema } from './schema/migrate.ts';
+export type { WhereOf } from './schema/query-types.ts';
+export type { InsertOf, KeyOf, RowOf, UpdateOf } from './schema/row-types.ts';
+export type { TypedTable, TypedTransactionTable } from './schema/typed-table.ts';
 export { Database } from './api/database.ts';
 export { Table } from './api/table.ts';
 export { Tenant } from './api/tenant.ts';
@@ -45,8 +61,8 @@ export {
   type WatchSessionOptions,
 } from './session/watch-session.ts';
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
-export type { TransactionBuilder, TransactionTable } from './api/transaction.ts';
-export type { Columns, Found, RowInput } from './api/typed-rows.ts';
+export type { PreconditionInput, TransactionBuilder, TransactionTable } from './api/transaction.ts';
+export type { Columns, Found, RowInput, WhereInput } from './api/typed-rows.ts';
 /** Argument and result types, re-exported so that applications need not depend on the kernel. */
 export type {
   Aggregates,
@@ -54,7 +70,9 @@ export type {
   ColumnInput,
   CommandInput,
   Condition,
+  JsonValue,
   MomentInput,
+  Nulls,
   OrderBy,
   Plan,
   Precondition,

@@ -1,7 +1,8 @@
-import type { Aggregates, Expiring, OrderBy, Plan, MomentInput, Row, Where } from '@kimberlite/kernel';
+import type { Aggregates, Expiring, OrderBy, Plan, MomentInput, Nulls, Row, Where } from '@kimberlite/kernel';
 import type { CallOptions } from '../transport/driver.ts';
 import type { KimberliteError } from '../session/failure.ts';
 import type { resultsOf } from './transaction.ts';
+import type { WhereInput } from './typed-rows.ts';
 
 /** Options for any write. Unknown options are rejected. */
 export interface WriteOptions extends CallOptions {
@@ -44,10 +45,25 @@ export interface ReadOptions extends CallOptions {
 /** Options for `Table.get`. */
 export interface GetOptions extends ReadOptions {
   /**
-   * The columns to return. May include `$version` and `$expiresAt`.
+   * The columns to return. May include `*`, `$version` and `$expiresAt`.
    * @default all columns of the table
    */
   readonly select?: readonly string[];
+}
+
+/** Options for `Table.scan`. `timeoutMs` applies to each page. */
+export interface ScanOptions extends ReadOptions {
+  /**
+   * The rows to read at a time, up to 10,000.
+   * @default 1000
+   */
+  readonly pageSize?: number;
+  /**
+   * Whether all pages show the same state. With false, each page shows the latest state, so a row whose sort key
+   * changes during the scan may be missed or repeated.
+   * @default true
+   */
+  readonly snapshot?: boolean;
 }
 
 /** The result of a committed write. */
@@ -97,21 +113,26 @@ export interface QueryResult<R = Row> {
 /** A query on one table or projection. */
 export interface TableQuery {
   /**
-   * Conditions that must all hold: `eq` (or a bare value), `ne`, `lt`, `lte`, `gt`, `gte`, `in` and `prefix`. Combine
-   * them with `and`, `or` and `not`.
+   * Conditions that must all hold: `eq` (or a bare value), `ne`, `lt`, `lte`, `gt`, `gte`, `in`, `prefix` and
+   * `contains`. Combine them with `and`, `or` and `not`.
    * @example { ward: 2, name: { prefix: 'A' } }
    */
   readonly where?: Where;
+  /**
+   * How conditions treat null: as in SQL, or as the lowest value.
+   * @default the client's `nulls`
+   */
+  readonly nulls?: Nulls;
   /** Returns one row for each combination of these columns' values. */
   readonly groupBy?: readonly string[];
   /**
-   * Values to compute for each group, by result column: `count`, `sum`, `avg`, `min` or `max`. Without `groupBy`, all
-   * matching rows form one group.
+   * Values to compute for each group, by result column: `count`, `countDistinct`, `sum`, `avg`, `min` or `max`. Without
+   * `groupBy`, all matching rows form one group.
    * @example { n: 'count', total: { sum: 'amount' } }
    */
   readonly aggregates?: Aggregates;
   /**
-   * The columns to return. May include `$version` and `$expiresAt`.
+   * The columns to return. May include `*`, `$version` and `$expiresAt`.
    * @default all columns of the table
    */
   readonly select?: readonly string[];
@@ -137,4 +158,12 @@ export interface TableQuery {
    * Fails with `PositionUnavailable` outside the retained history.
    */
   readonly at?: MomentInput;
+}
+
+/** A {@link TableQuery} that may hold Dates. */
+export interface TableQueryInput extends Omit<TableQuery, 'where' | 'at'> {
+  /** Conditions that must all hold. See {@link TableQuery.where}. */
+  readonly where?: WhereInput;
+  /** Reads the rows as of a past position or time. See {@link TableQuery.at}. */
+  readonly at?: MomentInput | Date;
 }

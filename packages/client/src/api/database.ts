@@ -1,4 +1,5 @@
-import type { ChangeFilter, CommandInput, Query, QueryInput, Quotas, Row } from '@kimberlite/kernel';
+import { err, ok, type Result } from '@kimberlite/base';
+import type { ChangeFilter, CommandInput, Nulls, Query, QueryInput, Quotas, Row } from '@kimberlite/kernel';
 import {
   encodeCommand,
   encodeCompactCommand,
@@ -10,16 +11,20 @@ import {
 import { beginWatch } from '../watch/begin-watch.ts';
 import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';
 import { checkCommand, checkWriteOptions } from './command-guards.ts';
-import { KimberliteError } from '../session/failure.ts';
+import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { CallResult } from '../session/session-types.ts';
 import { awaitTimestamp } from './await-timestamp.ts';
 import { type ClusterStatus, statusWith } from '../status/status.ts';
 import { type RowChange, Watch, type WatchOptions } from '../watch/watch.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
-import { registerKeyReads } from './key-reads.ts';
+import { type Conversion, convertInput, untyped, withNulls } from './convert-input.ts';
+import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
+import type { RowMapping } from './row-mapping.ts';
+import { execSchemaCommand } from './schema-commands.ts';
 import { Tenant } from './tenant.ts';
+import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts';
 
 /**
  * A client of a cluster, returned by `connect`. It reconnects and follows failovers automatically.
@@ -30,11 +35,13 @@ import { Tenant } from './tenant.ts';
 export class Database {
   private readonly driver: Driver;
   private readonly ints: 'auto' | 'bigint';
+  private readonly conversion: Conversion;
 
-  constructor(driver: Driver, ints: 'auto' | 'bigint') {
+  constructor(driver: Driver, ints: 'auto' | 'bigint', nulls: Nulls = 'lowest') {
     this.driver = driver;
     this.ints = ints;
-    registerKeyReads(this, driver, ints);
+    this.conversion = { ...untyped, isSql: nulls === 'sql' };
+    internals.set(this, { driver, ints, nulls, watch: (...args) => this.openWatch(...args) });
   }
 
   /**
@@ -81,11 +88,16 @@ export class Database {
    * const { rows } = await db.query({ tenantId: 0, table: '$tenants' });
    */
   query(query: QueryInput, options: ReadOptions = {}): Promise<QueryResult> {
-    return this.ask(query, options, false);
+    return this.ask(query, options, false, this.conversion);
   }
 
-  private async ask(query: QueryInput, options: ReadOptions, isBarrier: boolean): Promise<QueryResult> {
-    const valid = validateQuery(query);
+  private async ask(
+    query: QueryInput,
+    options: ReadOptions,
+    isBarrier: boolean,
+    conversion: Conversion,
+  ): Promise<QueryResult> {
+    const valid = validateQuery(convertInput(query, conversion));
     if (!valid.ok) throw new KimberliteError(rejection(valid.error));
     const level = levelOf(options.consistency);
     const packed = encodeQuery(valid.value);
@@ -105,13 +117,19 @@ export class Database {
    * Watches the committed changes that match a raw filter. `Table.watch` and {@link Tenant.watch} build the filter for
    * you.
    */
-  watch(filter: ChangeFilter, { from, signal }: WatchOptions = {}): Watch {
+  watch(filter: ChangeFilter, options: WatchOptions = {}): Watch {
+    return this.openWatch(filter, options);
+  }
+
+  private openWatch(filter: ChangeFilter, { from, signal }: WatchOptions, mapping?: RowMapping): Watch {
     const ask = (query: Query, isBarrier = false): Promise<QueryResult> =>
-      this.ask(query, { signal, timeoutMs: isBarrier ? barrierMs : beginMs }, isBarrier);
-    const start = beginWatch(this.driver, ask, filter, from);
+      this.ask(query, { signal, timeoutMs: isBarrier ? barrierMs : beginMs }, isBarrier, untyped);
+    const converted = (): ChangeFilter => withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion));
+    const start = beginWatch(this.driver, ask, converted, from);
+    const output = mapping?.output();
     const show = ({ types, before, after, ...change }: WatchedChange): RowChange => {
       const row = (given: Row | null): Row | null =>
-        given && (this.ints === 'bigint' ? withBigints(given, types) : given);
+        given && (output?.(given) ?? (this.ints === 'bigint' ? withBigints(given, types) : given));
       return { ...change, before: row(before), after: row(after) };
     };
     // What is no signal is an error of that first query.
@@ -122,16 +140,16 @@ export class Database {
    * Creates a tenant: a namespace for tables, with its own quotas. An omitted quota is unlimited.
    * @throws `TenantAlreadyExists` if the id is taken.
    */
-  createTenant(tenant: { readonly tenantId: number; readonly name: string } & Quotas, options?: WriteOptions) {
-    return this.exec({ type: 'CreateTenant', ...tenant }, options);
+  createTenant(tenant: { readonly tenantId: number; readonly name: string } & Quotas, options?: CreateOptions) {
+    return execSchemaCommand(this, { type: 'CreateTenant', ...tenant }, options);
   }
 
   /**
    * Deletes a tenant and all its data.
    * @throws `TenantNotFound` if it does not exist.
    */
-  deleteTenant(tenantId: number, options?: WriteOptions): Promise<WriteResult> {
-    return this.exec({ type: 'DeleteTenant', tenantId }, options);
+  deleteTenant(tenantId: number, options?: DropOptions): Promise<SchemaResult> {
+    return execSchemaCommand(this, { type: 'DeleteTenant', tenantId }, options);
   }
 
   /** Returns a handle for a tenant, without checking that it exists. */
@@ -167,12 +185,23 @@ export class Database {
     const command = idempotencyKey === undefined ? input : withId(input, idempotencyKey);
     let packed = this.driver.acceptsCompact ? encodeCompactCommand(command) : null;
     if (packed === null) {
-      const valid = validate(command);
-      if (!valid.ok) return Promise.resolve({ type: 'failure', failure: rejection(valid.error) });
-      packed = encodeCommand(valid.value);
+      const encoded = this.encode(command);
+      if (!encoded.ok) return Promise.resolve({ type: 'failure', failure: encoded.error });
+      packed = encoded.value;
     }
     const sent = this.driver.command(packed, options);
     return 'idempotencyId' in command && command.idempotencyId !== undefined ? sent.then(again) : sent;
+  }
+
+  /** The general encoding. A command with a Date or a condition has no compact form, so only this path converts. */
+  private encode(command: object): Result<Uint8Array, CallFailure> {
+    try {
+      const valid = validate(convertInput(command, this.conversion));
+      return valid.ok ? ok(encodeCommand(valid.value)) : err(rejection(valid.error));
+    } catch (error) {
+      if (!(error instanceof KimberliteError)) throw error;
+      return err({ ...invalidOption(error.message), code: error.code, details: error.details });
+    }
   }
 }
 

@@ -1,23 +1,13 @@
 import type { Row } from '@kimberlite/kernel';
 import { encodeCompactGet, keyQuery } from '@kimberlite/wire/client';
 import { KimberliteError } from '../session/failure.ts';
-import { type Driver, invalidOption } from '../transport/driver.ts';
+import { invalidOption } from '../transport/driver.ts';
 import type { GetOptions } from './call-types.ts';
 import type { Database } from './database.ts';
+import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
 
 // `Table.get`. The compact form needs the driver, which is not part of a database's public interface.
-
-interface Internals {
-  readonly driver: Driver;
-  readonly ints: 'auto' | 'bigint';
-}
-
-const internals = new WeakMap<Database, Internals>();
-
-export function registerKeyReads(database: Database, driver: Driver, ints: Internals['ints']): void {
-  internals.set(database, { driver, ints });
-}
 
 function onlyRow(rows: readonly Row[], table: string): Row | null {
   if (rows.length < 2) return rows[0] ?? null;

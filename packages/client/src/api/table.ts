@@ -1,18 +1,42 @@
-import type { CommandInput, Expiring, Row } from '@kimberlite/kernel';
-import { readByKey } from './key-reads.ts';
-import type { Columns, Default, Found, Only, RowInput } from './typed-rows.ts';
+import type { ChangeFilter, CommandInput, QueryInput, Row } from '@kimberlite/kernel';
+import { type LiveQuery, liveQuery } from '../live/live-query.ts';
+import type { LiveOptions } from '../live/live-types.ts';
 import type { TableWatchOptions, Watch } from '../watch/watch.ts';
 import type {
   GetOptions,
-  InsertOptions,
   QueryResult,
   ReadOptions,
-  RowWriteOptions,
-  TableQuery,
+  ScanOptions,
+  TableQueryInput,
   WriteOptions,
   WriteResult,
 } from './call-types.ts';
 import type { Database } from './database.ts';
+import { internals } from './internals.ts';
+import { readByKey } from './key-reads.ts';
+import type { RowMapping } from './row-mapping.ts';
+import { scanRows } from './scan.ts';
+import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from './typed-rows.ts';
+import { commandOptions, type Draft, finishCommand, moveOptions } from './write-commands.ts';
+import { convertResult } from './write-results.ts';
+import type {
+  Counted,
+  DeleteSettings,
+  DeleteWhereSettings,
+  Expiry,
+  GuardedSettings,
+  IfVersion,
+  InsertSettings,
+  Matched,
+  ReturningInput,
+  RowSettings,
+  UpdateWhereSettings,
+  WithRow,
+  WithRows,
+} from './write-types.ts';
+
+type ScanQuery = Omit<TableQueryInput, 'cursor' | 'explain'>;
+type LiveInput = Omit<ScanQuery, 'at'>;
 
 /**
  * A handle for one table, returned by `Tenant.table`. Rows and keys are plain objects that map column names to values.
@@ -22,11 +46,13 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   readonly tenantId: number;
   readonly name: string;
   private readonly database: Database;
+  private readonly mapping: RowMapping | undefined;
 
-  constructor(database: Database, tenantId: number, name: string) {
+  constructor(database: Database, tenantId: number, name: string, mapping?: RowMapping) {
     this.database = database;
     this.tenantId = tenantId;
     this.name = name;
+    this.mapping = mapping;
   }
 
   /**
@@ -35,9 +61,19 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * @example
    * const { position } = await patients.insert({ id: 1, name: 'Ada' });
    */
-  insert(row: New, options?: InsertOptions): Promise<WriteResult> {
-    const { tenantId, name: table } = this;
-    return this.database.exec(withExpiry({ type: 'Insert', tenantId, table, row: asRow(row) }, options), options);
+  insert<const Names extends ReturningInput = never>(
+    row: New | Dated<New>,
+    options?: WriteOptions & InsertSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.writeRow({ type: 'Insert', tenantId: this.tenantId, table: this.name, row }, options);
+  }
+
+  /** Inserts up to 10,000 rows: all of them or none. */
+  insertMany<const Names extends ReturningInput = never>(
+    rows: readonly (New | Dated<New>)[],
+    options?: WriteOptions & InsertSettings<Names>,
+  ): Promise<WriteResult & Counted & WithRows<Returned<R, Names>>> {
+    return this.write({ type: 'InsertMany', rows }, options);
   }
 
   /**
@@ -48,33 +84,87 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * @example
    * await patients.update({ id: 1 }, { ward: 2 }, { ifVersion: position });
    */
-  update(key: Columns<R>, set: Columns<R>, options?: RowWriteOptions): Promise<WriteResult> {
-    const command = {
-      type: 'Update',
-      tenantId: this.tenantId,
-      table: this.name,
-      key: asRow(key),
-      set: asRow(set),
-    } as const;
-    return this.database.exec(withExpiry(withVersion(command, options), options), options);
+  update<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    set: Fields<R>,
+    options?: WriteOptions & RowSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.writeRow({ type: 'Update', tenantId: this.tenantId, table: this.name, key, set }, options);
+  }
+
+  /**
+   * Atomically adds to columns of an existing row. A null counts as 0, and overflow is an error.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if it does not match `where`.
+   * @example
+   * await accounts.increment({ id: 1 }, { balance: -30 }, { where: { balance: { gte: 30 } } });
+   */
+  increment<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    amounts: Fields<R>,
+    options?: WriteOptions & GuardedSettings<R, Names, 'add'>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.write({ type: 'Increment', key, add: amounts }, options);
+  }
+
+  /** Like {@link increment}, but stores the lesser of each current and given value. It replaces a null. */
+  min<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    values: Fields<R>,
+    options?: WriteOptions & GuardedSettings<R, Names, 'min'>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.write({ type: 'Increment', key, min: values }, options);
+  }
+
+  /** Like {@link increment}, but stores the greater of each current and given value. It replaces a null. */
+  max<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    values: Fields<R>,
+    options?: WriteOptions & GuardedSettings<R, Names, 'max'>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.write({ type: 'Increment', key, max: values }, options);
+  }
+
+  /**
+   * Atomically updates the first rows that match. `{}` matches every row.
+   * @example
+   * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
+   */
+  updateWhere<const Names extends ReturningInput = never>(
+    where: WhereInput,
+    set: Fields<R>,
+    options?: WriteOptions & UpdateWhereSettings<R, Names>,
+  ): Promise<WriteResult & Matched & WithRows<Returned<R, Names>>> {
+    return this.write({ type: 'UpdateWhere', where, set }, options);
   }
 
   /**
    * Inserts a row, or replaces the entire row with that primary key, including its expiry.
    * @throws `PreconditionFailed` if `ifVersion` does not match.
    */
-  upsert(row: New, options?: RowWriteOptions): Promise<WriteResult> {
-    const command = { type: 'Upsert', tenantId: this.tenantId, table: this.name, row: asRow(row) } as const;
-    return this.database.exec(withExpiry(withVersion(command, options), options), options);
+  upsert<const Names extends ReturningInput = never>(
+    row: New | Dated<New>,
+    options?: WriteOptions & RowSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.writeRow({ type: 'Upsert', tenantId: this.tenantId, table: this.name, row }, options);
   }
 
   /**
    * Deletes the row with this primary key.
    * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
    */
-  delete(key: Columns<R>, options?: WriteOptions & { readonly ifVersion?: number }): Promise<WriteResult> {
-    const command = { type: 'Delete', tenantId: this.tenantId, table: this.name, key: asRow(key) } as const;
-    return this.database.exec(withVersion(command, options), options);
+  delete<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    options?: WriteOptions & DeleteSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+    return this.writeRow({ type: 'Delete', tenantId: this.tenantId, table: this.name, key }, options);
+  }
+
+  /** Atomically deletes the first rows that match. `{}` matches every row. */
+  deleteWhere<const Names extends ReturningInput = never>(
+    where: WhereInput,
+    options?: WriteOptions & DeleteWhereSettings<Names>,
+  ): Promise<WriteResult & Matched & WithRows<Returned<R, Names>>> {
+    return this.write({ type: 'DeleteWhere', where }, options);
   }
 
   /**
@@ -84,27 +174,65 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    * const ada = await patients.get({ id: 1 }, { select: ['name', '$version'] });
    */
   get<const Options extends GetOptions = Default>(
-    key: Columns<R>,
+    key: Fields<R>,
     options?: Options & Only<Options, GetOptions>,
   ): Promise<Found<R, Options> | null> {
-    return readByKey(this.database, this, key, options) as Promise<Found<R, Options> | null>;
+    const { database, mapping } = this;
+    const found =
+      mapping === undefined ? readByKey(database, this, key, options) : this.getMapped(mapping, key, options);
+    return found as Promise<Found<R, Options> | null>;
   }
 
   /**
    * Returns one page of matching rows, up to 1,000 by default. If the result has a `cursor`, repeat the query with it
    * for the next page.
-   * @throws `QueryTooExpensive` if the query reaches its work limit without a result; an index usually helps.
    * @example
    * const { rows, cursor } = await patients.query({ where: { ward: 2 }, orderBy: ['name'], limit: 50 });
    */
-  async query<const Query extends TableQuery = Default>(
-    query?: Query & Only<Query, TableQuery>,
+  query<const Query extends TableQueryInput = Default>(
+    query?: Query & Only<Query, TableQueryInput>,
     options?: ReadOptions,
   ): Promise<QueryResult<Found<R, Query>>> {
-    const { cursor, ...rest }: TableQuery = query ?? {};
-    const whole = cursor === undefined ? rest : { ...rest, cursor };
-    const found = await this.database.query({ ...whole, ...this.names() }, options);
-    return found as QueryResult<Found<R, Query>>;
+    return this.read(query ?? {}, options);
+  }
+
+  /**
+   * Yields every matching row from one snapshot, reading a page at a time. `limit` caps the total. A projection has no
+   * history, so its result must fit in one page unless `snapshot` is false.
+   * @throws `PositionUnavailable` if the snapshot leaves the retained history during the scan.
+   * @example
+   * for await (const patient of patients.scan({ where: { ward: 2 } })) console.log(patient);
+   */
+  scan<const Query extends ScanQuery = Default>(
+    query?: Query & Only<Query, ScanQuery>,
+    options: ScanOptions = {},
+  ): AsyncGenerator<Found<R, Query>, undefined> {
+    return scanRows<Found<R, Query>, TableQueryInput>((page, read) => this.read(page, read), query ?? {}, options);
+  }
+
+  /**
+   * Returns the current result of a query and each later one. See {@link LiveQuery}.
+   * @example
+   * for await (const { rows } of patients.live({ where: { ward: 2 }, orderBy: ['name'] })) render(rows);
+   */
+  live<const Query extends LiveInput = Default>(
+    query?: Query & Only<Query, LiveInput>,
+    options?: LiveOptions,
+  ): LiveQuery<Found<R, Query>> {
+    const { database, tenantId, name } = this;
+    const input: LiveInput = query ?? {};
+    const { nulls } = input;
+    return liveQuery<Found<R, Query>, LiveInput>(
+      {
+        database,
+        tenantId,
+        name,
+        query: (asked, read) => this.read(asked, read),
+        watch: (watched) => this.watch(nulls === undefined ? watched : { nulls, ...watched }),
+      },
+      input,
+      options,
+    );
   }
 
   /**
@@ -116,31 +244,53 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    *   console.log(change, before, after);
    * }
    */
-  watch({ where, ...options }: TableWatchOptions = {}): Watch<R> {
-    const watch: Watch<object> = this.database.watch(
-      { ...this.names(), ...(where === undefined ? {} : { where }) },
-      options,
-    );
+  watch({
+    where,
+    nulls,
+    ...options
+  }: Omit<TableWatchOptions, 'where'> & { readonly where?: WhereInput } = {}): Watch<R> {
+    const { database, mapping } = this;
+    const filter = { ...this.names(), ...(where === undefined ? {} : { where }), nulls } as ChangeFilter;
+    const watch: Watch<object> =
+      (mapping && internals.get(database)?.watch(filter, options, mapping)) ?? database.watch(filter, options);
     return watch as Watch<R>;
   }
 
   private names(): { readonly tenantId: number; readonly table: string } {
     return { tenantId: this.tenantId, table: this.name };
   }
-}
 
-/** What is in it is checked when it is sent. */
-const asRow = (row: object): Row => row as Row;
+  private async read<Found>({ cursor, ...rest }: TableQueryInput, options?: ReadOptions): Promise<QueryResult<Found>> {
+    const { mapping } = this;
+    const query = { ...(cursor === undefined ? rest : { ...rest, cursor }), ...this.names() } as QueryInput;
+    const found = await this.database.query(mapping?.input(query) ?? query, options);
+    const shown = mapping === undefined ? found : { ...found, rows: found.rows.map(mapping.output(query.aggregates)) };
+    return shown as QueryResult<Found>;
+  }
 
-// These add to a new command in place, because spreading costs more than encoding the command.
+  private async getMapped(mapping: RowMapping, key: unknown, options?: GetOptions): Promise<Row | null> {
+    const row = await readByKey(this.database, this, mapping.input({ key }).key, options);
+    return row && mapping.output()(row);
+  }
 
-function withVersion<C extends CommandInput>(command: C, options: { readonly ifVersion?: number } | undefined): C {
-  const ifVersion = options?.ifVersion;
-  return ifVersion === undefined ? command : Object.assign(command, { ifVersion });
-}
+  /** The common writes add their options in place, because copying costs more than encoding the command. */
+  private writeRow<Result>(
+    command: Draft,
+    options: (WriteOptions & IfVersion & Expiry<number | Date>) | undefined,
+  ): Promise<Result> {
+    if (this.mapping !== undefined || (options != null && 'returning' in options)) return this.write(command, options);
+    if (options?.ifVersion !== undefined && command.type !== 'Insert') command['ifVersion'] = options.ifVersion;
+    if (options?.expiresAt !== undefined && command.type !== 'Delete') command['expiresAt'] = options.expiresAt;
+    if (options?.ttlMs !== undefined && command.type !== 'Delete') command['ttlMs'] = options.ttlMs;
+    return this.database.exec(command as unknown as CommandInput, options) as Promise<Result>;
+  }
 
-function withExpiry<C extends CommandInput>(command: C, options: Expiring | undefined): C {
-  if (options?.expiresAt !== undefined) Object.assign(command, { expiresAt: options.expiresAt });
-  if (options?.ttlMs !== undefined) Object.assign(command, { ttlMs: options.ttlMs });
-  return command;
+  private async write<Result>(draft: Draft, options: WriteOptions | undefined): Promise<Result> {
+    const { database, tenantId, name, mapping } = this;
+    const [command, others] = moveOptions(Object.assign(draft, this.names()), options, commandOptions);
+    const done = await database.exec(finishCommand(command, mapping) as unknown as CommandInput, others);
+    if (done.result === undefined) return done as Result;
+    const result = await convertResult({ database, tenantId, name, mapping }, done.result, options);
+    return Object.assign({}, result, done, { result }) as Result;
+  }
 }

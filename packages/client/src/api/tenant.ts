@@ -1,12 +1,18 @@
-import type { Aggregates, ColumnInput, Row, Where } from '@kimberlite/kernel';
-import { isBuilding, untilBuilt } from './await-build.ts';
+import type { Aggregates, ColumnInput, CommandInput, Row } from '@kimberlite/kernel';
+import type { ColumnDefinition, TableDefinition } from '../schema/define-table.ts';
+import { type MigrateOptions, type Migration, migrate, type Schema } from '../schema/migrate.ts';
+import type { TypedTable } from '../schema/typed-table.ts';
+import { type Derived, isBuilding, untilBuilt } from './await-build.ts';
 import { acquireLock, type Lock, type LockOptions } from './lock.ts';
-import { buildTransaction, resultsOf, type TransactionBuilder } from './transaction.ts';
-import type { RowInput } from './typed-rows.ts';
+import { execSchemaCommand } from './schema-commands.ts';
+import { runTransaction, type TransactionBuilder } from './transaction.ts';
+import type { RowInput, WhereInput } from './typed-rows.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
 import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from './call-types.ts';
 import type { Database } from './database.ts';
 import { Table } from './table.ts';
+import { targetOf } from './target.ts';
+import type { CreateOptions, DropOptions, SchemaResult, WithReturned } from './write-types.ts';
 
 /** A handle for one tenant's tables, transactions and locks, returned by {@link Database.tenant}. */
 export class Tenant {
@@ -19,6 +25,17 @@ export class Tenant {
   }
 
   /**
+   * Creates the tables, columns and indexes that the definitions have and the tenant lacks, and waits for the indexes to
+   * be built. Several clients may call it at once. Other tables and indexes are left alone.
+   * @throws `InvalidCommand` with the plan, instead of applying it, if it needs a change that is not additive.
+   * @example
+   * await clinic.migrate([patients, visits]);
+   */
+  migrate(schema: Schema, options: MigrateOptions = {}): Promise<Migration> {
+    return migrate(this.database, this.tenantId, schema, options);
+  }
+
+  /**
    * Creates a table. Column types are `int`, `float`, `text`, `bool`, `bytes`, `timestamp` and `json`. A trailing `?`
    * makes a column nullable.
    * @throws `TableAlreadyExists` if a table or projection has that name.
@@ -27,11 +44,18 @@ export class Tenant {
    */
   createTable(
     table: string,
-    schema: { readonly columns: Readonly<Record<string, ColumnInput>>; readonly primaryKey: readonly string[] },
-    options?: WriteOptions,
-  ): Promise<WriteResult> {
+    schema: {
+      readonly columns: Readonly<Record<string, ColumnInput | ColumnDefinition>>;
+      readonly primaryKey: readonly string[];
+    },
+    options?: CreateOptions,
+  ): Promise<SchemaResult> {
     const { tenantId } = this;
-    return this.database.exec({ type: 'CreateTable', tenantId, table, ...schema }, options);
+    return execSchemaCommand(
+      this.database,
+      { type: 'CreateTable', tenantId, table, ...schema } as CommandInput,
+      options,
+    );
   }
 
   /**
@@ -42,7 +66,7 @@ export class Tenant {
     table: string,
     changes: {
       /** New columns. Each must be nullable or have a default. */
-      readonly add?: Readonly<Record<string, ColumnInput>>;
+      readonly add?: Readonly<Record<string, ColumnInput | ColumnDefinition>>;
       /** Maps current column names to new ones. */
       readonly rename?: Readonly<Record<string, string>>;
       /** The columns to remove. */
@@ -50,15 +74,18 @@ export class Tenant {
     },
     options?: WriteOptions,
   ): Promise<WriteResult> {
-    return this.database.exec({ type: 'AlterTable', tenantId: this.tenantId, table, ...changes }, options);
+    return this.database.exec(
+      { type: 'AlterTable', tenantId: this.tenantId, table, ...changes } as CommandInput,
+      options,
+    );
   }
 
   /**
    * Deletes a table and all its rows.
    * @throws `TableNotFound` if it does not exist.
    */
-  dropTable(table: string, options?: WriteOptions): Promise<WriteResult> {
-    return this.database.exec({ type: 'DropTable', tenantId: this.tenantId, table }, options);
+  dropTable(table: string, options?: DropOptions): Promise<SchemaResult> {
+    return execSchemaCommand(this.database, { type: 'DropTable', tenantId: this.tenantId, table }, options);
   }
 
   /**
@@ -70,27 +97,23 @@ export class Tenant {
    * @example
    * await clinic.createIndex('patients', 'by_ward', { columns: ['ward'] });
    */
-  async createIndex(
+  createIndex(
     table: string,
     index: string,
     of: { readonly columns: readonly string[]; readonly unique?: boolean },
-    options?: WriteOptions,
-  ): Promise<WriteResult> {
+    options?: CreateOptions,
+  ): Promise<SchemaResult> {
     const { tenantId } = this;
-    const untilMs = performance.now() + (options?.timeoutMs ?? Number.POSITIVE_INFINITY);
-    const done = await this.database.exec({ type: 'CreateIndex', tenantId, table, index, ...of }, options);
-    if (isBuilding(done.result)) {
-      await untilBuilt(this.database, { tenantId, kind: 'index', name: index }, options, untilMs);
-    }
-    return done;
+    const command = { type: 'CreateIndex', tenantId, table, index, ...of } as CommandInput;
+    return this.build(command, { tenantId, kind: 'index', name: index }, options);
   }
 
   /**
    * Deletes an index.
    * @throws `IndexNotFound` if it does not exist.
    */
-  dropIndex(index: string, options?: WriteOptions): Promise<WriteResult> {
-    return this.database.exec({ type: 'DropIndex', tenantId: this.tenantId, index }, options);
+  dropIndex(index: string, options?: DropOptions): Promise<SchemaResult> {
+    return execSchemaCommand(this.database, { type: 'DropIndex', tenantId: this.tenantId, index }, options);
   }
 
   /** Watches the committed changes of all the tenant's tables. See {@link Table.watch}. */
@@ -105,31 +128,27 @@ export class Tenant {
    * await clinic.createProjection('per_ward', { table: 'patients', groupBy: ['ward'], aggregates: { n: 'count' } });
    * const { rows } = await clinic.table('per_ward').query();
    */
-  async createProjection(
+  createProjection(
     projection: string,
     of: {
       readonly table: string;
-      readonly where?: Where;
+      readonly where?: WhereInput;
       readonly groupBy?: readonly string[];
       readonly aggregates: Aggregates;
     },
-    options?: WriteOptions,
-  ): Promise<WriteResult> {
+    options?: CreateOptions,
+  ): Promise<SchemaResult> {
     const { tenantId } = this;
-    const untilMs = performance.now() + (options?.timeoutMs ?? Number.POSITIVE_INFINITY);
-    const done = await this.database.exec({ type: 'CreateProjection', tenantId, projection, ...of }, options);
-    if (isBuilding(done.result)) {
-      await untilBuilt(this.database, { tenantId, kind: 'projection', name: projection }, options, untilMs);
-    }
-    return done;
+    const command = { type: 'CreateProjection', tenantId, projection, ...of } as CommandInput;
+    return this.build(command, { tenantId, kind: 'projection', name: projection }, options);
   }
 
   /**
    * Deletes a projection. Its source table is unchanged.
    * @throws `ProjectionNotFound` if it does not exist.
    */
-  dropProjection(projection: string, options?: WriteOptions): Promise<WriteResult> {
-    return this.database.exec({ type: 'DropProjection', tenantId: this.tenantId, projection }, options);
+  dropProjection(projection: string, options?: DropOptions): Promise<SchemaResult> {
+    return execSchemaCommand(this.database, { type: 'DropProjection', tenantId: this.tenantId, projection }, options);
   }
 
   /** Lists the tenant's tables with their columns, as rows of the system table `$tables`. */
@@ -141,27 +160,38 @@ export class Tenant {
    * Changes rows of this tenant atomically. On rejection nothing changes, and the error's `details.at` names the
    * failing part, such as `if[0]` or `commands[2]`.
    * @param build Records up to 256 preconditions and 256 writes, which are sent as one command. It must be synchronous:
-   * read first, and guard what you read with `ifVersion`.
+   * read first, and guard what you read with `ifVersion`. If it returns writes that have results, alone or in a list or
+   * an object, the transaction's `returned` holds those results in the same shape.
    * @example
    * await clinic.transaction((tx) => {
    *   tx.require({ table: 'patients', key: { id: 2 } });
    *   tx.table('patients').delete({ id: 1 }).insert({ id: 3, name: 'Ada' });
    * });
    */
-  async transaction(build: (tx: TransactionBuilder) => void, options?: WriteOptions): Promise<TransactionResult> {
-    const done = await this.database.exec(buildTransaction(this.tenantId, build), options);
-    return { ...done, results: resultsOf(done.result) };
+  transaction<const T = void>(
+    build: (tx: TransactionBuilder) => T,
+    options?: WriteOptions,
+  ): Promise<TransactionResult & WithReturned<T>> {
+    return runTransaction(this.database, this.tenantId, build, options) as Promise<TransactionResult & WithReturned<T>>;
   }
 
   /**
-   * Returns a handle for a table or projection, without checking that it exists.
+   * Returns a handle whose types follow from the definition, without checking that the table exists or matches it.
+   * @example
+   * const ada = await clinic.table(patients).get({ id: 1 });
+   */
+  table<D extends TableDefinition>(definition: D): TypedTable<D>;
+  /**
+   * Returns an untyped handle for a table or projection, without checking that it exists.
    * @typeParam R The row type. It is not checked against the table's schema.
    * @typeParam New The type of inserted rows. Pass it to make columns with defaults optional.
    * @example
    * const patients = clinic.table<Patient>('patients');
    */
-  table<R extends object = Row, New extends object = RowInput<R>>(table: string): Table<R, New> {
-    return new Table(this.database, this.tenantId, table);
+  table<R extends object = Row, New extends object = RowInput<R>>(table: string): Table<R, New>;
+  table(table: string | TableDefinition): object {
+    const { name, mapping } = targetOf(this.database, this.tenantId, table);
+    return new Table(this.database, this.tenantId, name, mapping);
   }
 
   /**
@@ -174,5 +204,13 @@ export class Tenant {
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this, name, options);
+  }
+
+  /** Also waits for a build that `ifNotExists` found in progress. */
+  private async build(command: CommandInput, derived: Derived, options?: CreateOptions): Promise<SchemaResult> {
+    const untilMs = performance.now() + (options?.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const done = await execSchemaCommand(this.database, command, options);
+    if (isBuilding(done.result) || done.skipped === true) await untilBuilt(this.database, derived, options, untilMs);
+    return done;
   }
 }

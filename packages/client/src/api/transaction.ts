@@ -1,55 +1,199 @@
-import type { CommandInput, CommandResult, Expiring, Precondition, Row, RowCommandInput } from '@kimberlite/kernel';
-import { invalidOption } from '../transport/driver.ts';
+import { type CommandInput, type CommandResult, isRecord, type Precondition, type Row } from '@kimberlite/kernel';
+import type { TableDefinition } from '../schema/define-table.ts';
+import type { TypedTransactionTable } from '../schema/typed-table.ts';
 import { KimberliteError } from '../session/failure.ts';
-import type { Columns, RowInput } from './typed-rows.ts';
+import { invalidOption } from '../transport/driver.ts';
+import type { TransactionResult, WriteOptions } from './call-types.ts';
+import { mapRecord } from './convert-input.ts';
+import type { Database } from './database.ts';
+import { type Target, targetOf } from './target.ts';
+import type { Dated, Fields, Returned, RowInput, WhereInput } from './typed-rows.ts';
+import { checkGuard, commandOptions, type Draft, finishCommand, moveOptions } from './write-commands.ts';
+import { type Convert, convertResult } from './write-results.ts';
+import type {
+  Chained,
+  Counted,
+  DeleteSettings,
+  DeleteWhereSettings,
+  GuardedSettings,
+  InsertSettings,
+  Matched,
+  Pending,
+  ReturningInput,
+  RowSettings,
+  UpdateWhereSettings,
+  WithRows,
+} from './write-types.ts';
 
-type IfVersion = { readonly ifVersion?: number };
-/** When the row is to expire, as of the commands by themselves. */
-type Written = IfVersion & Expiring;
+/** A precondition that may hold Dates. */
+export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
+  /** Every primary key column, and nothing else. */
+  readonly key: Dated<Row>;
+  /** Conditions on the row's columns, as in a query. */
+  readonly where?: WhereInput;
+}
+
+/** What a transaction's callback has recorded. */
+interface Recording {
+  readonly conditions: object[];
+  readonly commands: object[];
+  /** The table of each command. */
+  readonly targets: Target[];
+  /** For each handle that stands for a result, the index of its command. */
+  readonly pending: Map<unknown, number>;
+  isClosed: boolean;
+}
+
+function assertOpen({ isClosed }: Recording): void {
+  if (!isClosed) return;
+  const fix = 'read first, then build the transaction synchronously';
+  throw new KimberliteError(invalidOption(`cannot add to a transaction after its callback has returned; ${fix}`));
+}
+
+function addCondition(recording: Recording, condition: object): void {
+  assertOpen(recording);
+  recording.conditions.push(condition);
+}
 
 /**
- * Records a transaction's writes to one table. The methods can be chained; nothing is sent until the callback returns.
+ * Records a transaction's writes to one table. The methods take what those of `Table` take, and can be chained. Nothing
+ * is sent until the callback returns.
  */
 export class TransactionTable<R extends object = Row> {
-  private readonly table: string;
-  private readonly add: (command: RowCommandInput) => void;
+  private readonly target: Target;
+  private readonly recording: Recording;
 
-  constructor(table: string, add: (command: RowCommandInput) => void) {
-    this.table = table;
-    this.add = add;
+  constructor(target: Target, recording: Recording) {
+    this.target = target;
+    this.recording = recording;
+  }
+
+  /** Requires that a row exists before the transaction, or that it satisfies `exists: false`, `version` or `where`. */
+  require(key: Fields<R>, condition: Omit<PreconditionInput, 'table' | 'key'> = {}): this {
+    const { name: table, mapping } = this.target;
+    checkGuard(condition);
+    const whole = { ...condition, table, key };
+    addCondition(this.recording, mapping?.input(whole) ?? whole);
+    return this;
   }
 
   /** Inserts a row. The transaction fails if a row has that primary key. */
-  insert(row: RowInput<R>, options: Expiring = {}): this {
-    return this.note({ type: 'Insert', table: this.table, row: row as Row, ...options });
+  insert<const Names extends ReturningInput = never>(
+    row: RowInput<R> | Dated<R>,
+    options?: InsertSettings<Names>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Insert', row }, options);
+  }
+
+  /** Inserts several rows, as one of the transaction's commands. */
+  insertMany<const Names extends ReturningInput = never>(
+    rows: readonly (RowInput<R> | Dated<R>)[],
+    options?: InsertSettings<Names>,
+  ): TransactionTable<R> & Pending<Counted & WithRows<Returned<R, Names>>> {
+    return this.note({ type: 'InsertMany', rows }, options);
   }
 
   /** Changes columns outside the primary key. The transaction fails if the row does not exist. */
-  update(key: Columns<R>, set: Columns<R>, options: Written = {}): this {
-    return this.note({ type: 'Update', table: this.table, key: key as Row, set: set as Row, ...options });
+  update<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    set: Fields<R>,
+    options?: RowSettings<Names>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Update', key, set }, options);
+  }
+
+  /** Adds to columns. The transaction fails if the row does not exist or does not match `where`. */
+  increment<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    amounts: Fields<R>,
+    options?: GuardedSettings<R, Names, 'add'>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Increment', key, add: amounts }, options);
+  }
+
+  /** Like {@link increment}, but stores the lesser of each current and given value. */
+  min<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    values: Fields<R>,
+    options?: GuardedSettings<R, Names, 'min'>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Increment', key, min: values }, options);
+  }
+
+  /** Like {@link increment}, but stores the greater of each current and given value. */
+  max<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    values: Fields<R>,
+    options?: GuardedSettings<R, Names, 'max'>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Increment', key, max: values }, options);
+  }
+
+  /** Updates the first rows that match, if there are any. */
+  updateWhere<const Names extends ReturningInput = never>(
+    where: WhereInput,
+    set: Fields<R>,
+    options?: UpdateWhereSettings<R, Names>,
+  ): TransactionTable<R> & Pending<Matched & WithRows<Returned<R, Names>>> {
+    return this.note({ type: 'UpdateWhere', where, set }, options);
   }
 
   /** Inserts a row, or replaces the entire row. `ifVersion: 0` requires that the row does not exist. */
-  upsert(row: RowInput<R>, options: Written = {}): this {
-    return this.note({ type: 'Upsert', table: this.table, row: row as Row, ...options });
+  upsert<const Names extends ReturningInput = never>(
+    row: RowInput<R> | Dated<R>,
+    options?: RowSettings<Names>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Upsert', row }, options);
   }
 
   /** Deletes a row. The transaction fails if the row does not exist. */
-  delete(key: Columns<R>, options: IfVersion = {}): this {
-    return this.note({ type: 'Delete', table: this.table, key: key as Row, ...options });
+  delete<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    options?: DeleteSettings<Names>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+    return this.note({ type: 'Delete', key }, options);
   }
 
-  private note(command: RowCommandInput): this {
-    this.add(command);
-    return this;
+  /** Deletes the first rows that match, if there are any. */
+  deleteWhere<const Names extends ReturningInput = never>(
+    where: WhereInput,
+    options?: DeleteWhereSettings<Names>,
+  ): TransactionTable<R> & Pending<Matched & WithRows<Returned<R, Names>>> {
+    return this.note({ type: 'DeleteWhere', where }, options);
+  }
+
+  /** A write with a result returns a new handle, by which the callback can name that result. */
+  private note<Handle>(draft: Draft, options: object | undefined): Handle {
+    const { target, recording } = this;
+    assertOpen(recording);
+    const [whole, others] = moveOptions(Object.assign(draft, { table: target.name }), options, commandOptions);
+    const [unknown] = Object.keys(others).filter((name) => others[name] !== undefined);
+    if (unknown !== undefined) {
+      throw new KimberliteError(
+        invalidOption(`${unknown}: is not an option of this write in a transaction; remove it`),
+      );
+    }
+    const command = finishCommand(whole, target.mapping);
+    recording.targets.push(target);
+    const index = recording.commands.push(command) - 1;
+    if (command['returning'] === undefined && !bulkTypes.includes(draft.type)) return this as unknown as Handle;
+    const handle = new TransactionTable(target, recording);
+    recording.pending.set(handle, index);
+    return handle as Handle;
   }
 }
 
+const bulkTypes: readonly Draft['type'][] = ['InsertMany', 'UpdateWhere', 'DeleteWhere'];
+
 /** Records a transaction's preconditions and writes. It is valid only inside the callback of `Tenant.transaction`. */
 export class TransactionBuilder {
-  private readonly conditions: Precondition[] = [];
-  private readonly commands: RowCommandInput[] = [];
-  private isClosed = false;
+  private readonly recording: Recording;
+  private readonly targetOf: (table: string | TableDefinition) => Target;
+
+  constructor(recording: Recording, targetOf: (table: string | TableDefinition) => Target) {
+    this.recording = recording;
+    this.targetOf = targetOf;
+  }
 
   /**
    * Requires that a row exists, or that it satisfies `exists: false`, `version` or `where`. Otherwise the transaction
@@ -57,18 +201,17 @@ export class TransactionBuilder {
    * @example
    * tx.require({ table: 'patients', key: { id: 1 }, where: { ward: 2 } });
    */
-  require(condition: Precondition): this {
-    this.assertOpen();
-    this.conditions.push(condition);
+  require(condition: PreconditionInput): this {
+    addCondition(this.recording, condition);
     return this;
   }
 
-  /** Returns a handle that records writes to a table of this tenant. */
-  table<R extends object = Row>(table: string): TransactionTable<R> {
-    return new TransactionTable(table, (command) => {
-      this.assertOpen();
-      this.commands.push(command);
-    });
+  /** Returns a handle that records writes to a defined table of this tenant. */
+  table<D extends TableDefinition>(definition: D): TypedTransactionTable<D>;
+  /** Returns an untyped handle that records writes to a table of this tenant. */
+  table<R extends object = Row>(table: string): TransactionTable<R>;
+  table(table: string | TableDefinition): object {
+    return new TransactionTable(this.targetOf(table), this.recording);
   }
 
   /**
@@ -76,32 +219,45 @@ export class TransactionBuilder {
    * be sent.
    */
   close(tenantId: number): CommandInput {
-    this.isClosed = true;
-    return { type: 'Transaction', tenantId, if: this.conditions, commands: this.commands };
-  }
-
-  private assertOpen(): void {
-    if (!this.isClosed) return;
-    throw new KimberliteError(
-      invalidOption(
-        'cannot add to a transaction after its callback has returned; read first, then build the transaction synchronously',
-      ),
-    );
+    const { recording } = this;
+    recording.isClosed = true;
+    return { type: 'Transaction', tenantId, if: recording.conditions, commands: recording.commands } as CommandInput;
   }
 }
 
-/**
- * Lets `build` note down a transaction. One that waits in between would go without what it notes afterwards: half of a
- * transaction, so it is refused.
- */
-export function buildTransaction(tenantId: number, build: (tx: TransactionBuilder) => void): CommandInput {
-  const tx = new TransactionBuilder();
-  const built: unknown = build(tx);
+/** Replaces the handles that a callback returned with their results. Undefined if it returned anything else. */
+function resolvePending(built: unknown, { pending }: Recording, results: readonly unknown[]): unknown {
+  const resultOf = (handle: unknown): unknown => results[pending.get(handle) ?? -1];
+  if (!Array.isArray(built) && !isRecord(built)) return resultOf(built);
+  if (!Object.values(built).every((handle) => pending.has(handle))) return undefined;
+  return Array.isArray(built) ? built.map(resultOf) : mapRecord(built, resultOf);
+}
+
+/** Sends what `build` records. An async callback is refused, because only part of its writes would be sent. */
+export async function runTransaction(
+  database: Database,
+  tenantId: number,
+  build: (tx: TransactionBuilder) => unknown,
+  options: WriteOptions | undefined,
+): Promise<TransactionResult & { readonly returned?: unknown }> {
+  const recording: Recording = { conditions: [], commands: [], targets: [], pending: new Map(), isClosed: false };
+  const tx = new TransactionBuilder(recording, (table) => targetOf(database, tenantId, table));
+  const built = build(tx);
   const command = tx.close(tenantId);
-  if (!(built instanceof Promise)) return command;
-  built.catch(() => undefined);
-  const rule = 'the transaction callback must not be async; read first, then build the transaction synchronously';
-  throw new KimberliteError(invalidOption(rule));
+  if (built instanceof Promise) {
+    built.catch(() => undefined);
+    const rule = 'the transaction callback must not be async; read first, then build the transaction synchronously';
+    throw new KimberliteError(invalidOption(rule));
+  }
+  const done = await database.exec(command, options);
+  const results = [...resultsOf(done.result)];
+  const known = new Map<unknown, Convert>();
+  for (const [i, target] of recording.targets.entries()) {
+    const result = results[i];
+    if (result != null) results[i] = await convertResult(target, result, options, known);
+  }
+  const returned = resolvePending(built, recording, results);
+  return returned === undefined ? { ...done, results } : { ...done, results, returned };
 }
 
 /** The results of a transaction's commands, in their order; null where one gives none. */

@@ -1,4 +1,4 @@
-import type { Row, Value } from '@kimberlite/kernel';
+import type { Condition, Row, Value } from '@kimberlite/kernel';
 
 // What `tenant.table<Patient>('patients')` knows of its rows. Types alone: the cluster checks what is written, and nobody
 // checks that a table has the columns its type names. Without a type, rows are records of column name to value.
@@ -19,8 +19,23 @@ export type RowInput<R> = R extends unknown
 /** A subset of the columns of `R`, used for keys and updates. */
 export type Columns<R> = R extends unknown ? (IsOpen<R> extends true ? Row : Partial<R>) : never;
 
+/** A row of an untyped table that may hold Dates; `never` if the columns of `R` are known. */
+export type Dated<R> = IsOpen<R> extends true ? Readonly<Record<string, Value | Date>> : never;
+
+/** A key or some values, as a table accepts them. */
+export type Fields<R> = Columns<R> | Dated<R>;
+
+type DatedCondition = {
+  readonly [Operator in keyof Condition]: Condition[Operator] | Date | readonly (Value | Date)[];
+};
+
+/** A `Where` that may hold Dates. */
+export type WhereInput = {
+  readonly [columnOrKeyword: string]: DatedCondition | Value | Date | readonly WhereInput[] | WhereInput;
+};
+
 type Selected<R, Name> = {
-  [K in Name & string]: K extends '$version'
+  [K in (Name extends '*' ? keyof R : Name) & string]: K extends '$version'
     ? number
     : K extends '$expiresAt'
       ? number | null
@@ -28,6 +43,9 @@ type Selected<R, Name> = {
         ? R[K]
         : Value;
 };
+
+/** The row that `returning` asks for; `never` without it. */
+export type Returned<R, Names> = Names extends readonly string[] ? Found<R, { readonly select: Names }> : R;
 
 /** No option at all. */
 export type Default = Readonly<Record<never, never>>;

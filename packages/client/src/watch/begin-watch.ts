@@ -18,10 +18,10 @@ type Ask = (query: Query, isBarrier?: boolean) => Promise<QueryResult>;
 export async function beginWatch(
   driver: Driver,
   ask: Ask,
-  filter: ChangeFilter,
+  filter: () => ChangeFilter,
   from: number | undefined,
 ): Promise<WatchStart> {
-  const valid = validateChangeFilter(filter);
+  const valid = validateChangeFilter(filter());
   if (!valid.ok) throw new KimberliteError(rejection(valid.error));
   if (from !== undefined && !isNatural(from))
     throw new KimberliteError(invalidOption('from: must be a position (a non-negative integer)'));

@@ -1,4 +1,4 @@
-import type { Row, Where } from '@kimberlite/kernel';
+import type { Nulls, Row, Where } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { WatchDriver, WatchListener } from './watch-driver.ts';
@@ -19,6 +19,11 @@ export interface WatchOptions {
 export interface TableWatchOptions extends WatchOptions {
   /** Yields only changes whose row matches before or after the change. */
   readonly where?: Where;
+  /**
+   * How `where` treats null.
+   * @default the client's `nulls`
+   */
+  readonly nulls?: Nulls;
 }
 
 /** A committed change to one row, or the drop of a table. */

@@ -1,0 +1,26 @@
+import type { TableDefinition } from '../schema/define-table.ts';
+import type { TypedTable, TypedTransactionTable } from '../schema/typed-table.ts';
+import type { TransactionResult, WriteOptions } from './call-types.ts';
+import type { Database } from './database.ts';
+import type { Tenant } from './tenant.ts';
+import type { TransactionBuilder } from './transaction.ts';
+import type { WithReturned } from './write-types.ts';
+
+// The types of a client with `ints: 'bigint'`. They are intersections instead of type parameters, so that such a client
+// is still assignable to `Database`. The first member's signatures take precedence.
+
+/** A {@link Database} whose defined tables return int columns as bigints. */
+export type BigintDatabase = { tenant(tenantId: number): BigintTenant } & Database;
+
+/** A {@link Tenant} whose defined tables return int columns as bigints. */
+export type BigintTenant = {
+  table<D extends TableDefinition>(definition: D): TypedTable<D, bigint>;
+  transaction<const T>(
+    build: (tx: BigintTransactionBuilder) => T,
+    options?: WriteOptions,
+  ): Promise<TransactionResult & WithReturned<T>>;
+} & Tenant;
+
+type BigintTransactionBuilder = {
+  table<D extends TableDefinition>(definition: D): TypedTransactionTable<D, bigint>;
+} & TransactionBuilder;

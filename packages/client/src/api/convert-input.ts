@@ -1,0 +1,155 @@
+import { nestingMax } from '@kimberlite/base';
+import { type ChangeFilter, isRecord, type Where } from '@kimberlite/kernel';
+import { validateQuery } from '@kimberlite/wire/client';
+import { KimberliteError } from '../session/failure.ts';
+import { rejection } from '../session/rejection.ts';
+import { toIsoTime, toMicros } from './dates.ts';
+
+// Rewrites what callers may pass into what the cluster accepts. The input is not yet validated: anything malformed
+// passes through unchanged, so that validation words the error. The caller's objects are never modified.
+
+/** How the values and conditions of one table are converted. */
+export interface Conversion {
+  /** Converts a column's value in a row or a key. */
+  readonly value: (value: unknown, column: string) => unknown;
+  /** Converts a whole `where`. */
+  readonly where: (where: unknown) => unknown;
+  /** Whether to give SQL's null rules to a `where` that has no `nulls` beside it. */
+  readonly isSql: boolean;
+  /** Whether an `undefined` field of a row counts as absent. In a key it never does. */
+  readonly omitsUndefined: boolean;
+}
+
+/** Returned to {@link mapRecord} to remove a member. */
+export const omitted = Symbol();
+
+/** Returns the same object if no member changes. */
+export function mapRecord(record: unknown, convert: (member: unknown, name: string) => unknown): unknown {
+  if (!isRecord(record)) return record;
+  let copy: Record<string, unknown> | undefined;
+  for (const name of Object.keys(record)) {
+    const member = record[name];
+    const converted = convert(member, name);
+    if (Object.is(converted, member)) continue;
+    copy ??= { ...record };
+    if (converted === omitted) delete copy[name];
+    else copy[name] = converted;
+  }
+  return copy ?? record;
+}
+
+const mapList = (list: unknown, convert: (item: unknown) => unknown): unknown =>
+  Array.isArray(list) ? list.map((item) => convert(item)) : list;
+
+/** Well above the conditions that validation accepts. It ends the walk of a `where` that contains itself. */
+const visitedConditionsMax = 2_048;
+
+/** Applies `convert` to a `where` and to each one nested in it, innermost first. */
+export function mapWhere(where: unknown, convert: (level: unknown) => unknown): unknown {
+  let left = visitedConditionsMax;
+  const visit = (level: unknown, depth: number): unknown =>
+    convert(
+      mapRecord(level, (member, name) => {
+        if (--left < 0 || depth > nestingMax) return member;
+        if (name === 'not') return visit(member, depth + 1);
+        return name === 'and' || name === 'or' ? mapList(member, (item) => visit(item, depth + 1)) : member;
+      }),
+    );
+  return visit(where, 0);
+}
+
+/** Applies `convert` to a bare value, or to every operand of a condition. */
+function mapOperands(condition: unknown, convert: (operand: unknown) => unknown): unknown {
+  if (!isRecord(condition)) return convert(condition);
+  return mapRecord(condition, (operand, operator) =>
+    operator === 'in' ? mapList(operand, convert) : convert(operand),
+  );
+}
+
+const isoValue = (value: unknown, column: string): unknown =>
+  value instanceof Date ? toIsoTime(value, column) : value;
+
+const isoConditions = (level: unknown): unknown =>
+  mapRecord(level, (condition, column) =>
+    column === 'not' ? condition : mapOperands(condition, (operand) => isoValue(operand, column)),
+  );
+
+/** The conversion for tables whose column types the SDK does not know. */
+export const untyped: Conversion = {
+  value: isoValue,
+  where: (where) => mapWhere(where, isoConditions),
+  isSql: false,
+  omitsUndefined: false,
+};
+
+/** Converts the defaults of columns, given as a list or by name. */
+function convertColumns(columns: unknown): unknown {
+  const convert = (column: unknown): unknown => mapRecord(column, isoValue);
+  return Array.isArray(columns) ? mapList(columns, convert) : mapRecord(columns, convert);
+}
+
+/** Applies a null rule as validation does for a query, which also bounds the size of the rewritten condition. */
+function applyNulls(where: unknown, nulls: unknown): Where | undefined {
+  const valid = validateQuery({ tenantId: 1, table: 'any', where, nulls });
+  if (!valid.ok) throw new KimberliteError(rejection(valid.error));
+  return valid.value.where;
+}
+
+function convertMembers<T>(input: T, conversion: Conversion, isNested: boolean): T {
+  if (!isRecord(input)) return input;
+  const { value, isSql, omitsUndefined } = conversion;
+  const row = (fields: unknown): unknown =>
+    mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));
+  const nested = (part: unknown): unknown => (isNested ? part : convertMembers(part, conversion, true));
+  return mapRecord(input, (member, name) => {
+    switch (name) {
+      case 'row':
+      case 'set':
+      case 'min':
+      case 'max':
+        return row(member);
+      case 'add':
+        return input['type'] === 'AlterTable' ? convertColumns(member) : row(member);
+      case 'rows':
+        return mapList(member, row);
+      case 'key':
+        return mapRecord(member, value);
+      case 'where': {
+        const where = conversion.where(member);
+        return isSql && input['nulls'] === undefined ? applyNulls(where, 'sql') : where;
+      }
+      case 'columns':
+        return convertColumns(member);
+      case 'expiresAt':
+        return member instanceof Date ? toMicros(member, name) : member;
+      case 'at':
+        return member instanceof Date ? { timestamp: toMicros(member, name) } : member;
+      case 'if':
+      case 'commands':
+        return mapList(member, nested);
+      case 'query':
+        return nested(member);
+      default:
+        return member;
+    }
+  }) as T;
+}
+
+/** Converts a command, a precondition, a query or a watch filter. Throws a {@link KimberliteError} for a bad value. */
+export function convertInput<T>(input: T, conversion: Conversion): T {
+  try {
+    return convertMembers(input, conversion, false);
+  } catch (error) {
+    if (error instanceof KimberliteError) throw error;
+    // Only a getter or a proxy throws anything else, and validation reports it.
+    return input;
+  }
+}
+
+/** Applies and removes the `nulls` of a watch filter, which the cluster does not accept there. */
+export function withNulls(filter: ChangeFilter & { readonly nulls?: unknown }): ChangeFilter {
+  if (!isRecord(filter) || !('nulls' in filter)) return filter;
+  const { nulls, ...rest }: ChangeFilter & { readonly nulls?: unknown } = filter;
+  const where = nulls === undefined ? undefined : applyNulls(rest.where, nulls);
+  return where === undefined ? rest : { ...rest, where };
+}

@@ -1,0 +1,15 @@
+import type { ChangeFilter, Nulls } from '@kimberlite/kernel';
+import type { Driver } from '../transport/driver.ts';
+import type { Watch, WatchOptions } from '../watch/watch.ts';
+import type { Database } from './database.ts';
+import type { RowMapping } from './row-mapping.ts';
+
+/** What tables need from their database beyond its public interface. */
+export interface Internals {
+  readonly driver: Driver;
+  readonly ints: 'auto' | 'bigint';
+  readonly nulls: Nulls;
+  readonly watch: (filter: ChangeFilter, options: WatchOptions, mapping: RowMapping) => Watch;
+}
+
+export const internals = new WeakMap<Database, Internals>();

@@ -1,0 +1,15 @@
+import type { CommandInput } from '@kimberlite/kernel';
+import type { Database } from './database.ts';
+import { moveOptions } from './write-commands.ts';
+import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts';
+
+/** Executes a command that creates or deletes something, with `ifNotExists` or `ifExists` from its options. */
+export async function execSchemaCommand(
+  database: Database,
+  command: CommandInput,
+  options: CreateOptions | DropOptions | undefined,
+): Promise<SchemaResult> {
+  const done = await database.exec(...moveOptions(command, options, ['ifNotExists', 'ifExists']));
+  const { skipped } = (done.result ?? {}) as { readonly skipped?: boolean };
+  return skipped === undefined ? done : { ...done, skipped };
+}

@@ -1,0 +1,59 @@
+import type { ColumnType, Row } from '@kimberlite/kernel';
+import { KimberliteError } from '../session/failure.ts';
+import type { CallOptions } from '../transport/driver.ts';
+import { internals } from './internals.ts';
+import { withBigints } from './read-results.ts';
+import type { Target } from './target.ts';
+
+// Converts the rows that a write returns, as the rows of a query are converted.
+
+export type Convert = (row: Row) => Row;
+
+interface Returned {
+  readonly row?: Row;
+  readonly rows?: readonly Row[];
+  readonly erased?: true;
+}
+
+const committed = (error: Pick<KimberliteError, 'code' | 'message'>, result: unknown): KimberliteError =>
+  new KimberliteError({
+    code: error.code,
+    message: `the write took effect, but its rows cannot be returned: ${error.message}`,
+    retryable: false,
+    outcome: 'unknown',
+    details: { result },
+  });
+
+/** A write's result names no column types, so an untyped table reads them to tell ints from floats and timestamps. */
+async function conversionOf({ database, tenantId, name, mapping }: Target, options: CallOptions): Promise<Convert> {
+  if (mapping !== undefined) return mapping.output();
+  if (internals.get(database)?.ints !== 'bigint') return (row) => row;
+  const query = { tenantId, table: '$tables', where: { table: name }, select: ['columns'] };
+  const [found] = (await database.query(query, options)).rows;
+  const columns = (found?.['columns'] ?? []) as readonly { readonly name: string; readonly type: string }[];
+  const types = Object.fromEntries(columns.map(({ name, type }) => [name, type.replace('?', '') as ColumnType]));
+  return (row) => withBigints(row, types);
+}
+
+/**
+ * Returns a command's result with its `row` or `rows` converted.
+ * @param known The conversions by table, shared by the commands of one transaction.
+ */
+export async function convertResult<T>(
+  target: Target,
+  result: T,
+  { signal, timeoutMs }: CallOptions = {},
+  known = new Map<unknown, Convert>(),
+): Promise<T> {
+  const { row, rows, erased } = (result ?? {}) as Returned;
+  if (erased) throw committed({ code: 'TenantNotFound', message: 'the tenant has been deleted' }, result);
+  if (row === undefined && rows === undefined) return result;
+  const id = target.mapping ?? target.name;
+  const convert =
+    known.get(id) ??
+    (await conversionOf(target, { signal, timeoutMs }).catch((error: unknown) => {
+      throw error instanceof KimberliteError ? committed(error, result) : error;
+    }));
+  known.set(id, convert);
+  return row === undefined ? { ...result, rows: rows?.map(convert) } : { ...result, row: convert(row) };
+}

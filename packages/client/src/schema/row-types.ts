@@ -1,0 +1,74 @@
+import type { ColumnType } from '@kimberlite/kernel';
+import type { NamesOfType, NullOf, TableDefinition, TypeOf, WrittenValues } from './define-table.ts';
+
+// The row types that follow from a definition. `Int` is how the client returns ints: number, or bigint.
+
+/** Makes editors and compiler errors show the members of a type instead of its derivation. */
+export type Flat<T> = { [K in keyof T]: T[K] } & {};
+
+/** A column's value as it is written, without null. */
+export type Written<Column> = WrittenValues[TypeOf<Column>];
+
+/** A column's value as it is read. */
+export type Read<Column, Int> = (TypeOf<Column> extends 'int' ? Int : Written<Column>) | NullOf<Column>;
+
+export type Names<D extends TableDefinition> = keyof D['columns'] & string;
+type KeyNames<D extends TableDefinition> = D['primaryKey'][number] & Names<D>;
+
+/** The columns that an insert may omit. */
+type OptionalNames<D extends TableDefinition> = {
+  [N in Names<D>]: D['columns'][N] extends { readonly default: unknown } | { readonly generated: string }
+    ? N
+    : null extends NullOf<D['columns'][N]>
+      ? N
+      : never;
+}[Names<D>];
+
+type Optional<Column> = Written<Column> | NullOf<Column> | undefined;
+
+/**
+ * A row as it is read.
+ * @typeParam Int Pass `bigint` for a client with `ints: 'bigint'`.
+ * @example
+ * type Patient = RowOf<typeof patients>;
+ */
+export type RowOf<D extends TableDefinition, Int = number> = Flat<{ [N in Names<D>]: Read<D['columns'][N], Int> }>;
+
+/** A row to insert. Nullable and generated columns, and those with a default, may be omitted or `undefined`. */
+export type InsertOf<D extends TableDefinition> = Flat<
+  { [N in Exclude<Names<D>, OptionalNames<D>>]: Written<D['columns'][N]> } & {
+    [N in OptionalNames<D>]?: Optional<D['columns'][N]>;
+  }
+>;
+
+/** Every column of the primary key. */
+export type KeyOf<D extends TableDefinition> = Flat<{
+  [N in KeyNames<D>]: Written<D['columns'][N]> | NullOf<D['columns'][N]>;
+}>;
+
+/** New values for columns outside the primary key. An `undefined` field leaves its column unchanged. */
+export type UpdateOf<D extends TableDefinition> = Flat<{
+  [N in Exclude<Names<D>, KeyNames<D>>]?: Optional<D['columns'][N]>;
+}>;
+
+/** Non-null operands for the columns outside the primary key that have one of these types. */
+type OperandsOf<D extends TableDefinition, T extends ColumnType> = Flat<{
+  [N in Exclude<NamesOfType<D['columns'], T>, KeyNames<D>>]?: Written<D['columns'][N]> | undefined;
+}>;
+
+/** What `increment` may add to. */
+export type AmountsOf<D extends TableDefinition> = OperandsOf<D, 'int' | 'float'>;
+
+/** What `min` and `max` may compare with. */
+export type BoundsOf<D extends TableDefinition> = OperandsOf<D, Exclude<ColumnType, 'json'>>;
+
+/** What `select` and `returning` may name. */
+export type Selectable<D extends TableDefinition> = Names<D> | '*' | '$version' | '$expiresAt';
+
+/** The members of `R` that `S` names. */
+export type Picked<R, S> = Flat<
+  Pick<
+    R & { $version: number; $expiresAt: Date | null },
+    (('*' extends S ? keyof R : never) | S) & (keyof R | '$version' | '$expiresAt')
+  >
+>;

@@ -1,0 +1,102 @@
+import { type Aggregates, isRecord, type Row } from '@kimberlite/kernel';
+import { type Conversion, convertInput, mapRecord, mapWhere, omitted } from '../api/convert-input.ts';
+import { toDate, toMicros } from '../api/dates.ts';
+import type { Internals } from '../api/internals.ts';
+import type { RowMapping } from '../api/row-mapping.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { invalidOption } from '../transport/driver.ts';
+import { checkDefinition, type TableDefinition } from './define-table.ts';
+
+/** A number is refused because `Date.now()` would be stored as a time in 1970. */
+function timestampOf(value: unknown, column: string, restUs?: number): unknown {
+  if (value instanceof Date) return toMicros(value, column, restUs);
+  if (typeof value !== 'number' && typeof value !== 'bigint') return value;
+  throw new KimberliteError(invalidOption(`${column}: is a timestamp and got the number ${value}; pass a Date`));
+}
+
+const lastUs = 999;
+
+/**
+ * A Date stands for its whole millisecond, so that a condition agrees with comparing the Dates of the rows. Equality
+ * becomes a range, which is added to `extra`.
+ */
+function timeCondition(column: string, given: unknown, extra: unknown[]): unknown {
+  const during = (operand: unknown): object => ({
+    [column]:
+      operand instanceof Date
+        ? { gte: toMicros(operand, column, 0), lte: toMicros(operand, column, lastUs) }
+        : { eq: timestampOf(operand, column) },
+  });
+  const kept: Record<string, unknown> = {};
+  const entries = Object.entries(isRecord(given) ? given : { eq: given });
+  for (const [operator, operand] of entries) {
+    if (operator === 'in' && Array.isArray(operand) && operand.length > 0) extra.push({ or: operand.map(during) });
+    else if (operator === 'ne' && operand instanceof Date) extra.push({ not: during(operand) });
+    else if (operator === 'eq' && operand instanceof Date) extra.push(during(operand));
+    else kept[operator] = timestampOf(operand, column, operator === 'gt' || operator === 'lte' ? lastUs : 0);
+  }
+  return entries.length > 0 && Object.keys(kept).length === 0 ? omitted : kept;
+}
+
+function conversionOf(types: ReadonlyMap<string, string>, isSql: boolean): Conversion {
+  const level = (where: unknown): unknown => {
+    const extra: unknown[] = [];
+    const own = mapRecord(where, (condition, column) =>
+      types.get(column) === 'timestamp' ? timeCondition(column, condition, extra) : condition,
+    );
+    if (extra.length === 0 || !isRecord(own)) return own;
+    return { ...own, and: 'and' in own ? [{ and: own['and'] }, ...extra] : extra };
+  };
+  return {
+    value: (value, column) => (types.get(column) === 'timestamp' ? timestampOf(value, column) : value),
+    where: (where) => mapWhere(where, level),
+    isSql,
+    omitsUndefined: true,
+  };
+}
+
+function typesOfResult(types: ReadonlyMap<string, string>, aggregates: Aggregates): ReadonlyMap<string, string> {
+  const result = new Map(types);
+  for (const [name, aggregate] of Object.entries(aggregates)) {
+    const [kind, column = ''] = Object.entries(aggregate === 'count' ? { count: '' } : aggregate)[0] ?? [];
+    result.set(name, kind === 'avg' ? 'float' : kind?.startsWith('count') ? 'int' : (types.get(column) ?? ''));
+  }
+  return result;
+}
+
+/** Returns the mapping of a typed table, for a client with these settings. */
+export function schemaMapping(
+  definition: TableDefinition,
+  { ints, nulls }: Partial<Pick<Internals, 'ints' | 'nulls'>> = {},
+): RowMapping {
+  const { columns, primaryKey } = checkDefinition(definition, 'table');
+  const types = new Map([['$expiresAt', 'timestamp']]);
+  let generatedKey: readonly string[] | undefined;
+  for (const [name, column] of Object.entries(columns)) {
+    types.set(name, String(typeof column === 'string' ? column : column.type).replace('?', ''));
+    if (typeof column !== 'string' && column.generated === 'id') generatedKey = primaryKey;
+  }
+  // A client with SQL's null rules applies them itself.
+  const conversion = conversionOf(types, nulls !== 'sql');
+  return {
+    generatedKey,
+    input(input) {
+      const { key, expiresAt } = input as { readonly key?: unknown; readonly expiresAt?: unknown };
+      const missing = isRecord(key) ? primaryKey.find((column) => key[column] === undefined) : undefined;
+      if (missing !== undefined) {
+        throw new KimberliteError(invalidOption(`key: has no value for ${missing}; give ${primaryKey.join(', ')}`));
+      }
+      timestampOf(expiresAt, 'expiresAt');
+      return convertInput(input, conversion);
+    },
+    output(aggregates) {
+      const resultTypes = aggregates === undefined ? types : typesOfResult(types, aggregates);
+      const convert = (value: unknown, column: string): unknown => {
+        if (typeof value !== 'number' && typeof value !== 'bigint') return value;
+        const type = resultTypes.get(column);
+        return type === 'timestamp' ? toDate(value) : type === 'int' && ints === 'bigint' ? BigInt(value) : value;
+      };
+      return (row) => mapRecord(row, convert) as Row;
+    },
+  };
+}

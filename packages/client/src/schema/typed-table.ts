@@ -1,0 +1,282 @@
+import type { MomentInput } from '@kimberlite/kernel';
+import type { QueryResult, ReadOptions, ScanOptions, WriteOptions, WriteResult } from '../api/call-types.ts';
+import type {
+  Assignments,
+  Chained,
+  Counted,
+  Expiry,
+  FirstRows,
+  Guard,
+  IfVersion,
+  Matched,
+  Pending,
+  Returning,
+  ReturningInput,
+  WithRow,
+  WithRows,
+} from '../api/write-types.ts';
+import type { LiveQuery } from '../live/live-query.ts';
+import type { LiveOptions } from '../live/live-types.ts';
+import type { Watch, WatchOptions } from '../watch/watch.ts';
+import type { TableDefinition } from './define-table.ts';
+import type {
+  AggregatesOf,
+  Ordering,
+  OrderNames,
+  ResultOf,
+  SelectNames,
+  Sortable,
+  TypedQuery,
+  WhereOf,
+} from './query-types.ts';
+import type { AmountsOf, BoundsOf, InsertOf, KeyOf, Picked, RowOf, Selectable, UpdateOf } from './row-types.ts';
+
+// The handles of defined tables. At run time they are a `Table` and a `TransactionTable` with a schema mapping. Each
+// method has one signature, because the compiler's errors for overloads are hard to read.
+
+type Returnable<D extends TableDefinition> = ReturningInput<Selectable<D>>;
+
+/** The row that `returning` asks for; `never` without it. */
+type Returned<D extends TableDefinition, Columns, Int> = Columns extends readonly (infer Name)[]
+  ? Picked<RowOf<D, Int>, Name>
+  : RowOf<D, Int>;
+
+/** Without `returning`, an insert returns the primary key if the cluster can generate it. */
+type Inserted<D extends TableDefinition, Columns, Int> = [Columns] extends [never]
+  ? [Extract<D['columns'][keyof D['columns']], { readonly generated: 'id' }>] extends [never]
+    ? never
+    : Picked<RowOf<D, Int>, D['primaryKey'][number]>
+  : Returned<D, Columns, Int>;
+
+type InsertSettings<Columns> = Expiry<Date> & Returning<Columns>;
+type RowSettings<Columns> = InsertSettings<Columns> & IfVersion;
+type Changes<D extends TableDefinition> = Assignments<UpdateOf<D>, AmountsOf<D>, BoundsOf<D>>;
+
+type GuardedSettings<D extends TableDefinition, Columns, Own extends string> = RowSettings<Columns> &
+  Guard<WhereOf<D>> &
+  Omit<Changes<D>, Own>;
+
+type DeleteWhereSettings<D extends TableDefinition, Columns> = FirstRows<Ordering<Sortable<D>>> & Returning<Columns>;
+
+type UpdateWhereSettings<D extends TableDefinition, Columns> = DeleteWhereSettings<D, Columns> &
+  Expiry<Date> &
+  Omit<Changes<D>, 'set'>;
+
+type NoAggregates = Record<never, never>;
+
+interface Past {
+  /** Reads the rows as of a past position or time, within the retained history. */
+  readonly at?: MomentInput | Date;
+}
+
+interface Page extends Past {
+  /** The `cursor` of the previous page. Omit it for the first page. */
+  readonly cursor?: string | undefined;
+  /** Adds a `plan` to the result, with the index used and the rows examined. */
+  readonly explain?: boolean;
+}
+
+/**
+ * A handle for a defined table, returned by `Tenant.table`. Timestamps are Dates, conditions follow SQL's null rules,
+ * and an `undefined` field of a row is absent. A failed call rejects with a `KimberliteError`.
+ * @typeParam Int How int columns are returned: `bigint` for a client with `ints: 'bigint'`.
+ */
+export interface TypedTable<D extends TableDefinition, Int = number> {
+  readonly tenantId: number;
+  readonly name: string;
+
+  /**
+   * Inserts a row. If the table generates ids, the result's `row` has the primary key.
+   * @throws `DuplicateKey` if a row has that primary key.
+   * @example
+   * const { row } = await patients.insert({ name: 'Ada' }, { returning: true });
+   */
+  insert<const Columns extends Returnable<D> = never>(
+    row: InsertOf<D>,
+    options?: WriteOptions & InsertSettings<Columns>,
+  ): Promise<WriteResult & WithRow<Inserted<D, Columns, Int>>>;
+
+  /** Inserts up to 10,000 rows: all of them or none. */
+  insertMany<const Columns extends Returnable<D> = never>(
+    rows: readonly InsertOf<D>[],
+    options?: WriteOptions & InsertSettings<Columns>,
+  ): Promise<WriteResult & Counted & WithRows<Inserted<D, Columns, Int>>>;
+
+  /** Inserts a row, or replaces the entire row with that primary key, including its expiry. */
+  upsert<const Columns extends Returnable<D> = never>(
+    row: InsertOf<D>,
+    options?: WriteOptions & RowSettings<Columns>,
+  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+
+  /**
+   * Changes some columns of an existing row.
+   * @throws `RowNotFound` if the row does not exist.
+   */
+  update<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    set: UpdateOf<D>,
+    options?: WriteOptions & RowSettings<Columns>,
+  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+
+  /**
+   * Atomically adds to columns of an existing row. A null counts as 0, and overflow is an error.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if it does not match `where`.
+   * @example
+   * await accounts.increment({ id: 1 }, { balance: -30 }, { where: { balance: { gte: 30 } } });
+   */
+  increment<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    amounts: AmountsOf<D>,
+    options?: WriteOptions & GuardedSettings<D, Columns, 'add'>,
+  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+
+  /** Like {@link increment}, but stores the lesser of each current and given value. It replaces a null. */
+  min<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    values: BoundsOf<D>,
+    options?: WriteOptions & GuardedSettings<D, Columns, 'min'>,
+  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+
+  /** Like {@link increment}, but stores the greater of each current and given value. It replaces a null. */
+  max<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    values: BoundsOf<D>,
+    options?: WriteOptions & GuardedSettings<D, Columns, 'max'>,
+  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+
+  /**
+   * Atomically updates the first rows that match. `{}` matches every row.
+   * @example
+   * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
+   */
+  updateWhere<const Columns extends Returnable<D> = never>(
+    where: WhereOf<D>,
+    set: UpdateOf<D>,
+    options?: WriteOptions & UpdateWhereSettings<D, Columns>,
+  ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
+
+  /**
+   * Deletes the row with this primary key.
+   * @throws `RowNotFound` if the row does not exist.
+   */
+  delete<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    options?: WriteOptions & IfVersion & Returning<Columns>,
+  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+
+  /** Atomically deletes the first rows that match. `{}` matches every row. */
+  deleteWhere<const Columns extends Returnable<D> = never>(
+    where: WhereOf<D>,
+    options?: WriteOptions & DeleteWhereSettings<D, Columns>,
+  ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
+
+  /** Returns the row with this primary key, or null if there is none. */
+  get<S extends Selectable<D> = '*'>(
+    key: KeyOf<D>,
+    options?: ReadOptions & { readonly select?: readonly S[] },
+  ): Promise<Picked<RowOf<D, Int>, S> | null>;
+
+  /**
+   * Returns one page of matching rows, up to 1,000 by default.
+   * @example
+   * const { rows } = await patients.query({ groupBy: ['ward'], aggregates: { n: 'count' }, orderBy: ['n'] });
+   */
+  query<
+    G extends Sortable<D> = never,
+    const A extends AggregatesOf<D> = NoAggregates,
+    S extends SelectNames<D, G, A> = '*',
+    O extends OrderNames<D, G, A> = never,
+  >(
+    query?: TypedQuery<D, G, A, S, O> & Page,
+    options?: ReadOptions,
+  ): Promise<QueryResult<Picked<ResultOf<D, G, A, Int>, S>>>;
+
+  /** Yields every matching row from one snapshot, reading a page at a time. `limit` caps the total. */
+  scan<
+    G extends Sortable<D> = never,
+    const A extends AggregatesOf<D> = NoAggregates,
+    S extends SelectNames<D, G, A> = '*',
+    O extends OrderNames<D, G, A> = never,
+  >(
+    query?: TypedQuery<D, G, A, S, O> & Past,
+    options?: ScanOptions,
+  ): AsyncGenerator<Picked<ResultOf<D, G, A, Int>, S>, undefined>;
+
+  /** Returns the current result of a query and each later one. See {@link LiveQuery}. */
+  live<
+    G extends Sortable<D> = never,
+    const A extends AggregatesOf<D> = NoAggregates,
+    S extends SelectNames<D, G, A> = '*',
+    O extends OrderNames<D, G, A> = never,
+  >(query?: TypedQuery<D, G, A, S, O>, options?: LiveOptions): LiveQuery<Picked<ResultOf<D, G, A, Int>, S>>;
+
+  /** Watches the committed changes of rows that match `where` before or after the change. See {@link Watch}. */
+  watch(options?: WatchOptions & Pick<TypedQuery<D>, 'where' | 'nulls'>): Watch<RowOf<D, Int>>;
+}
+
+/**
+ * Records a transaction's writes to a defined table. The methods take what those of {@link TypedTable} take, and can be
+ * chained. Nothing is sent until the callback returns.
+ */
+export interface TypedTransactionTable<D extends TableDefinition, Int = number> {
+  /** Requires that a row exists before the transaction, or that it satisfies `exists: false`, `version` or `where`. */
+  require(
+    key: KeyOf<D>,
+    condition?: { readonly exists?: boolean; readonly version?: number; readonly where?: WhereOf<D> },
+  ): TypedTransactionTable<D, Int>;
+
+  insert<const Columns extends Returnable<D> = never>(
+    row: InsertOf<D>,
+    options?: InsertSettings<Columns>,
+  ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
+
+  insertMany<const Columns extends Returnable<D> = never>(
+    rows: readonly InsertOf<D>[],
+    options?: InsertSettings<Columns>,
+  ): TypedTransactionTable<D, Int> & Pending<Counted & WithRows<Inserted<D, Columns, Int>>>;
+
+  upsert<const Columns extends Returnable<D> = never>(
+    row: InsertOf<D>,
+    options?: RowSettings<Columns>,
+  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+
+  update<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    set: UpdateOf<D>,
+    options?: RowSettings<Columns>,
+  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+
+  increment<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    amounts: AmountsOf<D>,
+    options?: GuardedSettings<D, Columns, 'add'>,
+  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+
+  min<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    values: BoundsOf<D>,
+    options?: GuardedSettings<D, Columns, 'min'>,
+  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+
+  max<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    values: BoundsOf<D>,
+    options?: GuardedSettings<D, Columns, 'max'>,
+  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+
+  updateWhere<const Columns extends Returnable<D> = never>(
+    where: WhereOf<D>,
+    set: UpdateOf<D>,
+    options?: UpdateWhereSettings<D, Columns>,
+  ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
+
+  delete<const Columns extends Returnable<D> = never>(
+    key: KeyOf<D>,
+    options?: IfVersion & Returning<Columns>,
+  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+
+  deleteWhere<const Columns extends Returnable<D> = never>(
+    where: WhereOf<D>,
+    options?: DeleteWhereSettings<D, Columns>,
+  ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
+}
