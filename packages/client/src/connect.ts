@@ -3,6 +3,7 @@ import type { Nulls } from '@kimberlite/kernel';
 import { type AccessOptions, openAccess } from './access/access.ts';
 import type { BigintDatabase } from './api/bigint-client.ts';
 import { Database } from './api/database.ts';
+import type { Known, Only } from './api/typed-rows.ts';
 import { Driver, durationRule, isDuration, isSignal, signalRule } from './transport/driver.ts';
 import { failure, KimberliteError } from './session/failure.ts';
 import type { ClientTiming } from './session/limits.ts';
@@ -70,7 +71,9 @@ const pageAdvice = (origin: string | null): string =>
     : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}. A node with TLS needs a wss:// endpoint, and a certificate that this browser trusts.`;
 
 /** Connects to a cluster, with a client that returns every int column as a bigint. */
-export function connect(options: ConnectOptions & { readonly ints: 'bigint' }): Promise<BigintDatabase>;
+export function connect<Options extends ConnectOptions & { readonly ints: 'bigint' }>(
+  options: Known<Options> & Only<Options, ConnectOptions>,
+): Promise<BigintDatabase>;
 /**
  * Connects to a cluster. Resolves as soon as any replica answers, even if there is currently no primary.
  * @throws {@link KimberliteError} with `ConnectFailed` if no node answers in time, `Unauthenticated` if the token is

@@ -29,7 +29,7 @@ it('creates what is missing, keeps the rows, and then has nothing to do', async 
   expect(await tenant.migrate([second])).toEqual({ changes: additions, refused: [] });
   expect(await tenant.table(second).get({ id: 1 })).toEqual({ id: 1, name: 'Ada', email: null, age: 0 });
   const { requests } = server;
-  expect((await tenant.migrate([second])).changes).toEqual([]);
+  expect((await tenant.migrate(second)).changes).toEqual([]);
   expect(server.requests).toBe(requests);
 });
 

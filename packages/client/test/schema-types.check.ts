@@ -1,5 +1,6 @@
 import { expectTypeOf } from 'vitest';
 import {
+  type Columns,
   connect,
   type Database,
   defineTable,
@@ -9,7 +10,11 @@ import {
   type LiveQuery,
   type Row,
   type RowOf,
+  type RowInput,
+  type RowWriteOptions,
   type Table,
+  type TableQuery,
+  type TableWatchOptions,
   type Tenant,
   type TransactionResult,
   type Watch,
@@ -221,4 +226,21 @@ export async function untypedTables(): Promise<void> {
   expectTypeOf((await declared.increment({ id: 1 }, { n: 1 }, { returning: ['n'] })).row).toEqualTypeOf<{
     n: number;
   }>();
+}
+
+export async function releasedPrograms<R extends object>(table: Table<R>, row: RowInput<R>, set: Columns<R>) {
+  const [options, query, watch] = [{}, {}, {}] as [RowWriteOptions, TableQuery, TableWatchOptions];
+  expectTypeOf(await table.upsert(row, options)).toEqualTypeOf<WriteResult>();
+  await table.update(set, set, options);
+  await tenant.transaction((tx) => tx.table<R>('t').insert(row).delete(set));
+  await table.query(query);
+  table.watch(watch);
+  expectTypeOf(tenant.table(JSON.parse('"t"'))).toEqualTypeOf<Table>();
+  expectTypeOf(await connect(JSON.parse('{}'))).toEqualTypeOf<Database>();
+  expectTypeOf<Awaited<ReturnType<typeof connect>>>().toEqualTypeOf<Database>();
+  expectTypeOf<ReturnType<Tenant['table']>>().toHaveProperty('insert');
+  const clients = [await connect({ endpoints: [], ints: 'bigint' })];
+  clients.push(await connect({ endpoints: [] }));
+  // @ts-expect-error: a misspelled option
+  await connect({ endpoints: [], ints: 'bigint', timeout: 1 });
 }

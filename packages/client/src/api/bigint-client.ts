@@ -4,6 +4,7 @@ import type { TransactionResult, WriteOptions } from './call-types.ts';
 import type { Database } from './database.ts';
 import type { Tenant } from './tenant.ts';
 import type { TransactionBuilder } from './transaction.ts';
+import type { Known } from './typed-rows.ts';
 import type { WithReturned } from './write-types.ts';
 
 // The types of a client with `ints: 'bigint'`. They are intersections instead of type parameters, so that such a client
@@ -14,7 +15,7 @@ export type BigintDatabase = { tenant(tenantId: number): BigintTenant } & Databa
 
 /** A {@link Tenant} whose defined tables return int columns as bigints. */
 export type BigintTenant = {
-  table<D extends TableDefinition>(definition: D): TypedTable<D, bigint>;
+  table<D extends TableDefinition>(definition: Known<D>): TypedTable<D, bigint>;
   transaction<const T>(
     build: (tx: BigintTransactionBuilder) => T,
     options?: WriteOptions,
@@ -22,5 +23,5 @@ export type BigintTenant = {
 } & Tenant;
 
 type BigintTransactionBuilder = {
-  table<D extends TableDefinition>(definition: D): TypedTransactionTable<D, bigint>;
+  table<D extends TableDefinition>(definition: Known<D>): TypedTransactionTable<D, bigint>;
 } & TransactionBuilder;

@@ -6,7 +6,7 @@ import { type Derived, isBuilding, untilBuilt } from './await-build.ts';
 import { acquireLock, type Lock, type LockOptions } from './lock.ts';
 import { execSchemaCommand } from './schema-commands.ts';
 import { runTransaction, type TransactionBuilder } from './transaction.ts';
-import type { RowInput, WhereInput } from './typed-rows.ts';
+import type { Known, RowInput, WhereInput } from './typed-rows.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
 import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from './call-types.ts';
 import type { Database } from './database.ts';
@@ -180,7 +180,7 @@ export class Tenant {
    * @example
    * const ada = await clinic.table(patients).get({ id: 1 });
    */
-  table<D extends TableDefinition>(definition: D): TypedTable<D>;
+  table<D extends TableDefinition>(definition: Known<D>): TypedTable<D>;
   /**
    * Returns an untyped handle for a table or projection, without checking that it exists.
    * @typeParam R The row type. It is not checked against the table's schema.

@@ -7,7 +7,7 @@ import type { TransactionResult, WriteOptions } from './call-types.ts';
 import { mapRecord } from './convert-input.ts';
 import type { Database } from './database.ts';
 import { type Target, targetOf } from './target.ts';
-import type { Dated, Fields, Returned, RowInput, WhereInput } from './typed-rows.ts';
+import type { Dated, Fields, Known, Returned, RowInput, WhereInput } from './typed-rows.ts';
 import { checkGuard, commandOptions, type Draft, finishCommand, moveOptions } from './write-commands.ts';
 import { type Convert, convertResult } from './write-results.ts';
 import type {
@@ -207,7 +207,7 @@ export class TransactionBuilder {
   }
 
   /** Returns a handle that records writes to a defined table of this tenant. */
-  table<D extends TableDefinition>(definition: D): TypedTransactionTable<D>;
+  table<D extends TableDefinition>(definition: Known<D>): TypedTransactionTable<D>;
   /** Returns an untyped handle that records writes to a table of this tenant. */
   table<R extends object = Row>(table: string): TransactionTable<R>;
   table(table: string | TableDefinition): object {

@@ -60,20 +60,27 @@ export type NullOf<Column> = Column extends
   ? null
   : never;
 
+/** Makes editors and compiler errors show the members of a union instead of its derivation. */
+export type Listed<T> = [T] extends [infer Members] ? Members : never;
+
 /** The names of the columns that have one of these types. */
-export type NamesOfType<C, T extends ColumnType> = {
-  [N in keyof C & string]: TypeOf<C[N]> extends T ? N : never;
-}[keyof C & string];
+export type NamesOfType<C, T extends ColumnType> = Listed<
+  { [N in keyof C & string]: TypeOf<C[N]> extends T ? N : never }[keyof C & string]
+>;
 
 /** The names of the columns that can be sorted, grouped and indexed. */
-export type OrderedNames<C> = NamesOfType<C, Exclude<ColumnType, 'json'>>;
+export type OrderedNames<C> = string extends keyof C ? string : NamesOfType<C, Exclude<ColumnType, 'json'>>;
+
+type Setting = 'type' | 'nullable' | 'default' | 'generated';
 
 /** Rejects misspelled settings, which inference alone would accept. */
-type KnownSettings<C> = {
-  readonly [N in keyof C]: C[N] extends string
-    ? C[N]
-    : { readonly [S in keyof C[N]]: S extends 'type' | 'nullable' | 'default' | 'generated' ? C[N][S] : never };
-};
+type KnownSettings<C> = string extends keyof C
+  ? unknown
+  : {
+      readonly [N in keyof C]: C[N] extends string
+        ? unknown
+        : { readonly [S in keyof C[N]]: S extends Setting ? unknown : never };
+    };
 
 /**
  * Describes a table. Pass the result to `Tenant.migrate` to create the table, and to `Tenant.table` for a handle whose
@@ -85,12 +92,12 @@ type KnownSettings<C> = {
  *   indexes: { patients_by_ward: { columns: ['ward'] } },
  * });
  */
-export function defineTable<const C extends ColumnDefinitions, K extends OrderedNames<C> = never>(
+export function defineTable<const C extends ColumnDefinitions, K extends OrderedNames<C> & string = never>(
   name: string,
   schema: {
     readonly columns: C & KnownSettings<C>;
     readonly primaryKey: readonly K[];
-    readonly indexes?: Readonly<Record<string, IndexDefinition<OrderedNames<C>>>>;
+    readonly indexes?: Readonly<Record<string, IndexDefinition<OrderedNames<C> & string>>>;
   },
 ): TableDefinition<C, K> {
   const { columns, primaryKey, indexes = {}, ...others } = schema;

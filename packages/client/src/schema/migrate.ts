@@ -6,8 +6,8 @@ import { type CallOptions, invalidOption } from '../transport/driver.ts';
 import { checkDefinition, type TableDefinition } from './define-table.ts';
 import { type Catalogue, planMigration, wantedTables } from './plan-migration.ts';
 
-/** Table definitions in a list, or by any name, as in a module that exports only definitions. */
-export type Schema = readonly TableDefinition[] | Readonly<Record<string, TableDefinition>>;
+/** One table definition, a list of them, or an object of them, such as a module that exports only definitions. */
+export type Schema = TableDefinition | readonly TableDefinition[] | Readonly<Record<string, TableDefinition>>;
 
 /** Options for `Tenant.migrate`. `timeoutMs` applies to each call, and to each wait for an index. */
 export interface MigrateOptions extends CallOptions {
@@ -57,6 +57,14 @@ function refusal({ changes, refused }: Migration): KimberliteError {
   return new KimberliteError({ ...invalidOption(message), details: { changes, refused } });
 }
 
+function definitionsOf(schema: Schema): readonly TableDefinition[] {
+  const isSingle =
+    typeof schema !== 'object' || schema === null || ('name' in schema && typeof schema.name === 'string');
+  return (isSingle ? [schema] : Object.values(schema)).map((each) =>
+    checkDefinition(each as TableDefinition, 'migrate'),
+  );
+}
+
 function checkOptions({ dryRun = false, extraColumns = 'refuse', signal, timeoutMs, ...others }: MigrateOptions): void {
   const isValid = typeof dryRun === 'boolean' && (extraColumns === 'refuse' || extraColumns === 'keep');
   if (isValid && Object.keys(others).length === 0) return;
@@ -76,8 +84,7 @@ export async function migrate(
 ): Promise<Migration> {
   checkOptions(options);
   const { dryRun, extraColumns, ...call } = options;
-  const definitions = Object.values<TableDefinition>(schema).map((each) => checkDefinition(each, 'migrate'));
-  const wanted = wantedTables(tenantId, definitions);
+  const wanted = wantedTables(tenantId, definitionsOf(schema));
   const changes: string[] = [];
   const ready = new Set<unknown>();
   let roundsMax: number | undefined;

@@ -1,6 +1,6 @@
 import type { JsonValue, Nulls } from '@kimberlite/kernel';
 import type { NamesOfType, NullOf, OrderedNames, TableDefinition, TypeOf } from './define-table.ts';
-import type { Flat, Names, Read, RowOf, Written } from './row-types.ts';
+import type { Flat, Names, Read, RowOf, Selectable, Written } from './row-types.ts';
 
 // The conditions, orders and aggregates that follow from a definition.
 
@@ -56,7 +56,7 @@ type ConditionOf<Column> =
                 ? BytesComparison<NullOf<Column>>
                 : Comparison<Written<Column>, NullOf<Column>>));
 
-type JsonPath<D extends TableDefinition> = `${NamesOfType<D['columns'], 'json'>}${'.' | '['}${string}`;
+type JsonPath<D extends TableDefinition> = `${NamesOfType<D['columns'], 'json'> & string}${'.' | '['}${string}`;
 
 /** Conditions on a typed table, all of which must hold. A path such as `'meta.tags[0]'` reads inside a json column. */
 export type WhereOf<D extends TableDefinition> = {
@@ -108,10 +108,10 @@ export type OrderNames<D extends TableDefinition, G, A> = [G | keyof A] extends 
   ? Sortable<D>
   : G | (keyof A & string);
 
-/** What `select` may name. */
-export type SelectNames<D extends TableDefinition, G, A> =
-  | '*'
-  | ([G | keyof A] extends [never] ? Names<D> | '$version' | '$expiresAt' : G | (keyof A & string));
+/** What `select` may name besides `*`. */
+export type SelectNames<D extends TableDefinition, G, A> = [G | keyof A] extends [never]
+  ? Selectable<D>
+  : G | (keyof A & string);
 
 /** The part of a typed query that `query`, `scan` and `live` share. Its members mean what those of `TableQuery` do. */
 export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never> {

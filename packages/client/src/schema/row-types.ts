@@ -1,5 +1,5 @@
 import type { ColumnType } from '@kimberlite/kernel';
-import type { NamesOfType, NullOf, TableDefinition, TypeOf, WrittenValues } from './define-table.ts';
+import type { Listed, NamesOfType, NullOf, TableDefinition, TypeOf, WrittenValues } from './define-table.ts';
 
 // The row types that follow from a definition. `Int` is how the client returns ints: number, or bigint.
 
@@ -10,7 +10,7 @@ export type Flat<T> = { [K in keyof T]: T[K] } & {};
 export type Written<Column> = WrittenValues[TypeOf<Column>];
 
 /** A column's value as it is read. */
-export type Read<Column, Int> = (TypeOf<Column> extends 'int' ? Int : Written<Column>) | NullOf<Column>;
+export type Read<Column, Int> = Listed<(TypeOf<Column> extends 'int' ? Int : Written<Column>) | NullOf<Column>>;
 
 export type Names<D extends TableDefinition> = keyof D['columns'] & string;
 type KeyNames<D extends TableDefinition> = D['primaryKey'][number] & Names<D>;
@@ -24,7 +24,7 @@ type OptionalNames<D extends TableDefinition> = {
       : never;
 }[Names<D>];
 
-type Optional<Column> = Written<Column> | NullOf<Column> | undefined;
+type Optional<Column> = Listed<Written<Column> | NullOf<Column> | undefined>;
 
 /**
  * A row as it is read.
@@ -53,7 +53,7 @@ export type UpdateOf<D extends TableDefinition> = Flat<{
 
 /** Non-null operands for the columns outside the primary key that have one of these types. */
 type OperandsOf<D extends TableDefinition, T extends ColumnType> = Flat<{
-  [N in Exclude<NamesOfType<D['columns'], T>, KeyNames<D>>]?: Written<D['columns'][N]> | undefined;
+  [N in Exclude<NamesOfType<D['columns'], T> & Names<D>, KeyNames<D>>]?: Written<D['columns'][N]> | undefined;
 }>;
 
 /** What `increment` may add to. */
@@ -62,8 +62,10 @@ export type AmountsOf<D extends TableDefinition> = OperandsOf<D, 'int' | 'float'
 /** What `min` and `max` may compare with. */
 export type BoundsOf<D extends TableDefinition> = OperandsOf<D, Exclude<ColumnType, 'json'>>;
 
-/** What `select` and `returning` may name. */
-export type Selectable<D extends TableDefinition> = Names<D> | '*' | '$version' | '$expiresAt';
+/** What `select` and `returning` may name besides `*`. */
+export type Selectable<D extends TableDefinition> = Listed<
+  NamesOfType<D['columns'], ColumnType> | '$version' | '$expiresAt'
+>;
 
 /** The members of `R` that `S` names. */
 export type Picked<R, S> = Flat<

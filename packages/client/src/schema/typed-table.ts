@@ -34,7 +34,7 @@ import type { AmountsOf, BoundsOf, InsertOf, KeyOf, Picked, RowOf, Selectable, U
 // The handles of defined tables. At run time they are a `Table` and a `TransactionTable` with a schema mapping. Each
 // method has one signature, because the compiler's errors for overloads are hard to read.
 
-type Returnable<D extends TableDefinition> = ReturningInput<Selectable<D>>;
+type Returnable<D extends TableDefinition> = ReturningInput<Selectable<D> | '*'>;
 
 /** The row that `returning` asks for; `never` without it. */
 type Returned<D extends TableDefinition, Columns, Int> = Columns extends readonly (infer Name)[]
@@ -171,7 +171,7 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
 
   /** Returns the row with this primary key, or null if there is none. */
-  get<S extends Selectable<D> = '*'>(
+  get<S extends Selectable<D> | '*' = '*'>(
     key: KeyOf<D>,
     options?: ReadOptions & { readonly select?: readonly S[] },
   ): Promise<Picked<RowOf<D, Int>, S> | null>;
@@ -184,7 +184,7 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   query<
     G extends Sortable<D> = never,
     const A extends AggregatesOf<D> = NoAggregates,
-    S extends SelectNames<D, G, A> = '*',
+    S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
   >(
     query?: TypedQuery<D, G, A, S, O> & Page,
@@ -195,7 +195,7 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   scan<
     G extends Sortable<D> = never,
     const A extends AggregatesOf<D> = NoAggregates,
-    S extends SelectNames<D, G, A> = '*',
+    S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
   >(
     query?: TypedQuery<D, G, A, S, O> & Past,
@@ -206,7 +206,7 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   live<
     G extends Sortable<D> = never,
     const A extends AggregatesOf<D> = NoAggregates,
-    S extends SelectNames<D, G, A> = '*',
+    S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
   >(query?: TypedQuery<D, G, A, S, O>, options?: LiveOptions): LiveQuery<Picked<ResultOf<D, G, A, Int>, S>>;
 
