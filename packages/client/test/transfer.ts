@@ -1,30 +1,42 @@
-import { KimberliteError, type Tenant } from '../src/index.ts';
+import { defineTable, KimberliteError, type Tenant } from '../src/index.ts';
 
-// The example of docs/guides/transactions.md, word for word.
+// The examples of docs/guides/transactions.md, word for word.
+
+export const accounts = defineTable('accounts', { columns: { id: 'int', balance: 'int' }, primaryKey: ['id'] });
+
+export const transfers = defineTable('transfers', {
+  columns: { id: 'text', from: 'int', to: 'int', amount: 'int' },
+  primaryKey: ['id'],
+});
 
 export async function transfer(bank: Tenant, id: string, from: number, to: number, amount: number): Promise<void> {
-  if (from === to) throw new Error('the accounts must differ');
-  const accounts = bank.table<{ id: number; balance: number }>('accounts');
-  const select = ['balance', '$version'] as const;
+  if (!(amount > 0)) throw new Error('the amount must be positive');
+  try {
+    await bank.transaction((tx) => {
+      tx.table(transfers).insert({ id, from, to, amount });
+      tx.table(accounts)
+        .increment({ id: from }, { balance: -amount }, { where: { balance: { gte: amount } } })
+        .increment({ id: to }, { balance: amount });
+    });
+  } catch (error) {
+    if (!(error instanceof KimberliteError)) throw error;
+    if (error.code === 'PreconditionFailed') throw new Error('insufficient funds');
+    // DuplicateKey means that this transfer has already been made.
+    if (error.code !== 'DuplicateKey') throw error;
+  }
+}
+
+export async function payInterest(bank: Tenant, id: number, rate: number): Promise<void> {
   for (;;) {
-    const payer = await accounts.get({ id: from }, { select });
-    const payee = await accounts.get({ id: to }, { select });
-    // Check this last: if the balances already include this transfer, its row exists too.
-    if ((await bank.table('transfers').get({ id })) !== null) return;
-    if (payer === null || payee === null || payer.balance < amount)
-      throw new Error('unknown account or insufficient funds');
+    const account = await bank.table(accounts).get({ id }, { select: ['balance', '$version'] });
+    if (account === null) throw new Error('unknown account');
+    const balance = Math.round(account.balance * (1 + rate));
     try {
-      await bank.transaction((tx) => {
-        tx.table('transfers').insert({ id, from, to, amount });
-        tx.table('accounts')
-          .update({ id: from }, { balance: payer.balance - amount }, { ifVersion: payer.$version })
-          .update({ id: to }, { balance: payee.balance + amount }, { ifVersion: payee.$version });
-      });
+      await bank.table(accounts).update({ id }, { balance }, { ifVersion: account.$version });
+      return;
     } catch (error) {
-      // Another client changed an account or made this transfer first: read again.
-      const isOvertaken =
-        error instanceof KimberliteError && ['PreconditionFailed', 'DuplicateKey'].includes(error.code);
-      if (!isOvertaken) throw error;
+      // Another client changed the account first: read it again.
+      if (!(error instanceof KimberliteError && error.code === 'PreconditionFailed')) throw error;
     }
   }
 }
