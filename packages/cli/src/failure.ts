@@ -1,5 +1,6 @@
 import { escapeControls } from '@kimberlite/base';
 import { KimberliteError } from '@kimberlite/client';
+import { toJson } from '@kimberlite/wire';
 
 // How a command of the CLI fails. The exit code says which of the two it was: 1 the operation failed, 2 wrong usage.
 
@@ -73,7 +74,9 @@ const isOfSystem = (error: unknown): error is Error & { readonly code: string } 
 
 const positioned = (error: KimberliteError): ErrorReport => {
   const { code, message, outcome, retryable, details } = error;
-  const report = { ...details, code, message, outcome, retryable };
+  // A row key may hold bigints and bytes.
+  const fields = Object.fromEntries(Object.entries(details).map(([name, value]) => [name, toJson(value)]));
+  const report = { ...fields, code, message, outcome, retryable };
   return error.position === null ? report : { ...report, position: error.position };
 };
 
