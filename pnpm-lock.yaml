@@ -215,6 +215,9 @@ importers:
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
       '@kimberlite/host':
         specifier: workspace:*
         version: link:../host

@@ -33,6 +33,7 @@ const slow = [
 /** The source file that an import of workspace code names, or null for any other import. */
 function sourceOf(specifier: string, importer: string): string | null {
   if (specifier === '@kimberlite/wire/client') return `${root}/packages/wire/src/client/index.ts`;
+  if (specifier === '@kimberlite/client/embedded') return `${root}/packages/client/src/transport/embedded.ts`;
   const name = /^@kimberlite\/(\w+)$/.exec(specifier)?.[1];
   if (name !== undefined) return `${root}/${name === 'sim' ? 'sim' : `packages/${name}`}/src/index.ts`;
   const path = specifier.startsWith('.') ? resolve(dirname(importer), specifier) : '';

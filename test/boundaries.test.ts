@@ -19,7 +19,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire'], pure: false },
   sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'client'], pure: false },
-  node: { path: 'packages/node', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'auth'], pure: false },
+  node: { path: 'packages/node', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'auth', 'client'], pure: false },
   testing: { path: 'packages/testing', may: ['base', 'client', 'node'], pure: false },
   dashboard: {
     path: 'packages/dashboard',

@@ -16,6 +16,7 @@ import { authModeOf } from './config/security-config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
+import { HttpApi } from './http-api/http-api.ts';
 import { createLogger } from './logging/logger.ts';
 import { NodeMetrics } from './admin/metrics.ts';
 import { PeerNetwork } from './network/peer/peer-network.ts';
@@ -83,7 +84,7 @@ export interface RunningNode {
   /** Resolves with the error if the replica cannot continue. The process should then exit. */
   readonly failed: Promise<Error>;
   /**
-   * Hands over the primary role (waiting up to `stopGraceMs`), closes the ports (up to 2 s) and releases the data
+   * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
    * directory.
    */
   readonly stop: () => Promise<void>;
@@ -126,6 +127,7 @@ class Node {
   private readonly authorize: AdminAccess;
   private readonly peers: PeerNetwork;
   private readonly clients: ClientNetwork;
+  private readonly api: HttpApi;
   private readonly admin: AdminHttp;
   private readonly host: Host<KernelState>;
   private readonly failed: Promise<Error>;
@@ -159,7 +161,10 @@ class Node {
     this.authorize = adminAccess(this.security.authenticator, () => this.host);
     this.peers = this.makePeers(random);
     const access = originCheckOf(config, () => this.members());
-    this.clients = this.makeClients(access);
+    const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
+    const budget = new SocketBudget('client', this.descriptors.sockets.client, this.journal, handshakingMax);
+    this.api = this.makeApi(access, budget);
+    this.clients = this.makeClients(access, budget);
     this.giveUp = (error) => {
       this.fatal = error;
       this.timers.close();
@@ -199,7 +204,7 @@ class Node {
 
   async abandon(): Promise<void> {
     this.security.close();
-    await Promise.all([this.admin.stop(), this.clients.stop(), this.peers.close()]);
+    await Promise.all([this.api.stop(), this.admin.stop(), this.clients.stop(), this.peers.close()]);
     await this.directory.close();
   }
 
@@ -241,10 +246,12 @@ class Node {
   private async stop(): Promise<void> {
     this.journal.write('info', 'stopping: handing over', {});
     this.clients.refuseNew();
+    this.api.refuseNew();
     const handedOver = new Promise<'done'>((resolve) => this.host.stop(() => resolve('done')));
     const late = await Promise.race([handedOver, this.failed, expire(this.config.stopGraceMs)]);
     if (late === 'late')
       this.journal.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
+    await this.api.stop();
     this.timers.close();
     this.heap.close();
     this.security.close();
@@ -321,10 +328,23 @@ class Node {
     });
   }
 
-  private makeClients(access: OriginCheck): ClientNetwork {
+  private makeApi(access: OriginCheck, budget: SocketBudget): HttpApi {
+    return new HttpApi({
+      access,
+      budget,
+      authenticator: this.security.authenticator,
+      isRevoked: (caller) => this.host.access.isRevoked(caller),
+      openStream: (isEncrypted) => this.clients.openLocal(isEncrypted),
+      capacityProblem: () => this.clients.capacityProblem('serve'),
+      unreadBytesMax: this.config.clientQueueBytesTotal,
+      journal: this.journal,
+      metrics: this.metrics,
+    });
+  }
+
+  private makeClients(access: OriginCheck, budget: SocketBudget): ClientNetwork {
     const { clusterId, replica, clientsMax, clientQueueBytes, clientQueueBytesTotal } = this.config;
     const { tls, authenticator } = this.security;
-    const handshakingMax = authenticator.isRequired ? unauthenticatedMax : undefined;
     return new ClientNetwork({
       access,
       tls,
@@ -334,7 +354,8 @@ class Node {
       replica,
       connectionsMax: clientsMax,
       descriptorsMax: this.descriptors.clients,
-      budget: new SocketBudget('client', this.descriptors.sockets.client, this.journal, handshakingMax),
+      budget,
+      request: (request, response) => this.api.serve(request, response),
       forwarding: this.peers.forwarding,
       isPrimary: () => this.host.status()?.role === 'primary',
       allowsActions: allowsClientPortActions(this.config),

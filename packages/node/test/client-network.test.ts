@@ -41,6 +41,7 @@ async function server(bounds: Bounds = {}) {
     isPrimary: () => true,
     allowsActions: false,
     act: async () => null,
+    request: (_request, response) => response.end(),
     queueBytesMax: 1_000_000,
     queueBytesTotalMax: 10_000_000,
     ...bounds,
@@ -126,12 +127,6 @@ describe('who may connect', () => {
     await client(port).isOpen;
     expect(await client(port).ended).toMatch(/^http 503 .*clientsMax/);
     expect(await sample(metrics, 'kimberlite_client_connections')).toBe(2);
-  });
-
-  it('plain HTTP is told what the port is for', async () => {
-    const { port } = await server();
-    const response = await fetch(`http://127.0.0.1:${port}/`);
-    expect([response.status, await response.text()]).toEqual([426, expect.stringContaining('client port')]);
   });
 });
 

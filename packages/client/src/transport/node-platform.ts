@@ -1,5 +1,7 @@
 import { hash } from 'node:crypto';
 import dns from 'node:dns';
+import type { Socket as TcpSocket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { crc32 } from 'node:zlib';
 import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } from '@kimberlite/base';
@@ -32,7 +34,8 @@ function createResolver(): NameResolver {
   });
 }
 
-export function nodePlatform(): Platform {
+/** With `openStream`, each WebSocket runs over a stream from it instead of a TCP connection. */
+export function nodePlatform(openStream?: () => Duplex): Platform {
   const resolver = createResolver();
   const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
   // Parsing the CA for every dial would be a large part of a handshake's cost.
@@ -44,6 +47,7 @@ export function nodePlatform(): Platform {
   const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
     const socket = new NodeSocket(endpoint, {
       ...socketOptions,
+      ...(openStream !== undefined && { createConnection: () => openStream() as TcpSocket }),
       ...(ca !== undefined && { secureContext: contextOf(ca) }),
       perMessageDeflate: false,
       skipUTF8Validation: true,

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Role } from '@kimberlite/base';
 import { type Host, revokedMessage } from '@kimberlite/host';
-import type { Authenticator } from '../security/authenticator.ts';
+import { type Authenticator, bearerToken } from '../security/authenticator.ts';
 
 /** Why an admin request was not run. It has the shape of an action's refusal. */
 export interface AccessRefusal {
@@ -38,8 +38,7 @@ function describeRoute(route: string): string {
 /** Guards the admin routes, on the admin port and on the client port. */
 export function adminAccess<State>(authenticator: Authenticator, host: () => Host<State>): AdminAccess {
   return async ({ headers, socket }, route, role) => {
-    const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
-    const login = await authenticator.login(token, socket.remoteAddress);
+    const login = await authenticator.login(bearerToken(headers), socket.remoteAddress);
     if (!login.ok) {
       return refusal(login.error.code === 'unauthenticated' ? 'Unauthenticated' : 'Unavailable', login.error.message);
     }

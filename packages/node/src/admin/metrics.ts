@@ -64,6 +64,10 @@ export class NodeMetrics implements Metrics {
     this.tally(name, reason, 'reason').value += 1;
   }
 
+  countResponse(status: number): void {
+    this.tally('http_responses_total', String(status), 'status').value += 1;
+  }
+
   /** Reads who belongs to the cluster now: one that was removed is not one without a connection. */
   watchPeers(connected: () => ReadonlyMap<number, boolean>): void {
     new Gauge({
@@ -157,7 +161,7 @@ export class NodeMetrics implements Metrics {
     this.count('heap_refusals_total', 0);
   }
 
-  private tally(name: string, value: string, label: 'peer' | 'reason' | null): Tally {
+  private tally(name: string, value: string, label: 'peer' | 'reason' | 'status' | null): Tally {
     const known = this.tallies.get(name)?.get(value);
     if (known !== undefined) return known;
     const made: Tally = { labels: label === null ? {} : { [label]: value }, value: 0 };
@@ -166,7 +170,7 @@ export class NodeMetrics implements Metrics {
     return made;
   }
 
-  private register(name: string, label: 'peer' | 'reason' | null): Map<string, Tally> {
+  private register(name: string, label: 'peer' | 'reason' | 'status' | null): Map<string, Tally> {
     const tallies = new Map<string, Tally>();
     this.tallies.set(name, tallies);
     new Counter({
@@ -241,6 +245,7 @@ const otherHelp: Readonly<Record<string, string>> = {
   peer_refusals_total: 'connections between replicas that one side refused, by reason',
   client_connections: 'client connections now open',
   client_connections_forwarded: 'client connections that this node now forwards to another replica',
+  http_responses_total: 'responses of the HTTP API on the client port, by status',
   client_frames_received_total: 'frames received from clients',
   client_frames_sent_total: 'frames sent to clients',
   client_bytes_sent_total: 'bytes sent to clients',

@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { isLoopback } from './address.ts';
 
 // A browser lets any web page connect to any address, loopback included. Two headers that a page cannot forge tell a
@@ -9,6 +10,11 @@ export interface OriginCheckOptions {
   readonly hosts: readonly string[];
   /** Origins of pages that may connect; asked anew each time, since members become known as they are met. */
   readonly origins: () => readonly string[];
+}
+
+export interface OriginProblem {
+  readonly header: 'host' | 'origin';
+  readonly message: string;
 }
 
 /** The name in a Host header, without port and brackets; undefined when there is none or it is malformed. */
@@ -37,6 +43,18 @@ export class OriginCheck {
   constructor(options: OriginCheckOptions) {
     this.hosts = new Set(options.hosts.map(canonicalHost));
     this.origins = options.origins;
+  }
+
+  /** Why the client port refuses a request with these headers, or null. */
+  problem({ host, origin }: IncomingHttpHeaders, localAddress: string | undefined): OriginProblem | null {
+    if (!this.hostAllowed(host, localAddress)) {
+      return {
+        header: 'host',
+        message: `host "${host ?? ''}" is not allowed; add it to allowedHosts if it names this node`,
+      };
+    }
+    if (this.originAllowed(origin)) return null;
+    return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
   }
 
   /** `localAddress`: where the connection arrived; it counts as a name of this node. */

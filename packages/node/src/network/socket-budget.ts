@@ -69,6 +69,11 @@ export class SocketBudget {
     this.handshaking.delete(socket);
   }
 
+  /** An HTTP connection between two requests may be displaced again. */
+  idle(socket: Duplex): void {
+    if (this.sockets.has(socket) && !this.handshaking.has(socket)) this.handshaking.set(socket, performance.now());
+  }
+
   /** Stops counting a socket that has closed or moves to another budget. */
   release(socket: Duplex): void {
     this.sockets.delete(socket);

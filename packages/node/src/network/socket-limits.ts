@@ -50,6 +50,16 @@ export const upgradeServerOptions = {
   connectionsCheckingInterval: livenessTickMs,
 } as const satisfies HttpOptions;
 
+/** Time allowed to send a request to the HTTP API, and again to read its response. */
+export const transferTimeoutMs = 30_000;
+
+/** The client port also serves the HTTP API. Idle connections outlast the 60 s of common balancers, which close them first. */
+export const clientServerOptions = {
+  ...upgradeServerOptions,
+  requestTimeout: transferTimeoutMs,
+  keepAliveTimeout: 65_000,
+} as const satisfies HttpOptions;
+
 /** Compression costs more than it saves; binary frames need no check for UTF-8. */
 export const serverSocketOptions = {
   noServer: true,

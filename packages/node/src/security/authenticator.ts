@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { readUnverifiedToken } from '@kimberlite/auth';
 import type { TokenRefusal, TokenVerifier } from '@kimberlite/auth/verifier';
 import { callerFields, err, ok, type Result } from '@kimberlite/base';
@@ -27,6 +28,9 @@ const missingToken: TokenRefusal = {
   message:
     'this cluster requires a token; pass `token` to the SDK, --token-file to the CLI, or a Bearer token over HTTP',
 };
+
+export const bearerToken = ({ authorization = '' }: IncomingHttpHeaders): string | undefined =>
+  /^Bearer +(\S+)$/i.exec(authorization)?.[1];
 
 /** Failed logins that are logged per second. Anyone can cause them, from any number of addresses. */
 const loggedFailuresMax = 10;

@@ -34,6 +34,9 @@ const plainTextAdvice: Readonly<Record<PortKey, string>> = {
 /** The same for a TCP socket and the TLS socket around it, which Node does not publicly link. */
 const connectionKey = (socket: Socket): string => `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
 
+/** True for a TLS socket, and for a local connection that serves a caller who came over one. */
+export const isEncrypted = (socket: Duplex): boolean => 'encrypted' in socket && socket.encrypted === true;
+
 /** TLS for a node's three ports and its connections to peers. */
 export class NodeTls {
   private readonly options: NodeTlsOptions;
@@ -75,7 +78,7 @@ export class NodeTls {
 
   /** Options for dialling a peer; null to dial in plain text. A client that came over TLS is never forwarded without. */
   dialOptions(forwardedClient?: Duplex): ConnectionOptions | null {
-    if (this.options.mode === 'allow' && !(forwardedClient instanceof TLSSocket)) return null;
+    if (this.options.mode === 'allow' && !(forwardedClient !== undefined && isEncrypted(forwardedClient))) return null;
     return {
       secureContext: this.options.certificates().dialContext,
       rejectUnauthorized: true,

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
@@ -15,19 +15,21 @@ import type { Authenticator, Login } from '../../security/authenticator.ts';
 import type { NodeTls } from '../../security/node-tls.ts';
 import { ClientLogin, limitUntilLogin } from './client-login.ts';
 import { FramePacer } from './frame-pacer.ts';
+import { createLocalPort, isLocal } from './local-socket.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
 import type { PeerForwarding } from '../peer/peer-forwarding.ts';
 import { LogThrottle } from '../../logging/log-throttle.ts';
 import type { SocketBudget } from '../socket-budget.ts';
 import {
+  clientServerOptions,
   clientsPerTurn,
+  closeGraceMs,
   handshakeTimeoutMs,
   livenessTickMs,
   pingSliceMs,
   pingsPerSlice,
   serverSocketOptions,
-  upgradeServerOptions,
 } from '../socket-limits.ts';
 import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 
@@ -47,6 +49,8 @@ export interface ClientNetworkOptions {
   readonly isPrimary: () => boolean;
   readonly allowsActions: boolean;
   readonly act: Act;
+  /** Answers the HTTP requests that are not WebSocket upgrades. */
+  readonly request: RequestListener;
   /** For one connection. */
   readonly queueBytesMax: number;
   /** Over all connections. */
@@ -98,13 +102,10 @@ export class ClientNetwork implements Clients {
       const link = this.links.get(connection);
       if (link !== undefined && this.keepsLogin(link)) options.receive(connection, frame);
     }, options.congested);
-    const server = createServer(upgradeServerOptions);
+    const server = createServer(clientServerOptions);
     options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
-    server.on('request', (_request, response) => {
-      response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
-      response.end('This is the client port: connect with the SDK or `kimberlite --endpoints ws://…`.\n');
-    });
+    server.on('request', options.request);
     server.on('upgrade', (request, socket, head) => this.enqueue(socket, () => this.route({ request, socket, head })));
     this.server = server;
   }
@@ -142,6 +143,9 @@ export class ClientNetwork implements Clients {
     link.close(reason);
   };
 
+  /** Opens a client connection from within this process. It is served or forwarded like any other. */
+  readonly openLocal = createLocalPort((upgrade) => this.enqueue(upgrade.socket, () => this.route(upgrade)));
+
   /** Serves a connection that another node forwarded. It is never forwarded again, so there are no loops. */
   acceptForwarded(upgrade: Upgrade): void {
     this.options.budget.add(upgrade.socket);
@@ -165,6 +169,7 @@ export class ClientNetwork implements Clients {
     await new Promise<void>((resolve) => {
       this.server.close(() => resolve());
       this.server.closeIdleConnections();
+      setTimeout(() => this.server.closeAllConnections(), closeGraceMs).unref();
     });
   }
 
@@ -177,16 +182,11 @@ export class ClientNetwork implements Clients {
   }
 
   private route(upgrade: Upgrade): void {
-    const { access, replica } = this.options;
     const { headers, socket, url = '/' } = upgrade.request;
-    if (!access.hostAllowed(headers.host, socket.localAddress)) {
-      const why = `host "${headers.host ?? ''}" is not allowed; add it to allowedHosts if it names this node`;
-      return this.refuse(upgrade, 403, 'host', why);
-    }
-    if (!access.originAllowed(headers.origin)) {
-      const why = `origin ${headers.origin ?? ''} is not allowed; add it to allowedOrigins if you trust it`;
-      return this.refuse(upgrade, 403, 'origin', why);
-    }
+    const { access, replica } = this.options;
+    // The HTTP API has checked the request for which it opens a local connection.
+    const untrusted = isLocal(socket) ? null : access.problem(headers, socket.localAddress);
+    if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
     const wanted = replicaOfUrl(url);
     if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
     if (wanted.value === null || wanted.value === replica) this.serve(upgrade);
@@ -205,7 +205,9 @@ export class ClientNetwork implements Clients {
   /** Refuses the upgrade and returns false unless it is allowed and there is capacity for it. */
   private admit(upgrade: Upgrade, purpose: 'serve' | 'forward'): boolean {
     const full = this.capacityProblem(purpose);
-    if (this.stopped) this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
+    // HTTP requests that are still running need local connections to reach the next primary.
+    if (this.stopped && !isLocal(upgrade.socket))
+      this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
     else if (isActionUpgrade(upgrade) && !this.options.allowsActions) {
       const why = 'operator actions are denied on the client port; use the admin port or set clientPortActions: allow';
       this.refuse(upgrade, 403, 'action-denied', why);
@@ -215,7 +217,7 @@ export class ClientNetwork implements Clients {
   }
 
   /** Why there is no capacity for one more connection, or null. */
-  private capacityProblem(purpose: 'serve' | 'forward'): string | null {
+  capacityProblem(purpose: 'serve' | 'forward'): string | null {
     const { connectionsMax, descriptorsMax, isPrimary } = this.options;
     const served = this.served.size + (purpose === 'serve' ? 1 : 0);
     const forwarded = this.tunnels.size + (purpose === 'forward' ? 1 : 0);

@@ -1,0 +1,93 @@
+import type { Duplex } from 'node:stream';
+import { err, ok, type Result } from '@kimberlite/base';
+import type { Database } from '@kimberlite/client';
+import { embeddedClient } from '@kimberlite/client/embedded';
+import { stoppingMessage } from './answers.ts';
+import { clientIdleMs, clientsMax } from './limits.ts';
+
+/** Requests share a client only if all of this is equal. */
+export interface ClientKey {
+  /** The client logs in with it on every connection, so the replica that serves a call checks the caller's own rights. */
+  readonly token: string | undefined;
+  /** Whether the request came over TLS. It is then never forwarded without. */
+  readonly isEncrypted: boolean;
+  /** A client keeps its calls in order, so a slow query would delay other callers' writes. */
+  readonly purpose: 'exec' | 'query';
+}
+
+export interface ClientPoolOptions {
+  readonly openStream: (isEncrypted: boolean) => Duplex;
+  /** Why the node cannot take another connection, or null. */
+  readonly capacityProblem: () => string | null;
+}
+
+export interface Lease {
+  readonly client: Database;
+  readonly release: () => void;
+}
+
+interface Pooled {
+  readonly client: Database;
+  users: number;
+  idleTimer: NodeJS.Timeout | undefined;
+}
+
+/** The SDK clients that run HTTP requests. They find the primary, retry and deduplicate as for any application. */
+export class ClientPool {
+  private readonly options: ClientPoolOptions;
+  private readonly sizeMax: number;
+  /** The least recently used comes first. */
+  private readonly pooled = new Map<string, Pooled>();
+  private isClosed = false;
+
+  constructor(options: ClientPoolOptions, sizeMax = clientsMax) {
+    this.options = options;
+    this.sizeMax = sizeMax;
+  }
+
+  /** The error says why there is no capacity. */
+  async lease(key: ClientKey): Promise<Result<Lease, string>> {
+    const name = JSON.stringify([key.token, key.isEncrypted, key.purpose]);
+    if (!this.pooled.has(name) && this.problem() !== null) await this.closeOneIdle();
+    const problem = this.pooled.has(name) ? null : this.problem();
+    if (problem !== null) return err(problem);
+    const entry = this.pooled.get(name) ?? this.open(key);
+    this.pooled.delete(name);
+    this.pooled.set(name, entry);
+    entry.users += 1;
+    clearTimeout(entry.idleTimer);
+    const release = (): void => {
+      entry.users -= 1;
+      if (entry.users > 0 || this.pooled.get(name) !== entry) return;
+      entry.idleTimer = setTimeout(() => void this.remove(name, entry), clientIdleMs).unref();
+    };
+    return ok({ client: entry.client, release });
+  }
+
+  /** Pending calls fail with `Closed`. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([...this.pooled].map(([name, entry]) => this.remove(name, entry)));
+  }
+
+  private open({ token, isEncrypted }: ClientKey): Pooled {
+    const client = embeddedClient(token, () => this.options.openStream(isEncrypted));
+    return { client, users: 0, idleTimer: undefined };
+  }
+
+  private problem(): string | null {
+    if (this.isClosed) return stoppingMessage;
+    if (this.pooled.size < this.sizeMax) return this.options.capacityProblem();
+    return `this node is running requests for ${this.sizeMax} different tokens; try again shortly`;
+  }
+
+  private async closeOneIdle(): Promise<void> {
+    for (const [name, entry] of this.pooled) if (entry.users === 0) return this.remove(name, entry);
+  }
+
+  private remove(name: string, entry: Pooled): Promise<void> {
+    this.pooled.delete(name);
+    clearTimeout(entry.idleTimer);
+    return entry.client.close();
+  }
+}

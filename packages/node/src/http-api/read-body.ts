@@ -1,0 +1,90 @@
+import { isUtf8 } from 'node:buffer';
+import type { IncomingMessage } from 'node:http';
+import { err, ok, type Result } from '@kimberlite/base';
+import { parseJson } from '@kimberlite/wire';
+import { type Answer, refusal } from './answers.ts';
+import { bodyBytesMax, commandsMax } from './limits.ts';
+
+const jsonTypes = ['application/json', 'application/x-ndjson', 'application/jsonl'];
+
+const malformed = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));
+
+const tooLarge = (): Answer =>
+  refusal(413, 'RequestTooLarge', `the body is larger than ${bodyBytesMax} bytes; split it into several requests`);
+
+/**
+ * Why the headers rule out the body, or null. A web page can send a JSON type only after a CORS preflight, so a form on
+ * another site is refused even if its browser sends no `Origin`.
+ */
+export function bodyProblem({ headers }: IncomingMessage): Answer | null {
+  const unsupported = (message: string): Answer => refusal(415, 'WrongUsage', message);
+  const [type = '', ...parameters] = (headers['content-type'] ?? '')
+    .toLowerCase()
+    .split(';')
+    .map((part) => part.trim());
+  if (!jsonTypes.includes(type)) {
+    return unsupported(`the content type is "${type}"; send Content-Type: application/json (with curl, use --json)`);
+  }
+  const charset = parameters.find((each) => each.startsWith('charset=') && !/="?(utf-?8|us-ascii)"?$/.test(each));
+  if (charset !== undefined) return unsupported(`the body has ${charset}; send UTF-8`);
+  const encoding = headers['content-encoding']?.toLowerCase() ?? 'identity';
+  if (encoding !== 'identity') return unsupported(`the content encoding is "${encoding}"; send the body uncompressed`);
+  return Number(headers['content-length']) > bodyBytesMax ? tooLarge() : null;
+}
+
+/** `reserve` is asked before each chunk is kept. After a refusal, the rest of the body is discarded. */
+export function readBody(
+  request: IncomingMessage,
+  reserve: (bytes: number) => boolean,
+): Promise<Result<Buffer, Answer>> {
+  return new Promise((resolve) => {
+    // One buffer, because a list of chunks would take far more memory than their bytes if each is tiny.
+    let body = Buffer.alloc(0);
+    let length = 0;
+    const finish = (result: Result<Buffer, Answer>): void => {
+      request.off('data', add).off('end', end).off('close', cut);
+      resolve(result);
+    };
+    const add = (chunk: Buffer): void => {
+      const needed = length + chunk.length;
+      if (needed > bodyBytesMax) return finish(err(tooLarge()));
+      if (needed > body.length) {
+        const capacity = Math.min(bodyBytesMax, Math.max(needed, 2 * body.length));
+        if (!reserve(capacity - body.length)) {
+          return finish(err(refusal(503, 'Overloaded', 'this node holds too many request bodies; try again shortly')));
+        }
+        body = Buffer.concat([body], capacity);
+      }
+      length += chunk.copy(body, length);
+    };
+    const end = (): void => finish(ok(body.subarray(0, length)));
+    const cut = (): void => finish(malformed('the connection closed before the end of the body'));
+    if (request.destroyed) cut();
+    else request.on('data', add).on('end', end).on('close', cut);
+  });
+}
+
+/** Parses UTF-8 JSON. With `acceptsLines`, JSON lines are read as an array, as `kimberlite exec` reads them. */
+export function parseBody(body: Buffer, acceptsLines: boolean): Result<unknown, Answer> {
+  if (!isUtf8(body) || body.includes(0)) return malformed('the body is not UTF-8 text; convert it to UTF-8');
+  // The decoder drops a byte order mark.
+  const text = new TextDecoder().decode(body);
+  if (text.trim() === '') return malformed('the body is empty; send JSON');
+  const whole = parseJson(text);
+  if (whole.ok) return whole;
+  if (!acceptsLines) return malformed(whole.error);
+  const values: unknown[] = [];
+  for (const { 0: line, index } of text.matchAll(/\S[^\n]*/g)) {
+    const value = parseJson(line);
+    if (!value.ok) {
+      return malformed(
+        values.length === 0 ? whole.error : `Line ${text.slice(0, index).split('\n').length}: ${value.error}`,
+      );
+    }
+    if (values.push(value.value) > commandsMax) return err(tooManyCommands());
+  }
+  return ok(values);
+}
+
+export const tooManyCommands = (): Answer =>
+  refusal(413, 'RequestTooLarge', `the body has more than ${commandsMax} commands; split it into several requests`);
