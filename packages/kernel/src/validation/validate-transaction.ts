@@ -4,7 +4,7 @@ import type { Precondition, Transaction, WriteCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { conditionsMax, transactionPartsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
-import * as reject from '../rejections/reject.ts';
+import { within } from '../rejections/stored-rejection.ts';
 import { type Allowance, checkWhere, whereProblem } from './validate-where.ts';
 import { checkWrite, writeMembers } from './validate-write.ts';
 import { addGiven, rowCommandMembers } from './validate-row-command.ts';
@@ -77,7 +77,7 @@ function checkParts<T>(
   const parts: T[] = [];
   for (let i = 0; i < value.length; i++) {
     const part = check(value[i]);
-    if (!part.ok) return err(reject.within(`${path}[${i}]`, part.error));
+    if (!part.ok) return err(within(`${path}[${i}]`, part.error));
     parts.push(part.value);
   }
   return ok(parts);

@@ -3,7 +3,7 @@ import type { KernelError } from '../error.ts';
 import { conditionsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
-import { invalidField } from '../rejections/reject.ts';
+import { invalidField } from '../rejections/invalid-input.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { invalid, isName, type Unknowns, valueProblem } from './validate-value.ts';
 
