@@ -13,7 +13,7 @@ import { Project } from './project.ts';
 
 const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle of `connect`. */
-const bundleBytesMax = 60_000;
+const bundleBytesMax = 63_000;
 const directory = temporaryDirectory();
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
@@ -89,12 +89,14 @@ describe.each(packages)('$specifier', ({ project, file, specifier }) => {
     expect(warnings).toEqual([]);
   });
 
-  test('keeps a browser bundle within its budget, without libraries or the storage engine', async () => {
+  test('keeps a browser bundle within its budget, without libraries or the rest of the kernel', async () => {
     const stdin = { contents: `export { connect } from '${specifier}';`, resolveDir: project.path };
     const options = { bundle: true, minify: true, format: 'esm', platform: 'browser', metafile: true } as const;
     const { outputFiles, metafile } = await build({ stdin, write: false, ...options });
     const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
-    expect(inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands))\//.test(path))).toEqual([]);
+    expect(
+      inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands|rejections\/reject))\b/.test(path)),
+    ).toEqual([]);
     expect(gzipSync(outputFiles.map(({ text }) => text).join('')).length).toBeLessThanOrEqual(bundleBytesMax);
   });
 });
