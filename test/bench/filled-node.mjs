@@ -7,7 +7,12 @@ import { createKernelStateMachine } from '@kimberlite/wire';
 const batchSize = 512;
 
 /** A table `t` of tenant 1 with `id` from 0, and a `text` of `valueBytes`. */
-function filledState(rows, valueBytes) {
+function textTable(valueBytes) {
+  const text = 'v'.repeat(valueBytes);
+  return { columns: { id: 'int', text: 'text' }, rowOf: (id) => ({ id, text }), rowBytes: valueBytes + 100 };
+}
+
+function filledState(rows, { columns, indexes = [], rowOf, rowBytes }) {
   let state = initialState();
   const apply = (commands) => {
     const first = state.position + 1;
@@ -20,12 +25,12 @@ function filledState(rows, valueBytes) {
   };
   const setUp = [
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
-    { type: 'SetBudget', budgetBytes: 2 * rows * (valueBytes + 100) + 134_217_728 },
-    { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
+    { type: 'SetBudget', budgetBytes: 2 * rows * rowBytes + 134_217_728 },
+    { type: 'CreateTable', tenantId: 1, table: 't', columns, primaryKey: ['id'] },
+    ...indexes.map((name) => ({ type: 'CreateIndex', tenantId: 1, table: 't', index: `by_${name}`, columns: [name] })),
   ];
   apply(setUp.map((input) => validate(input).value));
-  const text = 'v'.repeat(valueBytes);
-  const insert = (id) => validate({ type: 'Insert', tenantId: 1, table: 't', row: { id, text } }).value;
+  const insert = (id) => validate({ type: 'Insert', tenantId: 1, table: 't', row: rowOf(id) }).value;
   for (let from = 0; from < rows; from += batchSize) {
     apply(Array.from({ length: Math.min(batchSize, rows - from) }, (_, i) => insert(from + i)));
   }
@@ -35,11 +40,12 @@ function filledState(rows, valueBytes) {
 /**
  * Formats the directories of a cluster that has never been started, so that it begins with a checkpoint of these rows. That
  * is much faster than writing them through a client. Returns the budget that the rows use, and the checkpoint's size.
+ * `shape` is the bytes of a text column, or a table as `textTable` describes one.
  */
-export async function formatWithRows(configFiles, rows, valueBytes) {
+export async function formatWithRows(configFiles, rows, shape) {
   const configs = configFiles.map((file) => loadConfig({ file }).value.config);
   const [{ clusterId }] = configs;
-  const state = filledState(rows, valueBytes);
+  const state = filledState(rows, typeof shape === 'number' ? textTable(shape) : shape);
   const stateMachine = { ...createKernelStateMachine(), initial: () => state };
   const foundation = createReplay({ cluster: clusterId, hasher: nodeHasher, stateMachine }).foundation(
     clusterId,

@@ -183,6 +183,7 @@ export class Host<State> {
   }
 
   timerFired(timer: HostTimer): void {
+    if (timer === 'answer') this.clients.lookAfterQueries();
     if (timer === 'space') this.diskSpace.look();
     else if (timer === 'scrub') this.scrub.due();
     else if (timer === 'watch') this.clients.watches.look();

@@ -33,10 +33,11 @@ export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.t
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';
 export * from './outcome.ts';
-export { answerColumns } from './query/version-1/group-by.ts';
 export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';
-export { query } from './query/query.ts';
+export { queryMemoryBytesMax } from './query/effort.ts';
+export { answerColumns, query, QueryRun } from './query/query.ts';
+export { queryTooSlow } from './rejections/query-rejections.ts';
 export type * from './query/query-types.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';

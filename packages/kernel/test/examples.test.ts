@@ -346,7 +346,7 @@ describe('queries', () => {
     expect(kernel.rows({ ...asked, cursor: first.value.cursor })).toEqual([{ id: 2 }]);
   });
 
-  test('one that would compare or sort too much text is refused, however few the rows', () => {
+  test.each([1, 2])('in a version %i log, one that would compare or sort too much text is refused', (version) => {
     const kernel = clinic();
     const text = 'é'.repeat(100_000);
     for (let i = 0; i < 100; i++) kernel.run(insert(i, `${text}${i}`));
@@ -354,8 +354,14 @@ describe('queries', () => {
     expect(rows({ name: 'short' })).toEqual([]);
     const refused = { code: 'QueryTooExpensive', bound: 'charactersExaminedMax', limit: charactersExaminedMax };
     const asked = { tenantId: 1, table: 'patients' } as const;
-    expect(query(kernel.state, { ...asked, where: { name: text } })).toMatchObject({ ok: false, error: refused });
-    expect(query(kernel.state, { ...asked, orderBy: ['name'] })).toMatchObject({ ok: false, error: refused });
+    expect(query({ ...kernel.state, version }, { ...asked, where: { name: text } })).toMatchObject({
+      ok: false,
+      error: refused,
+    });
+    expect(query({ ...kernel.state, version }, { ...asked, orderBy: ['name'] })).toMatchObject({
+      ok: false,
+      error: refused,
+    });
   });
 
   function many(count: number): Kernel {
@@ -365,16 +371,19 @@ describe('queries', () => {
     return kernel;
   }
 
-  test('one that would look at too much names its bound and the index that helps', () => {
+  test.each([1, 2])('in a version %i log, one that would look at too much names its bound and an index', (version) => {
     const kernel = many(rowsExaminedMax + 1);
-    const answer = kernel.ask({ tenantId: 1, table: 'patients', where: { name: 'nobody' } });
+    const answer = kernel.askInLog({ tenantId: 1, table: 'patients', where: { name: 'nobody' } }, version);
     expect(answer).toMatchObject({
       ok: false,
       error: { code: 'QueryTooExpensive', bound: 'rowsExaminedMax', limit: rowsExaminedMax, suggestedIndex: ['name'] },
     });
     kernel.run({ type: 'CreateIndex', tenantId: 1, table: 'patients', index: 'by_name', columns: ['name'] });
     kernel.finishWork();
-    const found = kernel.ask({ tenantId: 1, table: 'patients', where: { name: 'n7' }, limit: 3, explain: true });
+    const found = kernel.askInLog(
+      { tenantId: 1, table: 'patients', where: { name: 'n7' }, limit: 3, explain: true },
+      version,
+    );
     expect(found).toMatchObject({
       ok: true,
       value: { plan: { access: 'index', index: 'by_name', sorted: false, examined: 3 } },
@@ -383,17 +392,21 @@ describe('queries', () => {
       kernel.rows({ tenantId: 1, table: 'patients', orderBy: [{ column: 'name', direction: 'desc' }], limit: 1 }),
     ).toHaveLength(1);
     const or = [{ name: 'n3' }, { and: [{ name: 'n20' }, { not: { id: 20 } }] }];
-    const either = kernel.ask({ tenantId: 1, table: 'patients', where: { or }, limit: 2, explain: true });
+    const either = kernel.askInLog({ tenantId: 1, table: 'patients', where: { or }, limit: 2, explain: true }, version);
+    const [byIndex, byKey] = [
+      { access: 'index', examined: 1_000 },
+      { access: 'scan', examined: 104 },
+    ];
     expect(either).toMatchObject({
       ok: true,
-      value: { rows: [{ id: 3 }, { id: 103 }], plan: { access: 'index', examined: 1_000 } },
+      value: { rows: [{ id: 3 }, { id: 103 }], plan: version === 1 ? byIndex : byKey },
     });
     const suggested = (more: object) => {
-      const refused = kernel.ask({ tenantId: 1, table: 'patients', ...more });
+      const refused = kernel.askInLog({ tenantId: 1, table: 'patients', ...more }, version);
       return !refused.ok && refused.error.code === 'QueryTooExpensive' ? refused.error.suggestedIndex : undefined;
     };
     // The one that is there already does not help, however often it is created.
-    expect(suggested({ where: { name: { gte: 'n' } }, orderBy: ['id'] })).toEqual([]);
+    expect(suggested({ where: { name: { gte: 'n' } }, orderBy: ['born'] })).toEqual([]);
     expect(suggested({ where: { born: 5 }, orderBy: ['name'] })).toEqual(['born', 'name']);
   });
 

@@ -32,7 +32,7 @@ test('groups are ordered, selected and paged like rows', () => {
   expect(kernel.ask({ ...busiest, orderBy: ['id'] })).toMatchObject({ ok: false, error: { code: 'ColumnNotFound' } });
 });
 
-test('an index finds the rows, and explain says so; the bounds are those of any query', () => {
+test('an index finds the rows, and explain says so; only the log bounds their number', () => {
   const kernel = visits(some);
   const asked = { ...at, where: { ward: 'a' }, aggregates: { n: 'count' }, explain: true };
   expect(kernel.ask(asked)).toMatchObject({
@@ -41,7 +41,12 @@ test('an index finds the rows, and explain says so; the bounds are those of any 
   expect(kernel.rows({ ...at, where: { ward: 'nowhere' }, aggregates: { n: 'count' } })).toEqual([{ n: 0 }]);
   const full = visits(Array.from({ length: rowsExaminedMax + 1 }, () => ({})));
   const all = { ...at, aggregates: { n: 'count' } };
-  expect(full.ask(all)).toMatchObject({ ok: false, error: { code: 'QueryTooExpensive', bound: 'rowsExaminedMax' } });
+  const grouped = { ...all, groupBy: ['cost'] };
+  const refused = { ok: false, error: { code: 'QueryTooExpensive', bound: 'rowsExaminedMax' } };
+  expect(full.rows(grouped)).toEqual([{ cost: null, n: rowsExaminedMax + 1 }]);
+  expect(full.askInLog(all, 1)).toMatchObject(refused);
+  expect(full.askInLog(all, 2)).toMatchObject({ value: { rows: [{ n: rowsExaminedMax + 1 }] } });
+  expect(full.askInLog(grouped, 2)).toMatchObject(refused);
 });
 
 test('a cursor belongs to its groups', () => {

@@ -56,6 +56,12 @@ export class Kernel {
     return asked.ok ? query(this.state, asked.value) : asked;
   }
 
+  /** Answers as for a Query in the log, whose work is bounded. */
+  askInLog(raw: Record<string, unknown>, version: number) {
+    const asked = validateQuery(raw);
+    return asked.ok ? query({ ...this.state, version }, asked.value) : asked;
+  }
+
   rows(raw: Record<string, unknown>): readonly Row[] {
     const answer = this.ask(raw);
     if (!answer.ok) throw new Error(answer.error.message);

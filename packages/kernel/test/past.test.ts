@@ -80,17 +80,19 @@ describe('a query of the past', () => {
     expect(ahead).toMatchObject({ ok: false, error: { code: 'PositionUnavailable', retryable: true, oldest: null } });
   });
 
-  it('says that a later moment helps where too much has changed since, whatever the conditions', () => {
+  it('undoes any number of changes, except in the log, where it says that a later moment helps', () => {
     const kernel = new Kernel();
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create());
     kernel.run({ type: 'SetRetention', tenantId: 1, retainBytes: 60_000_000, retainSeconds: null });
     const change: CommandInput = { type: 'Upsert', tenantId: 1, table, row: { id: 1 } };
     kernel.run(...Array.from({ length: rowsExaminedMax + 1 }, () => change));
-    expect(query(kernel.state, asked({ at: 3, where: { id: 1 } }))).toMatchObject({
+    const inLog = { ...kernel.state, version: 2 };
+    expect(query(kernel.state, asked({ at: 3 }))).toMatchObject({ value: { rows: [] } });
+    expect(query(inLog, asked({ at: 3, where: { id: 1 } }))).toMatchObject({
       ok: false,
       error: { code: 'QueryTooExpensive', message: expect.stringMatching(/use a later "at"$/) },
     });
-    expect(query(kernel.state, asked({ at: 4, where: { id: 1 } }))).toMatchObject({ ok: true });
+    expect(query(inLog, asked({ at: 4, where: { id: 1 } }))).toMatchObject({ ok: true });
   });
 
   it('does not take a table for the one that had its name before', () => {

@@ -51,6 +51,7 @@ export function encodeReplica<S>(r: Replica<S>): Uint8Array {
     reading: {
       ...r.reading,
       answering: [...answering.waiting.values()].map((own) => [...own.values()].map(({ at, ...due }) => [due, at.op])),
+      running: answering.running.all().map(({ due: { at, ...due } }) => [due, at.op]),
       queries: new Map(
         [...queries].map(([key, q]) => [
           key,

@@ -35,6 +35,7 @@ export {
 } from './protocol/group.ts';
 export type * from './protocol/message.ts';
 export type * from './protocol/state-machine.ts';
+export { clientsWithRunningQueries } from './reads/answers.ts';
 export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './protocol/system-op.ts';
 export { defaultTiming, type Timing } from './protocol/timing.ts';
 export { type Feature, features, firstVersion, foundingVersion, isInForce, whyNotSpoken } from './protocol/version.ts';

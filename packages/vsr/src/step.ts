@@ -23,6 +23,7 @@ import { isFenced } from './membership/state.ts';
 import type { Effect } from './protocol/effect.ts';
 import type { ClockReading, Event, TimerName } from './protocol/event.ts';
 import type { Message } from './protocol/message.ts';
+import { cancelQueries } from './reads/answers.ts';
 import { onAnswerTimer, onClientQueries, onReadRoundTimer } from './reads/handlers.ts';
 import { onStart } from './recovery/handlers.ts';
 import {
@@ -113,6 +114,8 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return onChangeMembers(r, event.change, event.ticket, event.dryRun);
     case 'client-left':
       return dropWaiting(r, event.client);
+    case 'queries-cancelled':
+      return cancelQueries(r, event.client, event.queries);
     case 'transfer':
       return onTransfer(r);
     case 'stop':

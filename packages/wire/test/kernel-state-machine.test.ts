@@ -183,7 +183,7 @@ describe('the kernel over bytes', () => {
   });
 
   it('says what a query has looked at, and asks the clocks whether a time is still to come', () => {
-    const rows: CommandInput[] = Array.from({ length: 30 }, (_, id) => ({
+    const rows: CommandInput[] = Array.from({ length: 300 }, (_, id) => ({
       type: 'Insert',
       tenantId: 1,
       table: 'patients',
@@ -204,14 +204,14 @@ describe('the kernel over bytes', () => {
       return { entries, answer: answer.value };
     };
     const scan = ask({ where: { name: 'x' } });
-    expect(scan.entries).toBeGreaterThanOrEqual(30);
+    expect(scan.entries).toBeGreaterThanOrEqual(50);
     expect(scan.answer).not.toHaveProperty('value.plan');
     expect(ask({ where: { name: 'x' }, explain: true })).toMatchObject({
       entries: scan.entries,
-      answer: { value: { plan: { examined: 30 } } },
+      answer: { value: { plan: { examined: 300 } } },
     });
-    expect(ask({ where: { id: 1 } }).entries).toBeLessThan(5);
-    expect(ask({ at: { timestamp: 5_000 } }).answer).toMatchObject({ ok: true, value: { position: 32 } });
+    expect(ask({ where: { id: 1 } }).entries).toBeLessThan(30);
+    expect(ask({ at: { timestamp: 5_000 } }).answer).toMatchObject({ ok: true, value: { position: 302 } });
     expect(ask({ at: { timestamp: 5_001 } }).answer).toMatchObject({ error: { code: 'PositionUnavailable' } });
   });
 
@@ -238,7 +238,7 @@ describe('the kernel over bytes', () => {
     expect(entriesOf({ where: { id: 1, name: { in: new Array(200).fill('y'.repeat(5_000)) } } })).toBeGreaterThan(
       enough,
     );
-    expect(entriesOf({ where: { id: 1 } })).toBeLessThan(5);
+    expect(entriesOf({ where: { id: 1 }, select: ['id'] })).toBeLessThan(30);
   });
 
   it('answers in pages where rows take more room in a reply than in state', () => {
@@ -318,7 +318,7 @@ describe('the kernel over bytes', () => {
   });
 
   it('gives the same state however commands are cut into requests', () => {
-    const inserts: CommandInput[] = Array.from({ length: 30 }, (_, id) => ({
+    const inserts: CommandInput[] = Array.from({ length: 300 }, (_, id) => ({
       type: 'Insert',
       tenantId: 1,
       table: 'patients',

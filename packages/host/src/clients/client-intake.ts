@@ -32,6 +32,7 @@ import { Connections } from './connections.ts';
 import type { HostOptions } from '../host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
+import { LongQueries } from './long-queries.ts';
 import { Watches } from './watches.ts';
 
 const requestOf = (client: ClientId, request: Omit<ClientRequest, 'client'>): ClientRequest => {
@@ -81,6 +82,15 @@ export class ClientIntake<State> {
   private readonly ports: Ports;
   private readonly connections: Connections;
   private readonly effects: AppliedEffectsOptions;
+  private readonly longQueries = new LongQueries({
+    // Every release of the client accepts a repeated view, and counts it as a reply.
+    reassure: (client) => {
+      const connection = this.connections.connectionOf(client);
+      if (connection !== undefined) this.tell(connection, { type: 'view', ...this.whereTo() });
+      return connection !== undefined;
+    },
+    cancel: (client) => this.own.post({ type: 'queries-cancelled', client }),
+  });
   private turnPending = false;
   private arrived: Arrival[] = [];
   private asked: ClientQuery[] = [];
@@ -123,6 +133,10 @@ export class ClientIntake<State> {
 
   private get replica(): Replica<State> | undefined {
     return this.own.replica();
+  }
+
+  lookAfterQueries(): void {
+    if (this.replica !== undefined) this.longQueries.look(this.replica);
   }
 
   open(connection: ConnectionId): void {

@@ -1,7 +1,7 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { bulkBytesMax, bulkRowsMax, bulkWork, charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
+import { bulkBytesMax, bulkRowsMax, bulkWork, rowsExaminedMax } from '../limits.ts';
 import { query } from '../query/query.ts';
 import { insertTooLarge } from '../rejections/reject-write.ts';
 import { within } from '../rejections/reject.ts';
@@ -55,10 +55,8 @@ function findMatches(
   command: UpdateWhere | DeleteWhere,
 ): Result<Matches, KernelError> {
   const { tenantId, where, orderBy, limit = bulkRowsMax } = command;
-  const compared = (characters: number): void =>
-    spend(draft, Math.floor((characters * rowsExaminedMax) / charactersExaminedMax));
   const asked = { tenantId, table: table.name, where, select: keyNames(table), limit: limit + 1, explain: true };
-  const answer = query({ compared, ...draft }, orderBy === undefined ? asked : { orderBy, ...asked });
+  const answer = query(draft, orderBy === undefined ? asked : { orderBy, ...asked });
   if (!answer.ok) {
     if (answer.error.code === 'QueryTooExpensive') spend(draft, rowsExaminedMax);
     return err(answer.error);

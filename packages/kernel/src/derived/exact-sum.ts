@@ -71,7 +71,7 @@ function partsOf(value: number): SumParts {
 }
 
 /** What the processor loses when it adds `b` to `a` and gets `sum`: exact (Knuth's TwoSum), NaN near overflow. */
-function lostIn(sum: number, a: number, b: number): number {
+export function lostIn(sum: number, a: number, b: number): number {
   const back = sum - a;
   return a - (sum - back) + (b - back);
 }

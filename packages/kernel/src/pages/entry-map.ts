@@ -18,7 +18,7 @@ const valueBytes = 2;
 /** Holds the longest entry: two keys of `keyBytesMax`. */
 const entry = new DataView(new ArrayBuffer(4_096));
 
-function readRowKey({ data }: Memory, at: number): string {
+export function readRowKey({ data }: Memory, at: number): string {
   const from = at + keyOffset;
   return byteStringAt(data, from + data.getUint16(valueAt(data, at)), from + keyLengthAt(data, at));
 }

@@ -11,20 +11,21 @@ import {
 /** Holds the record of the longest key. */
 const absent = new DataView(new ArrayBuffer(4_096));
 
+/** Makes a key absent in an overlay with these changes. */
+export function hide(changes: PageTree, key: string): void {
+  writeAbsent(absent, 0, key);
+  changes.put(key, absent, 0);
+}
+
 /** Another source as it would be with some records replaced or absent. It costs memory only for those records. */
 export class Overlay implements RecordSource {
-  readonly changes = new PageTree();
+  readonly changes: PageTree;
   foundAt = 0;
   private readonly base: RecordSource;
 
-  constructor(base: RecordSource) {
+  constructor(base: RecordSource, changes = new PageTree()) {
     this.base = base;
-  }
-
-  /** Makes a key absent. */
-  hide(key: string): void {
-    writeAbsent(absent, 0, key);
-    this.changes.put(key, absent, 0);
+    this.changes = changes;
   }
 
   find(key: string): Memory | null {

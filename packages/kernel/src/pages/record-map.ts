@@ -8,7 +8,7 @@ export type ReadRecord<V> = (memory: Memory, at: number) => V;
 /** Reads records as a map of values. A cursor, or a value that refers to its record, is valid until the next write. */
 export abstract class RecordMap<V> implements SortedMap<V> {
   size: number;
-  protected readonly read: ReadRecord<V>;
+  readonly read: ReadRecord<V>;
 
   constructor(read: ReadRecord<V>, size: number) {
     this.read = read;

@@ -1,4 +1,7 @@
 import { assert } from '@kimberlite/base';
+import { keyPartAt } from '../derived/index-entry.ts';
+import type { QueryTable } from '../state/state.ts';
+import type { StoredRow } from '../values/value.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import { type Plain, pack, scratch, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
@@ -42,9 +45,18 @@ function byteString(text: string): Uint8Array {
   return bytes;
 }
 
-export function encodeCursor(scope: Scope, place: Place): string {
-  assert(place.key.length > 0, 'a cursor includes the primary key');
-  return toBase64(pack([shapeOf(scope), place.order.map(byteString), place.key.map(byteString)]));
+interface Paged {
+  readonly query: Query;
+  readonly table: QueryTable;
+  readonly order: readonly { readonly place: number }[];
+}
+
+/** The cursor of a page that ends with this row. */
+export function cursorAfter({ query, table, order }: Paged, restored: Restored | null, last: StoredRow): string {
+  assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
+  const part = (place: number): Uint8Array => byteString(keyPartAt(table, last, place));
+  const parts = [order.map(({ place }) => part(place)), table.keyPlaces.map(part)];
+  return toBase64(pack([shapeOf({ query, restored }), ...parts]));
 }
 
 function byteStrings(value: Plain | undefined, count: number): readonly string[] | undefined {

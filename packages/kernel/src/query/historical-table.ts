@@ -1,38 +1,43 @@
-import { err, ok, type Result } from '@kimberlite/base';
+import { assert, err, ok, type Result } from '@kimberlite/base';
 import { type ChangeLog, changesBack } from '../changes/change-log.ts';
 import type { WriteToLog } from '../effect.ts';
 import type { KernelError } from '../error.ts';
 import { tenantKey } from '../values/key.ts';
 import { rowsExaminedMax } from '../limits.ts';
 import { refusesLostPositions, resumeAfterLost } from '../restore/lost-positions.ts';
-import type { QueryState } from './prepare-query.ts';
-import type { Moment } from './query-types.ts';
+import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
+import { findTable, type QueryState } from './prepare-query.ts';
+import { queryTooLarge } from '../rejections/query-rejections.ts';
+import type { Moment, Query } from './query-types.ts';
 import * as reject from '../rejections/reject.ts';
-import type { QueryTable, TableState } from '../state/state.ts';
+import { findTenant, type QueryTable, type TableState } from '../state/state.ts';
 import type { ChangeView } from '../changes/change-chunk.ts';
-import { Overlay } from '../pages/overlay.ts';
+import { hide, Overlay } from '../pages/overlay.ts';
 import { RecordMap } from '../pages/record-map.ts';
-import { readRow } from '../state/row-record.ts';
+import { PageTree } from '../pages/page-tree.ts';
+import { readRow, type RowMap } from '../state/row-record.ts';
 import type { RowView } from '../values/row-view.ts';
 import { scratch } from '../codec/packed.ts';
-import { isHashedAt, valueAt } from '../pages/record.ts';
+import { isAbsentAt, isHashedAt, valueAt } from '../pages/record.ts';
 
 // Time travel: a table as it was is the table as it is with its newest changes undone, as the tenant's change log has
 // them. So it reaches back as far as that is kept, costs the present nothing, and is the same on every replica.
 
 export interface HistoricalTable {
-  /** Without its indexes, which are those of today. Its columns are today's too. */
+  /** It has today's columns, and today's indexes only if its rows have not changed since. */
   readonly table: QueryTable;
   /** Behind which position it was like that, and when the change before that was made; 0: before all that are kept. */
   readonly position: number;
   readonly timestamp: number;
-  /** Changes that were looked at on the way. */
-  readonly examined: number;
 }
+
+/** Memory of a restored row's view and of its record, apart from the key. */
+const undoneRowBytes = 160;
 
 /** A table's rows with some changes undone. Restored rows stay in the change log: their records hold an index into `restored`. */
 class PastRows extends RecordMap<RowView> {
-  private readonly overlay: Overlay;
+  private readonly present: RowMap;
+  private readonly changes = new PageTree();
   private readonly restored: RowView[];
 
   constructor({ rows }: TableState) {
@@ -41,27 +46,40 @@ class PastRows extends RecordMap<RowView> {
       const { data } = memory;
       return isHashedAt(data, at) ? readRow(memory, at) : (restored[data.getUint32(valueAt(data, at))] as RowView);
     }, rows.size);
-    this.overlay = new Overlay(rows.records());
+    this.present = rows;
     this.restored = restored;
   }
 
-  records(): Overlay {
-    return this.overlay;
+  get isChanged(): boolean {
+    return this.changes.size > 0;
   }
 
-  undo({ key, before, after }: ChangeView): void {
+  /** The present's records are requested anew, because the table may have been written since the last call. */
+  records(low?: string, high?: string): Overlay {
+    return new Overlay(this.present.records(low, high), this.changes);
+  }
+
+  /** Returns the bytes of memory that this adds. */
+  undo({ key, before, after }: ChangeView): number {
+    const { changes, restored } = this;
     this.size += (before === null ? 0 : 1) - (after === null ? 0 : 1);
-    if (before === null) return this.overlay.hide(key);
-    scratch.reset().u16(key.length);
-    scratch.codeUnits(key);
-    const value = scratch.beginLength();
-    scratch.u32(this.restored.push(before) - 1);
-    scratch.endLength(value);
-    this.overlay.changes.put(key, scratch.data, 0);
+    const later = changes.find(key)?.data;
+    if (before !== null && later !== undefined && !isAbsentAt(later, changes.foundAt)) {
+      restored[later.getUint32(valueAt(later, changes.foundAt))] = before;
+      return 0;
+    }
+    if (before === null) hide(changes, key);
+    else {
+      scratch.reset().u16(key.length);
+      scratch.codeUnits(key);
+      const value = scratch.beginLength();
+      scratch.u32(restored.push(before) - 1);
+      scratch.endLength(value);
+      changes.put(key, scratch.data, 0);
+    }
+    return undoneRowBytes + key.length;
   }
 }
-
-type Present = Pick<QueryState, 'position' | 'timestamp' | 'changes' | 'restored' | 'version'>;
 
 const isLater = (change: WriteToLog, at: Moment): boolean =>
   'position' in at ? change.position > at.position : change.timestamp > at.timestamp;
@@ -72,13 +90,31 @@ function reaches(log: ChangeLog, at: Moment, oldest: WriteToLog | undefined, cre
   return log.floor === created || (oldest !== undefined && oldest.timestamp <= at.timestamp);
 }
 
-/** The table as it was. Errors: PositionUnavailable, QueryTooExpensive, TableNotFound. */
-export function historicalTable(
-  state: Present,
+/** The table that a query names, as it was at `at`. Errors: those of `findTable`, PositionUnavailable, QueryTooExpensive. */
+export function* historicalTable(
+  state: QueryState,
+  asked: Query,
+  at: Moment,
+  latestUs: number,
+  effort: Effort,
+): Steps<Result<HistoricalTable, KernelError>> {
+  if ('timestamp' in at && at.timestamp > Math.max(latestUs, state.timestamp)) {
+    return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
+  }
+  const found = findTable(state, asked);
+  if (!found.ok) return found;
+  const table = state.tables.get(found.value.key);
+  return table === undefined ? err(reject.projectionHasNoPast()) : yield* undoChanges(state, table, at, effort);
+}
+
+function* undoChanges(
+  state: QueryState,
   table: TableState,
   at: Moment,
-  created: number,
-): Result<HistoricalTable, KernelError> {
+  effort: Effort,
+): Steps<Result<HistoricalTable, KernelError>> {
+  const created = findTenant(state, table.tenantId)?.created;
+  assert(created !== undefined, 'the tenant of a table exists');
   if ('position' in at && at.position > state.position) {
     return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
   }
@@ -91,18 +127,20 @@ export function historicalTable(
   const notFound = err(reject.tableCreatedLater(table.tenantId, table.name, table.created));
   if ('position' in at && at.position < table.created) return notFound;
   const rows = new PastRows(table);
-  let examined = 0;
   let last: WriteToLog | undefined;
   for (const change of log === undefined ? [] : changesBack(log)) {
     last = change;
     if (!isLater(change, at)) break;
     // It came after that moment, and the table after it. If another had this name before, its rows went with it.
     if (change.position < table.created) return notFound;
-    examined += 1;
-    if (examined > rowsExaminedMax) {
+    effort.examined += 1;
+    if (effort.examined > effort.rowsMax) {
       return err(reject.tooFarBack(table, { bound: 'rowsExaminedMax', limit: rowsExaminedMax }));
     }
-    if (change.table === table.name) rows.undo(change);
+    if (change.table === table.name) effort.memoryBytes += rows.undo(change);
+    if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
+    effort.work += change.table === table.name ? 2 * lookupWork : 2;
+    if (effort.isDue) yield;
   }
   if (log !== undefined && !reaches(log, at, last, created)) {
     return err(reject.positionUnavailable({ oldest: log.floor, newest: state.position }));
@@ -110,10 +148,9 @@ export function historicalTable(
   // The newest change of then: between it and the moment that is asked for nothing changed.
   const newest = last !== undefined && !isLater(last, at) ? last : undefined;
   return ok({
-    table: { ...table, edit: null, rows, indexes: [] },
+    table: rows.isChanged ? { ...table, edit: null, rows, indexes: [] } : table,
     // Never before the table: whoever goes on from an answer asks for its position.
     position: 'position' in at ? at.position : Math.max(newest?.position ?? 0, table.created),
     timestamp: newest?.timestamp ?? 0,
-    examined,
   });
 }

@@ -12,11 +12,19 @@ import { placesIn, type Predicate, type Test } from './where-operators.ts';
 const unchanged = (text: string): string => text;
 
 /** Decoding a value and testing it take about as long as comparing this many bytes. */
-const decodeBytes = 128;
+const decodeBytes = 64;
+
+function comparisonsIn(predicate: Predicate): number {
+  if (predicate.kind === 'in') return predicate.values.length;
+  if (predicate.kind === 'decoded') return 8 * predicate.operands.length;
+  return predicate.kind === 'test' ? 1 : predicate.parts.reduce((sum, part) => sum + comparisonsIn(part), 0);
+}
 
 /** Evaluates a condition on rows. */
 export class Matcher {
   readonly cells: Cells;
+  /** The work per row beyond that of a scan with a few conditions on its first columns. */
+  readonly extraWork: number;
   private readonly predicate: Predicate;
   private readonly columns: readonly Column[];
   /** The current row's decoded cells by place, and its last folded text. Many conditions may share them. */
@@ -29,6 +37,7 @@ export class Matcher {
     this.predicate = predicate;
     this.columns = table.columns;
     this.cells = new Cells(table, [...new Set([...placesIn(predicate), ...otherPlaces])]);
+    this.extraWork = (comparisonsIn(predicate) + (this.cells.offsets.length >> 1)) >> 2;
   }
 
   matches(row: StoredRow): boolean {

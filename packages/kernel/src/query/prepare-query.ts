@@ -4,8 +4,7 @@ import { decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
 import { queryLimitDefault } from '../limits.ts';
-import type { EntryMap } from '../pages/entry-map.ts';
-import { type Access, choosePath, type Order, type Path } from './version-1/plan.ts';
+import type { Access, Order } from './routes.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
 import { withGroupOfAll } from '../derived/projection.ts';
 import type { Query, SessionInfo, Where } from './query-types.ts';
@@ -14,7 +13,7 @@ import { findTenant, type KernelState, type QueryTable } from '../state/state.ts
 import { revocationsTable, sessionsTable, systemTable } from './system-tables.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 
-// A query brought together with its table: names become places, and a way to the rows is chosen.
+// A query brought together with its table: names become places.
 
 /** The part of a state that a query reads. */
 export interface QueryState
@@ -36,8 +35,6 @@ export interface QueryState
   readonly version?: number;
   /** The rows of `$sessions`. The caller supplies them, because they are not kernel state. */
   readonly sessions?: Iterable<SessionInfo>;
-  /** Receives the number of characters compared and sorted, for work accounting. */
-  readonly compared?: (characters: number) => void;
 }
 
 /** A query against the table it is about. */
@@ -46,9 +43,6 @@ export interface Prepared {
   readonly table: QueryTable;
   readonly predicate: Predicate;
   readonly order: readonly Order[];
-  readonly path: Path;
-  /** Index entries, where the path is an index. */
-  readonly entries: EntryMap | undefined;
   readonly after: Place | undefined;
   readonly limit: number;
   /** Places to show; below 0 what a row has beside its cells. */
@@ -74,6 +68,8 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   return filled === null ? ok(withGroupOfAll(view, grouping)) : err(reject.projectionNotReady(name, problem));
 }
 
+export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !== undefined || aggregates !== undefined;
+
 function prepareOrder(table: QueryTable, query: Query): Result<readonly Order[], KernelError> {
   const order: Order[] = [];
   for (const by of query.orderBy ?? []) {
@@ -98,25 +94,32 @@ function prepareShown(table: QueryTable, query: Query): Result<readonly number[]
   if (query.select === undefined) return ok([...table.places.values()]);
   const shown: number[] = [];
   for (const name of query.select) {
+    if (name === '*') {
+      shown.push(...table.places.values());
+      continue;
+    }
     const place = besideCells.get(name) ?? table.places.get(name);
     if (place === undefined) {
       return err(reject.columnNotFound(table, name, [...columnNames(table), ...besideCells.keys()]));
     }
     shown.push(place);
   }
-  return ok(shown);
+  return ok([...new Set(shown)]);
 }
 
-function accessesOf(state: QueryState, table: QueryTable): readonly Access[] {
+/** The primary key, then the indexes that are ready. */
+export function accessesOf(state: QueryState, table: QueryTable): readonly Access[] {
   const { keyPlaces } = table;
-  const accesses: Access[] = [{ kind: 'primary-key', name: '', places: keyPlaces, unique: keyPlaces.length }];
+  const accesses: Access[] = [
+    { kind: 'primary-key', name: '', places: keyPlaces, unique: keyPlaces.length, entries: undefined },
+  ];
   for (const key of table.indexes) {
     const index = state.indexes.get(key);
     assert(index !== undefined, 'an index named by its table exists');
     if (index.filled !== null) continue;
     const places = [...index.places, ...keyPlaces];
     const unique = index.unique ? index.places.length : places.length;
-    accesses.push({ kind: 'index', name: index.name, places, unique });
+    accesses.push({ kind: 'index', name: index.name, places, unique, entries: index.entries });
   }
   return accesses;
 }
@@ -134,24 +137,22 @@ export function prepare(
   if (!shown.ok) return shown;
   const predicate = compileWhere(table, where ?? {}, state.version);
   if (!predicate.ok) return predicate;
-  const { columns, keyPlaces, tenantId } = table;
-  const after =
-    query.cursor === undefined
-      ? undefined
-      : decodeCursor({ query, restored: state.restored }, query.cursor, order.value.length, keyPlaces.length);
+  const decode = (asked: Query, text: string): Place | undefined =>
+    decodeCursor({ query: asked, restored: state.restored }, text, order.value.length, table.keyPlaces.length);
+  let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
+  // Paging through a snapshot starts in the present, and continues at the position of its first page.
+  if (query.cursor !== undefined && state.version !== 1) {
+    const { at: _at, ...present } = query;
+    after ??= decode(present, query.cursor);
+  }
   if (query.cursor !== undefined && after === undefined) {
     return err(state.restored === null ? reject.cursorOfOtherQuery() : reject.cursorOfOtherQueryOrCluster());
   }
-  const path = choosePath(accessesOf(state, table), predicate.value, columns, order.value);
-  const entries =
-    path.access.kind === 'index' ? state.indexes.get(namedKey(tenantId, path.access.name))?.entries : undefined;
   return ok({
     query,
     table,
     predicate: predicate.value,
     order: order.value,
-    path,
-    entries,
     after,
     limit: query.limit ?? queryLimitDefault,
     shown: shown.value,

@@ -101,6 +101,8 @@ export interface Plan {
   readonly access: 'primary-key' | 'index' | 'scan';
   /** Name of the index, where one was used. */
   readonly index?: string;
+  /** All indexes used, if the branches of an `or` were searched separately. */
+  readonly indexes?: readonly string[];
   /** True when rows had to be sorted after they were found. */
   readonly sorted: boolean;
   /** The number of rows examined. */

@@ -1,1 +1,177 @@
-export { query } from './version-1/query.ts';
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import { compileGrouping, type Grouping } from '../derived/aggregate.ts';
+import { groupTable } from '../derived/projection.ts';
+import type { KernelError } from '../error.ts';
+import { queryTooLarge } from '../rejections/query-rejections.ts';
+import type { QueryTable } from '../state/state.ts';
+import { isSystemTable } from '../validation/validate-query.ts';
+import type { Column, StoredRow } from '../values/value.ts';
+import { aggregateDirectly } from './aggregate-shortcuts.ts';
+import { Cells } from './cells.ts';
+import { cursorAfter } from './cursor.ts';
+import { Effort, finish, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
+import { Groups } from './groups.ts';
+import { historicalTable } from './historical-table.ts';
+import { accessesOf, findTable, isGrouped, type Prepared, prepare, type QueryState } from './prepare-query.ts';
+import type { Plan, Query, QueryAnswer } from './query-types.ts';
+import type { Route } from './routes.ts';
+import { describeRoute, search, type Source } from './search.ts';
+import { afterOf, heapWork, Selection, totalOrder } from './selection.ts';
+import { version1Query } from './version-1/query.ts';
+import { compileWhere, type Predicate } from './where-operators.ts';
+
+export type Answered = Result<QueryAnswer, KernelError>;
+
+/** The page of a selection, once it has been offered all rows. */
+function* answerFrom(
+  state: QueryState,
+  prepared: Prepared,
+  selection: Selection,
+  fetch: (key: string) => StoredRow,
+  plan: Plan,
+): Steps<Answered> {
+  yield* selection.finish(fetch);
+  const { page, hasMore, lastKey } = selection;
+  return ok({
+    rows: page.rows,
+    ...(hasMore && lastKey !== undefined && { cursor: cursorAfter(prepared, state.restored, fetch(lastKey)) }),
+    position: state.position,
+    timestamp: state.timestamp,
+    ...(prepared.query.explain === true && { plan }),
+  });
+}
+
+function* answerRows(state: QueryState, source: Source, asked: Query): Steps<Answered> {
+  const { table, effort } = source;
+  const prepared = prepare(state, table, asked, asked.where);
+  if (!prepared.ok) return prepared;
+  const order = totalOrder(prepared.value);
+  const found = yield* search(source, {
+    predicate: prepared.value.predicate,
+    order,
+    askedOrder: prepared.value.order,
+    after: afterOf(prepared.value),
+    sortWork: prepared.value.limit * (2 * heapWork + lookupWork),
+    sinkFor: ({ orderedColumns }) => new Selection(prepared.value, orderedColumns, effort),
+  });
+  if (!found.ok) return found;
+  const { sink, route } = found.value;
+  const fetch = (key: string): StoredRow => {
+    const row = table.rows.get(key);
+    assert(row !== undefined, 'a selected row is in its table');
+    effort.work += lookupWork;
+    return row;
+  };
+  const plan = { ...describeRoute(route), sorted: route.orderedColumns < order.length, examined: effort.examined };
+  return yield* answerFrom(state, prepared.value, sink, fetch, plan);
+}
+
+interface Aggregated {
+  readonly size: number;
+  readonly row: (group: number) => StoredRow;
+  readonly route: Route;
+}
+
+function* aggregate(
+  source: Source,
+  predicate: Predicate,
+  grouping: Grouping,
+  version: number,
+): Steps<Result<Aggregated, KernelError>> {
+  const direct = yield* aggregateDirectly(source, predicate, grouping);
+  if (direct !== null) return ok({ size: 1, row: () => ({ version, cells: direct.cells }), route: direct.route });
+  const sinkFor = (): Groups => new Groups(grouping, source.effort);
+  const found = yield* search(source, { predicate, order: [], askedOrder: [], sortWork: 0, sinkFor });
+  if (!found.ok) return found;
+  const { sink, route } = found.value;
+  return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
+}
+
+const groupingOf = (table: QueryTable, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
+  compileGrouping(table, groupBy, aggregates);
+
+function* answerGroups(state: QueryState, source: Source, asked: Query): Steps<Answered> {
+  const { table, effort } = source;
+  const grouping = groupingOf(table, asked);
+  if (!grouping.ok) return grouping;
+  const predicate = compileWhere(table, asked.where ?? {});
+  if (!predicate.ok) return predicate;
+  const prepared = prepare(state, groupTable(grouping.value, table), asked, undefined);
+  if (!prepared.ok) return prepared;
+  const aggregated = yield* aggregate(source, predicate.value, grouping.value, state.position);
+  if (!aggregated.ok) return aggregated;
+  const { size, row, route } = aggregated.value;
+  const selection = new Selection(prepared.value, 0, effort);
+  const cells = new Cells(prepared.value.table, selection.places);
+  let group = 0;
+  const offer = { cells, key: () => String(group), row: () => row(group) };
+  for (; group < size; group++) {
+    cells.load(row(group));
+    selection.take(offer);
+    if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
+    if (effort.isDue) yield;
+  }
+  const plan = { ...describeRoute(route), sorted: asked.orderBy !== undefined, examined: effort.examined + size };
+  return yield* answerFrom(state, prepared.value, selection, (key) => row(Number(key)), plan);
+}
+
+function* steps(state: QueryState, asked: Query, latestUs: number, effort: Effort): Steps<Answered> {
+  const past = asked.at && (yield* historicalTable(state, asked, asked.at, latestUs, effort));
+  if (past?.ok === false) return past;
+  const found = past === undefined ? findTable(state, asked) : ok(past.value.table);
+  if (!found.ok) return found;
+  const table = found.value;
+  // A system table has just been built row by row.
+  if (isSystemTable(table.name)) {
+    effort.examined += table.rows.size;
+    effort.work += table.rows.size * lookupWork;
+  }
+  const then =
+    past === undefined ? state : { ...state, position: past.value.position, timestamp: past.value.timestamp };
+  const source = { table, accesses: accessesOf(state, table), effort };
+  return yield* isGrouped(asked) ? answerGroups(then, source, asked) : answerRows(then, source, asked);
+}
+
+/** A query that is answered in slices. Its state must be one that later commands leave valid, not a draft. */
+export class QueryRun {
+  private readonly effort = new Effort(false);
+  private readonly steps: Steps<Answered>;
+
+  /** `latestUs` is an upper bound on the current time. */
+  constructor(state: QueryState, asked: Query, latestUs: number = state.timestamp) {
+    this.steps = steps(state, asked, latestUs, this.effort);
+  }
+
+  /** The work done so far, in units of one row passed in a scan. */
+  get work(): number {
+    return this.effort.work;
+  }
+
+  get memoryBytes(): number {
+    return this.effort.memoryBytes;
+  }
+
+  /** Works for about half a millisecond. Returns the result once there is one; it must not be called again then. */
+  advance(): Answered | undefined {
+    this.effort.startSlice();
+    return this.steps.next().value;
+  }
+}
+
+/**
+ * Runs a validated query to its end without changing the state. Errors: TenantNotFound, TableNotFound, ColumnNotFound,
+ * TypeMismatch, InvalidCommand, QueryTooExpensive, PositionUnavailable, StateTransitionFailed. `latestUs` is an upper
+ * bound on the current time. A query in the log omits it, so that every replica uses the op's timestamp.
+ */
+export function query(state: QueryState, asked: Query, latestUs: number = state.timestamp): Answered {
+  if (state.version === 1) return version1Query(state, asked, latestUs);
+  const effort = new Effort(state.version !== undefined);
+  return finish(steps(state, asked, latestUs, effort), effort);
+}
+
+/** The columns of a query's result, before `select` is applied. */
+export function answerColumns(table: QueryTable, asked: Query): readonly Column[] {
+  if (!isGrouped(asked)) return table.columns;
+  const grouping = groupingOf(table, asked);
+  return grouping.ok ? grouping.value.columns : [];
+}

@@ -88,6 +88,8 @@ export type Event =
     }
   /** A client's authorization has ended. Its requests that wait for a predecessor must not run later. */
   | { readonly type: 'client-left'; readonly client: ClientRequest['client'] }
+  /** A client no longer wants the answers to these queries, or to any if `queries` is omitted. */
+  | { readonly type: 'queries-cancelled'; readonly client: ClientQuery['client']; readonly queries?: readonly number[] }
   /** The operator wants another replica to be the primary. */
   | { readonly type: 'transfer' }
   /** The operator wants this replica to stop: refuse new work and, as primary, hand over first. */

@@ -93,6 +93,18 @@ export interface Present<State> {
   readonly examined: (entries: number) => void;
 }
 
+/** A query that is answered in slices. Commands may be applied between them. */
+export interface RunningQuery {
+  /** Groups, such as tenants, share the replica's time equally. */
+  readonly group: number;
+  /** The memory that it holds. The state machine must bound it. */
+  readonly memoryBytes: number;
+  /** Works for about a millisecond at most, and reports it to `Present.examined`. Returns the answer, or null if not done. */
+  advance(): Uint8Array | null;
+  /** The answer that reports that the query has exceeded this time limit. */
+  timedOut(limitMs: number): Uint8Array;
+}
+
 export type AuditStep =
   | { readonly type: 'more' }
   /** A full pass has finished without finding damage. */
@@ -120,6 +132,8 @@ export interface StateMachine<State> {
   readonly eraseReply?: (state: State, stored: Uint8Array) => Uint8Array;
   /** Answers a query without changing the state. An invalid query yields an encoded error, not an exception. */
   readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
+  /** If given, the replica uses it instead of `query`. It returns the same answer, or a way to compute it in slices. */
+  readonly startQuery?: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array | RunningQuery;
   /** Position of the last command applied. */
   readonly position: (state: State) => number;
   /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */

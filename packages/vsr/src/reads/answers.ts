@@ -1,4 +1,4 @@
-import { op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
+import { type ClientId, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
 import { latestUs } from '../clock/agreement.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { armTimer } from '../core/timers.ts';
@@ -6,20 +6,28 @@ import { branchState } from '../execution/branch.ts';
 import type { ClientQuery, RefusalReason } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { describeSessions } from '../sessions/table.ts';
+import type { Present, RunningQuery } from '../protocol/state-machine.ts';
+import { RunningAnswers } from './running.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
 // A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
-// answers are computed in slices. Clients are served round-robin, so a client with many queries delays only itself.
+// answers are computed in slices. Clients get their first slices round-robin, so a client with many queries delays only
+// itself. Queries that need more slices continue in running.ts.
 
-/** Entries examined per slice: a few milliseconds of work. A single query may exceed it. */
+/** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 export const examinedAtOnceMax = 10_000;
+/** Entries examined per step for running queries. It is less, because they keep the replica busy for many steps. */
+const runningExaminedMax = 3_000;
+/** How long a query may run, including the time it waits for slices. It bounds how long its captured state is kept. */
+export const queryRunMsMax = 60_000;
 
-/** Fixes the query's result to the captured state. It is answered now, or in its client's next round-robin slot. */
+/** Fixes the query's result to the captured state. It is started now, or in its client's next round-robin slot. */
 export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, newestUs?: number | null): void {
   const { answering } = r.reading;
+  if (answering.running.of(query.client)?.has(query.query) === true) return;
   const due = { query, at, newestUs, takenUs: r.now };
   const own = answering.waiting.get(query.client);
-  if (own === undefined && answering.examined < examinedAtOnceMax) return answerNow(r, due);
+  if (own === undefined && answering.examined < examinedAtOnceMax) return startAnswer(r, due);
   if (own?.has(query.query) === true) return;
   if (answering.count >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
   answering.count += 1;
@@ -29,8 +37,10 @@ export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, ne
   armTimer(r, 'answer', 0);
 }
 
-export function answerNow<S>(r: Replica<S>, { query, at, newestUs, takenUs }: DueAnswer<S>): void {
-  const body = r.machine.query(at.state, query.body, {
+/** Gives a query its first slice. */
+export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
+  const { query, at, takenUs } = due;
+  const present: Present<S> = {
     state: r.state,
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
@@ -38,7 +48,39 @@ export function answerNow<S>(r: Replica<S>, { query, at, newestUs, takenUs }: Du
     examined: (entries) => {
       r.reading.answering.examined += entries;
     },
-  });
+  };
+  const start = (): Uint8Array | RunningQuery =>
+    (r.machine.startQuery ?? r.machine.query)(at.state, query.body, present);
+  const run = start();
+  if (run instanceof Uint8Array) return sendAnswer(r, due, run);
+  const body = run.advance();
+  if (body !== null) return sendAnswer(r, due, body);
+  const { running } = r.reading.answering;
+  if (!running.hasCapacityFor(run.group)) return refuseQuery(r, query, 'overloaded');
+  // In a long queue a query starts afresh, so that it holds no memory while it waits.
+  const fresh = running.isCrowded(run.group) ? start() : run;
+  running.add({ due, run: fresh instanceof Uint8Array ? run : fresh });
+  branchState(r);
+  armTimer(r, 'answer', 0);
+}
+
+/** Gives slices to the running queries, until their share of the step is used. */
+export function advanceRunning<S>(r: Replica<S>): void {
+  const { answering } = r.reading;
+  const end = answering.examined + runningExaminedMax;
+  while (answering.examined < end) {
+    const next = answering.running.next();
+    if (next === undefined) return;
+    const { due, run } = next;
+    answering.examined += 1;
+    const body = r.now - due.takenUs < queryRunMsMax * 1000 ? run.advance() : run.timedOut(queryRunMsMax);
+    if (body === null) continue;
+    answering.running.remove(next);
+    sendAnswer(r, due, body);
+  }
+}
+
+function sendAnswer<S>(r: Replica<S>, { query, at, newestUs }: DueAnswer<S>, body: Uint8Array): void {
   const base = {
     type: 'answer',
     query: query.query,
@@ -49,6 +91,26 @@ export function answerNow<S>(r: Replica<S>, { query, at, newestUs, takenUs }: Du
   if (newestUs === undefined) return notify(r, query.client, base);
   notify(r, query.client, { ...base, staleForUs: newestUs === null ? null : r.now - newestUs });
 }
+
+/** Drops a client's unanswered queries without a reply: those with the given numbers, or all. */
+export function cancelQueries<S>(r: Replica<S>, client: ClientId, numbers: readonly number[] | undefined): void {
+  const { answering, queries, positionQueries } = r.reading;
+  const listed = numbers && new Set(numbers);
+  const isCancelled = (query: ClientQuery): boolean => query.client === client && (listed?.has(query.query) ?? true);
+  for (const running of answering.running.of(client)?.values() ?? []) {
+    if (isCancelled(running.due.query)) answering.running.remove(running);
+  }
+  const own = answering.waiting.get(client);
+  for (const { query } of own?.values() ?? []) if (isCancelled(query) && own?.delete(query.query)) answering.count -= 1;
+  if (own?.size === 0) answering.waiting.delete(client);
+  for (const waiting of [queries, positionQueries]) {
+    for (const [key, { query }] of waiting) if (isCancelled(query)) waiting.delete(key);
+  }
+}
+
+/** The clients whose queries have been started and need more slices. */
+export const clientsWithRunningQueries = <S>(r: Replica<S>): Iterable<ClientId> =>
+  r.reading.answering.running.clients();
 
 /**
  * Bounds a capture's time by the next op's timestamp. That op is stamped before it commits, and is not in the capture.
@@ -62,6 +124,8 @@ function beforeNextUs<S>(r: Replica<S>, { op }: Captured<S>): number {
 export function refuseAnswers<S>(r: Replica<S>, reason: RefusalReason): void {
   const { answering } = r.reading;
   for (const own of answering.waiting.values()) for (const { query } of own.values()) refuseQuery(r, query, reason);
+  for (const { due } of answering.running.all()) refuseQuery(r, due.query, reason);
+  answering.running = new RunningAnswers();
   answering.waiting.clear();
   answering.count = 0;
 }

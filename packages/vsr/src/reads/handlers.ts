@@ -7,7 +7,7 @@ import { branchState } from '../execution/branch.ts';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { whyNotServing } from '../requests/serving.ts';
-import { answer, answerNow, examinedAtOnceMax } from './answers.ts';
+import { advanceRunning, answer, examinedAtOnceMax, startAnswer } from './answers.ts';
 import { startRound } from './confirmation.ts';
 import { type DueAnswer, wantRound } from './state.ts';
 import { captureState, orderOf, requestKey } from './waiting-queries.ts';
@@ -27,6 +27,7 @@ function hasCapacityFor<S>(r: Replica<S>, { body }: ClientQuery): boolean {
   let bytes = body.length;
   for (const waiting of [r.reading.queries, r.reading.positionQueries, ...r.reading.answering.waiting.values()])
     for (const { query } of waiting.values()) bytes += query.body.length;
+  for (const { due } of r.reading.answering.running.all()) bytes += due.query.body.length;
   return bytes <= queryQueueBytesMax;
 }
 
@@ -113,7 +114,7 @@ function dropStaleOrder<S>(r: Replica<S>): void {
   }
 }
 
-/** Answers deferred queries round-robin until the slice's budget is used. */
+/** Starts deferred queries round-robin until the step's budget is used, then continues the running ones. */
 export function onAnswerTimer<S>(r: Replica<S>): void {
   disarm(r, 'answer');
   const { answering } = r.reading;
@@ -125,7 +126,8 @@ export function onAnswerTimer<S>(r: Replica<S>): void {
     answerNext(r, own);
     if (own.size > 0) waiting.set(client, own);
   }
-  if (waiting.size > 0) armTimer(r, 'answer', 0);
+  advanceRunning(r);
+  if (waiting.size + answering.running.size > 0) armTimer(r, 'answer', 0);
 }
 
 /** Answers a client's oldest unexpired query, and refuses the expired ones before it. */
@@ -133,7 +135,7 @@ function answerNext<S>(r: Replica<S>, own: Map<number, DueAnswer<S>>): void {
   for (const [number, due] of own) {
     own.delete(number);
     r.reading.answering.count -= 1;
-    if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return answerNow(r, due);
+    if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return startAnswer(r, due);
     refuseQuery(r, due.query, 'overloaded');
   }
 }

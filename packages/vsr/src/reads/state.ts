@@ -1,6 +1,7 @@
 import { type ClientId, replicasMax } from '@kimberlite/base';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
+import { RunningAnswers } from './running.ts';
 
 /** A snapshot of the state at the op where a query takes effect. */
 export interface Captured<S> {
@@ -25,6 +26,8 @@ export interface Answering<S> {
   count: number;
   /** By client in round-robin order, then by query number, so that a resent query is queued once. */
   readonly waiting: Map<ClientId, Map<number, DueAnswer<S>>>;
+  /** Answers that have been started and need more slices. */
+  running: RunningAnswers<S>;
 }
 
 /** A linearizable query that waits for its state or its confirmation round. */
@@ -66,7 +69,12 @@ export interface ReadState<S> {
   answering: Answering<S>;
 }
 
-export const createAnswering = <S>(): Answering<S> => ({ examined: 0, count: 0, waiting: new Map() });
+export const createAnswering = <S>(): Answering<S> => ({
+  examined: 0,
+  count: 0,
+  waiting: new Map(),
+  running: new RunningAnswers(),
+});
 
 export const createReadState = <S>(): ReadState<S> => ({
   nextRound: 1,
@@ -83,6 +91,15 @@ export const createReadState = <S>(): ReadState<S> => ({
   answering: createAnswering(),
 });
 
+/** A computation under way cannot be copied, so in the copy its query waits to be started again. */
+function cloneAnswering<S>({ examined, count, waiting, running }: Answering<S>): Answering<S> {
+  const copy = new Map([...waiting].map(([client, own]) => [client, new Map(own)]));
+  for (const { due } of running.all()) {
+    copy.set(due.query.client, (copy.get(due.query.client) ?? new Map()).set(due.query.query, due));
+  }
+  return { examined, count: count + running.size, waiting: copy, running: new RunningAnswers() };
+}
+
 export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
   ...reading,
   rounds: [...reading.rounds],
@@ -90,10 +107,7 @@ export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({
   queriesAfter: new Map([...reading.queriesAfter].map(([key, numbers]) => [key, [...numbers]])),
   queriesBehind: new Set(reading.queriesBehind),
   positionQueries: new Map(reading.positionQueries),
-  answering: {
-    ...reading.answering,
-    waiting: new Map([...reading.answering.waiting].map(([client, own]) => [client, new Map(own)])),
-  },
+  answering: cloneAnswering(reading.answering),
 });
 
 /** Restarts round numbering for a new view. */

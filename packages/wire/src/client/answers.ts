@@ -22,6 +22,22 @@ function tooLarge(bytes: number): KernelError {
   return { code: 'StateTransitionFailed', message, retryable: false, reason };
 }
 
+/** Encodes an answer of any size. The bytes are valid until the next value is packed. */
+export function packAnswer(answer: QueryAnswer, types: Readonly<Record<string, ColumnType>>): Uint8Array {
+  const { rows, cursor, position, timestamp, plan } = answer;
+  const [first] = rows;
+  const columns = first === undefined ? [] : Object.keys(first);
+  return pack([
+    columns,
+    columns.map((column) => types[column] ?? null),
+    rows.map((row) => columns.map((column) => row[column] ?? null)),
+    cursor ?? null,
+    position,
+    timestamp,
+    plan ?? null,
+  ]);
+}
+
 /**
  * Encodes an answer in at most `replyBytesMax` bytes. JSON can be larger here than the kernel counts: `0.5` takes nine
  * bytes, not three. An oversized answer is retried through `askAgain` with fewer rows, or becomes an error.
@@ -32,18 +48,8 @@ export function encodeQueryAnswer(
   askAgain?: (limit: number) => Result<QueryAnswer, KernelError>,
 ): Uint8Array {
   if (!answer.ok) return new Uint8Array(pack([answer.error]));
-  const { rows, cursor, position, timestamp, plan } = answer.value;
-  const [first] = rows;
-  const columns = first === undefined ? [] : Object.keys(first);
-  const bytes = pack([
-    columns,
-    columns.map((column) => types[column] ?? null),
-    rows.map((row) => columns.map((column) => row[column] ?? null)),
-    cursor ?? null,
-    position,
-    timestamp,
-    plan ?? null,
-  ]);
+  const { rows } = answer.value;
+  const bytes = packAnswer(answer.value, types);
   if (bytes.length <= replyBytesMax) return new Uint8Array(bytes);
   if (askAgain === undefined || rows.length < 2) return new Uint8Array(pack([tooLarge(bytes.length)]));
   return encodeQueryAnswer(askAgain(rows.length >> 1), types, askAgain);

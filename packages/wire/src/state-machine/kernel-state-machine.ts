@@ -8,14 +8,12 @@ import {
   type SessionNumber,
 } from '@kimberlite/base';
 import {
-  answerColumns,
   applyBatch,
   Auditor,
   beginRestore,
   branchOf,
   budgetUseBytes,
   type ClientCommand,
-  type ColumnType,
   decoder,
   type Effect,
   encodeChunks,
@@ -25,16 +23,12 @@ import {
   type KernelError,
   type KernelState,
   type LoggedCommand,
-  namedKey,
   nextExpiry,
   opQueryLimitReached,
   type Outcome,
-  query as ask,
   type Query,
-  type QueryAnswer,
   type QueryCommand,
   queryReplyBytesMax,
-  type QueryState,
   readInternal,
   refounded,
   returnedBy,
@@ -42,7 +36,6 @@ import {
   spentIn,
   stateHash,
   validateInVersion,
-  validateQuery,
 } from '@kimberlite/kernel';
 import {
   type Applied,
@@ -50,17 +43,14 @@ import {
   type DueCommand,
   firstVersion,
   isInForce,
-  type Present,
   type StateMachine,
   systemClient,
 } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { AdmittedCommands } from './admitted-commands.ts';
-import { answerGet } from './answer-get.ts';
-import { encodeQueryAnswer } from '../client/answers.ts';
+import { answerQuery, startQuery } from './answer-query.ts';
 import { type ChangeFeed, changeFeed } from '../client/changes.ts';
-import { type AdmissionError, decodeBody, decodeQuery, encodeCommands, readCommands } from '../client/commands.ts';
-import { readCompactGet } from '../compact/key-query.ts';
+import { type AdmissionError, decodeBody, encodeCommands, readCommands } from '../client/commands.ts';
 import { encodeOutcomeRun } from '../compact/outcome-run.ts';
 import { Unvalidated } from '../compact/request-body.ts';
 import { isCompact } from '../compact/shapes.ts';
@@ -254,16 +244,6 @@ function apply(
   };
 }
 
-/** Types of the columns of a user's table or projection, as its schema has them; of a system table none. */
-function typesOf(state: KernelState, asked: Query): Readonly<Record<string, ColumnType>> {
-  const key = namedKey(asked.tenantId, asked.table);
-  const table = state.tables.get(key) ?? state.projections.get(key)?.view;
-  const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };
-  const columns = table === undefined ? [] : answerColumns(table, asked);
-  for (const { name, type } of columns) if (name !== '') types[name] = type;
-  return types;
-}
-
 const timerFired = encodeCommands([{ type: 'TimerFired' }]);
 
 function due(state: KernelState): DueCommand | null {
@@ -271,58 +251,9 @@ function due(state: KernelState): DueCommand | null {
   return atUs === null ? null : { atUs, body: timerFired };
 }
 
-/** Bytes of a query that take as long to read as an entry of the state, and characters that take as long to compare. */
-const bytesPerEntry = 100;
-const charactersPerEntry = 800;
-/** A read of a captured state looks through the writes since. This many take as long as an entry. */
-const laterCommandsPerEntry = 64;
-/** Caps that charge, because a restore skips positions. */
-const laterCommandsMax = 65_536;
-/** Entries that a read by primary key counts for, as in `weighed`: the query and its row. */
-const getEntries = 2;
-
-function query(state: KernelState, body: Uint8Array, present?: Present<KernelState>): Uint8Array {
-  const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
-  present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
-  const get = isCompact(body) ? readCompactGet(body) : null;
-  const direct = get === null ? null : answerGet(state, get);
-  if (direct !== null) {
-    present?.examined(getEntries);
-    return direct;
-  }
-  const decoded = decodeQuery(body);
-  if (!decoded.ok) {
-    return encodeQueryAnswer({ ok: false, error: invalid(`The query cannot be read: ${decoded.error.message}.`) });
-  }
-  const valid = validateQuery(decoded.value);
-  if (!valid.ok) return encodeQueryAnswer(valid);
-  if (present === undefined) return encodeQueryAnswer(ask(state, valid.value), typesOf(state, valid.value));
-  if (valid.value.table === '$sessions') {
-    return encodeQueryAnswer(weighed({ ...present.state, sessions: present.sessions() }, valid.value, present));
-  }
-  const page = (limit: number) => weighed(state, { ...valid.value, limit }, present);
-  return encodeQueryAnswer(weighed(state, valid.value, present), typesOf(state, valid.value), page);
-}
-
 /** Rows that a query without an answer may have looked at. */
 const isCostly = (error: KernelError, asked: Query): boolean =>
   error.code === 'QueryTooExpensive' || asked.at !== undefined;
-
-/** The answer, having said what it cost. */
-function weighed(state: QueryState, asked: Query, present: Present<KernelState>): Result<QueryAnswer, KernelError> {
-  const isOfPast = asked.at !== undefined && 'timestamp' in asked.at;
-  const compared = (characters: number): void => present.examined(Math.floor(characters / charactersPerEntry));
-  // A validated query has `explain` only if it is true.
-  const answered = ask({ compared, ...state }, { explain: true, ...asked }, isOfPast ? present.latestUs() : undefined);
-  if (!answered.ok) {
-    present.examined(isCostly(answered.error, asked) ? rowsExaminedMax : 1);
-    return answered;
-  }
-  const { plan, ...answer } = answered.value;
-  assert(plan !== undefined, 'an explained answer has a plan');
-  present.examined(plan.examined + 1);
-  return asked.explain === true ? answered : ok(answer);
-}
 
 const continueWork = encodeCommands([{ type: 'ContinueWork' }]);
 
@@ -365,7 +296,8 @@ export function createKernelStateMachine({
       applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
     restoreReply,
     eraseReply,
-    query,
+    query: answerQuery,
+    startQuery,
     due,
     position: (state) => state.position,
     stateHash,

@@ -9,24 +9,12 @@ import { prepare, type QueryState } from '../prepare-query.ts';
 import { type GroupTable, groupTable, withGroupOfAll } from '../../derived/projection.ts';
 import type { Plan, Query } from '../query-types.ts';
 import type { QueryTable } from '../../state/state.ts';
-import type { Cell, Column } from '../../values/value.ts';
-import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
+import type { Cell } from '../../values/value.ts';
+import { type Effort, exceeded, tooExpensive, scan, withPath } from './scan.ts';
 import { indexPartsKey } from '../../derived/index-entry.ts';
 import { cellsAt } from '../../values/columns.ts';
 
 // `groupBy` and `aggregates` in a query: the same groups that a projection keeps, made for one answer.
-
-export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !== undefined || aggregates !== undefined;
-
-const groupingOf = (table: QueryTable, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
-  compileGrouping(table, groupBy, aggregates);
-
-/** The columns of a query's result, before `select` is applied. */
-export function answerColumns(table: QueryTable, asked: Query): readonly Column[] {
-  if (!isGrouped(asked)) return table.columns;
-  const grouping = groupingOf(table, asked);
-  return grouping.ok ? grouping.value.columns : [];
-}
 
 /** What it costs to take one value into a group, and to make a place for one, as characters. */
 const valueWork = 32;
@@ -49,11 +37,12 @@ interface Grouped {
 
 /** The groups that a query asks for, as a table of their own. */
 export function groupRows(state: QueryState, table: QueryTable, asked: Query): Result<Grouped, KernelError> {
-  const compiled = groupingOf(table, asked);
+  const compiled = compileGrouping(table, asked.groupBy ?? [], asked.aggregates ?? {});
   if (!compiled.ok) return compiled;
   const grouping = compiled.value;
   const prepared = prepare(state, table, { tenantId: asked.tenantId, table: asked.table }, asked.where);
   if (!prepared.ok) return prepared;
+  const planned = withPath(state, prepared.value);
   const groups = groupTable(grouping, table);
   const edit = newEdit();
   const found = new Map<string, Group>();
@@ -65,7 +54,7 @@ export function groupRows(state: QueryState, table: QueryTable, asked: Query): R
     groups.rows = groups.rows.set(key, group, edit);
     return group;
   };
-  scan(prepared.value, (_, row) => {
+  scan(planned, (_, row) => {
     effort.examined += 1;
     if (exceeded(effort) !== undefined) return true;
     if (!effort.matcher.matches(row)) return false;
@@ -75,8 +64,7 @@ export function groupRows(state: QueryState, table: QueryTable, asked: Query): R
     (found.get(key) ?? around(key, cells)).change(cells, 1);
     return false;
   });
-  state.compared?.(effort.matcher.work + effort.sorted);
   const bound = exceeded(effort);
-  if (bound !== undefined) return err(tooExpensive(prepared.value, bound));
-  return ok({ groups: withGroupOfAll(groups, grouping), plan: planOf(prepared.value.path, effort.examined) });
+  if (bound !== undefined) return err(tooExpensive(planned, bound));
+  return ok({ groups: withGroupOfAll(groups, grouping), plan: planOf(planned.path, effort.examined) });
 }

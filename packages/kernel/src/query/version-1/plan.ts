@@ -2,32 +2,13 @@ import { assert } from '@kimberlite/base';
 import { afterPrefix, nullPart } from '../../values/key.ts';
 import { keyBytesMax, keyColumnsMax } from '../../limits.ts';
 import type { OneOf, Predicate, Test } from '../where-operators.ts';
+import type { KeyRange } from '../key-ranges.ts';
+import type { Access, Order } from '../routes.ts';
 import type { Plan } from '../query-types.ts';
 import type { Column } from '../../values/value.ts';
 
 // Which keys of which map a query has to look at. Rows found are always tested against the whole `where`
 // again, so a plan can only be too wide, never wrong.
-
-/** A way into the rows: the primary key, or an index. */
-export interface Access {
-  readonly kind: 'primary-key' | 'index';
-  readonly name: string;
-  /** Places of the columns its keys are made of, in order: behind those of an index come those of the primary key. */
-  readonly places: readonly number[];
-  /** So many of the first no two rows have in common, unless one is null. */
-  readonly unique: number;
-}
-
-/** Keys from `low` on and, unless undefined, below `high`. */
-export interface KeyRange {
-  readonly low: string;
-  readonly high: string | undefined;
-}
-
-export interface Order {
-  readonly place: number;
-  readonly descending: boolean;
-}
 
 export interface Path {
   readonly access: Access;
@@ -229,7 +210,7 @@ export function choosePath(
 
 /** Columns of an index that would have served the query better than its path; none when no index can. */
 export function suggestIndex(
-  { access }: Path,
+  { access }: Pick<Path, 'access'>,
   predicate: Predicate,
   columns: readonly Column[],
   order: readonly Order[],

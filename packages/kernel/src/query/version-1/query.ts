@@ -1,23 +1,23 @@
-import { assert, err, ok, type Result, utf8Length } from '@kimberlite/base';
-import { showCell } from '../../values/cell.ts';
-import { encodeCursor } from '../cursor.ts';
-import type { KernelError } from '../../error.ts';
-import { groupRows, isGrouped } from './group-by.ts';
+import { err, ok, type Result } from '@kimberlite/base';
 import { keyPartAt } from '../../derived/index-entry.ts';
-import { queryReplyBytesMax } from '../../limits.ts';
-import { type HistoricalTable, historicalTable } from '../historical-table.ts';
-import { type Order, planOf } from './plan.ts';
-import { Matcher } from './matcher.ts';
-import { findTable, type Prepared, prepare, type QueryState } from '../prepare-query.ts';
-import type { Moment, Query, QueryAnswer, Where } from '../query-types.ts';
-import * as reject from '../../rejections/reject.ts';
-import { findTenant, type QueryTable } from '../../state/state.ts';
+import type { KernelError } from '../../error.ts';
+import type { QueryTable } from '../../state/state.ts';
 import { isSystemTable } from '../../validation/validate-query.ts';
-import type { Cell, Column, Row, StoredRow, Value } from '../../values/value.ts';
-import { type Effort, exceeded, tooExpensive, scan } from './scan.ts';
-import { cellAt } from '../../values/columns.ts';
+import type { StoredRow } from '../../values/value.ts';
+import { cursorAfter } from '../cursor.ts';
+import { Effort as HistoryEffort, finish } from '../effort.ts';
+import { historicalTable } from '../historical-table.ts';
+import { Page } from '../page.ts';
+import { findTable, isGrouped, prepare, type QueryState } from '../prepare-query.ts';
+import type { Query, QueryAnswer, Where } from '../query-types.ts';
+import type { Order } from '../routes.ts';
+import { groupRows } from './group-by.ts';
+import { Matcher } from './matcher.ts';
+import { planOf } from './plan.ts';
+import { type Effort, exceeded, type Planned, scan, tooExpensive, withPath } from './scan.ts';
 
-// Reading. The same function answers a Query in the log and one on the fast path.
+// Frozen: this directory answers a Query in the log while protocol version 1 is in force. Its plans, work counts and
+// rejections are replicated outcomes, so they must stay those of the released version.
 
 interface Found {
   readonly key: string;
@@ -25,7 +25,7 @@ interface Found {
   readonly order: readonly string[];
 }
 
-function orderParts(prepared: Prepared, row: StoredRow): readonly string[] {
+function orderParts(prepared: Planned, row: StoredRow): readonly string[] {
   const { table, order } = prepared;
   return order.map(({ place }) => keyPartAt(table, row, place));
 }
@@ -55,7 +55,7 @@ interface Search extends Effort {
 }
 
 /** Looks at one row. True: enough was found. */
-function look(prepared: Prepared, search: Search, key: string, row: StoredRow, afterKey: string | undefined): boolean {
+function look(prepared: Planned, search: Search, key: string, row: StoredRow, afterKey: string | undefined): boolean {
   const { order, after, path, limit } = prepared;
   if (path.ordered && search.found.length >= limit) {
     search.more = true;
@@ -71,7 +71,7 @@ function look(prepared: Prepared, search: Search, key: string, row: StoredRow, a
   return false;
 }
 
-function search(prepared: Prepared): Search {
+function search(prepared: Planned): Search {
   const { table, after } = prepared;
   // A system table was built row by row to be looked at.
   const examined = isSystemTable(table.name) ? table.rows.size : 0;
@@ -80,52 +80,6 @@ function search(prepared: Prepared): Search {
   const afterKey = after?.key.join('');
   scan(prepared, (key, row) => look(prepared, result, key, row, afterKey));
   return result;
-}
-
-const cellBytes = (cell: Cell): number =>
-  typeof cell === 'string' ? utf8Length(cell) + 5 : cell instanceof Uint8Array ? cell.length + 5 : 9;
-
-/** Builds the rows of the answer, as many as its bounds allow. */
-function show(prepared: Prepared, found: readonly Found[]): { readonly rows: Row[]; readonly cut: boolean } {
-  const { table, shown, limit } = prepared;
-  const rows: Row[] = [];
-  let bytes = 0;
-  for (let i = 0; i < found.length && i < limit; i++) {
-    const { row } = found[i] as Found;
-    const shape: Record<string, Value> = {};
-    for (const place of shown) {
-      if (place < 0) {
-        if (place === -1) shape['$version'] = row.version;
-        else shape['$expiresAt'] = row.expiresAt ?? null;
-        bytes += 20;
-        continue;
-      }
-      const { name, type } = table.columns[place] as Column;
-      const cell = cellAt(table, row, place);
-      bytes += name.length + 1 + cellBytes(cell);
-      shape[name] = showCell(type, cell);
-    }
-    if (bytes > queryReplyBytesMax && rows.length > 0) return { rows, cut: true };
-    rows.push(shape);
-  }
-  return { rows, cut: rows.length < found.length };
-}
-
-function cursorAt({ restored }: QueryState, prepared: Prepared, last: Found): string {
-  const { table, query } = prepared;
-  const key = table.keyPlaces.map((place) => keyPartAt(table, last.row, place));
-  assert(key.join('') === last.key, 'the parts of a key make the key');
-  return encodeCursor({ query, restored }, { order: last.order, key });
-}
-
-function pastTable(state: QueryState, asked: Query, at: Moment): Result<HistoricalTable, KernelError> {
-  const found = findTable(state, asked);
-  if (!found.ok) return found;
-  const table = state.tables.get(found.value.key);
-  if (table === undefined) return err(reject.projectionHasNoPast());
-  const created = findTenant(state, asked.tenantId)?.created;
-  assert(created !== undefined, 'the tenant of a table exists');
-  return historicalTable(state, table, at, created);
 }
 
 /** Answers a query from one table, with `where` instead of its own. */
@@ -137,17 +91,19 @@ function answer(
 ): Result<QueryAnswer, KernelError> {
   const prepared = prepare(state, table, asked, where);
   if (!prepared.ok) return prepared;
-  const { path, order } = prepared.value;
-  const result = search(prepared.value);
-  state.compared?.(result.matcher.work + result.sorted);
+  const planned = withPath(state, prepared.value);
+  const { path, order } = planned;
+  const result = search(planned);
   const bound = exceeded(result);
-  if (bound !== undefined) return err(tooExpensive(prepared.value, bound));
+  if (bound !== undefined) return err(tooExpensive(planned, bound));
   const { found } = result;
   if (!path.ordered) found.sort((a, b) => comparePlaces(order, a.order, a.key, b.order, b.key));
-  const { rows, cut } = show(prepared.value, found);
-  assert(rows.length <= prepared.value.limit, 'an answer is within its limit');
+  const page = new Page(planned);
+  const cut = !found.every(({ row }) => page.add(row));
+  const { rows } = page;
   const last = found[rows.length - 1];
-  const cursor = (cut || result.more) && last !== undefined ? cursorAt(state, prepared.value, last) : undefined;
+  const cursor =
+    (cut || result.more) && last !== undefined ? cursorAfter(planned, state.restored, last.row) : undefined;
   return ok({
     rows,
     ...(cursor === undefined ? {} : { cursor }),
@@ -171,28 +127,17 @@ function answerGroups(state: QueryState, table: QueryTable, asked: Query): Resul
 const queryTable = (state: QueryState, table: QueryTable, asked: Query): Result<QueryAnswer, KernelError> =>
   isGrouped(asked) ? answerGroups(state, table, asked) : answer(state, table, asked, asked.where);
 
-/**
- * Runs a validated query without changing the state. Errors: TenantNotFound, TableNotFound, ColumnNotFound,
- * TypeMismatch, InvalidCommand, QueryTooExpensive, PositionUnavailable, StateTransitionFailed. `latestUs` is an upper
- * bound on the current time. A query in the log omits it, so that every replica uses the op's timestamp.
- */
-export function query(
-  state: QueryState,
-  asked: Query,
-  latestUs: number = state.timestamp,
-): Result<QueryAnswer, KernelError> {
+export function version1Query(state: QueryState, asked: Query, latestUs: number): Result<QueryAnswer, KernelError> {
   if (asked.at === undefined) {
     const table = findTable(state, asked);
     return table.ok ? queryTable(state, table.value, asked) : table;
   }
-  if ('timestamp' in asked.at && asked.at.timestamp > Math.max(latestUs, state.timestamp)) {
-    return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
-  }
-  const past = pastTable(state, asked, asked.at);
+  const effort = new HistoryEffort(true);
+  const past = finish(historicalTable(state, asked, asked.at, latestUs, effort), effort);
   if (!past.ok) return past;
   const { position, timestamp, table } = past.value;
-  const answered = queryTable({ ...state, position, timestamp }, table, asked);
+  const answered = queryTable({ ...state, position, timestamp }, { ...table, indexes: [] }, asked);
   if (!answered.ok || answered.value.plan === undefined) return answered;
   const { plan } = answered.value;
-  return ok({ ...answered.value, plan: { ...plan, examined: plan.examined + past.value.examined } });
+  return ok({ ...answered.value, plan: { ...plan, examined: plan.examined + effort.examined } });
 }

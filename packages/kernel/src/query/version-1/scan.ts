@@ -4,16 +4,26 @@ import type { KernelError } from '../../error.ts';
 import { afterPrefix } from '../../values/key.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../../limits.ts';
 import type { SortedMap } from '../../collections/sorted-map.ts';
-import { type KeyRange, suggestIndex } from './plan.ts';
+import type { KeyRange } from '../key-ranges.ts';
+import { choosePath, type Path, suggestIndex } from './plan.ts';
 import type { Matcher } from './matcher.ts';
-import type { Prepared } from '../prepare-query.ts';
+import { accessesOf, type Prepared, type QueryState } from '../prepare-query.ts';
 import * as reject from '../../rejections/reject.ts';
 import type { StoredRow } from '../../values/value.ts';
 
 // Going along the path of a query, within the bounds of what one may cost.
 
+export interface Planned extends Prepared {
+  readonly path: Path;
+}
+
+export function withPath(state: QueryState, prepared: Prepared): Planned {
+  const { table, predicate, order } = prepared;
+  return { path: choosePath(accessesOf(state, table), predicate, table.columns, order), ...prepared };
+}
+
 /** The path's key of the cursor's row, as far as the cursor tells; an ordered path can start there. */
-function seekPrefix({ path, table, order }: Prepared, after: Place): string {
+function seekPrefix({ path, table, order }: Planned, after: Place): string {
   // What is fixed is the same in every row, so the cursor need not tell it. Without it each page would begin at the first.
   let prefix = path.fixedParts;
   for (const place of path.access.places.slice(path.fixed)) {
@@ -35,8 +45,9 @@ function seek(range: KeyRange, prefix: string | undefined, descending: boolean):
 }
 
 /** Shows `visit` the rows of a query's path, in its order, from behind the cursor on, until it says that it has enough. */
-export function scan(prepared: Prepared, visit: (key: string, row: StoredRow) => boolean): void {
-  const { path, table, entries, after } = prepared;
+export function scan(prepared: Planned, visit: (key: string, row: StoredRow) => boolean): void {
+  const { path, table, after } = prepared;
+  const { entries } = path.access;
   const { descending } = path.ordered ? path : { descending: false };
   const prefix = path.ordered && after !== undefined ? seekPrefix(prepared, after) : undefined;
   const ranges = descending ? [...path.ranges].reverse() : path.ranges;
@@ -72,6 +83,6 @@ export function exceeded({ examined, matcher, sorted }: Effort): reject.QueryBou
     : undefined;
 }
 
-export function tooExpensive({ table, path, predicate, order }: Prepared, bound: reject.QueryBound): KernelError {
+export function tooExpensive({ table, path, predicate, order }: Planned, bound: reject.QueryBound): KernelError {
   return reject.queryTooExpensive(table, bound, suggestIndex(path, predicate, table.columns, order));
 }

@@ -1,0 +1,154 @@
+import { keyBytesMax } from '../limits.ts';
+import { afterPrefix } from '../values/key.ts';
+import type { Predicate, Test } from './where-operators.ts';
+
+// Derives from a condition the ranges of an index, or of the primary key, that hold every matching row.
+
+/** Keys from `low` on and, unless it is undefined, below `high`. */
+export interface KeyRange {
+  readonly low: string;
+  readonly high: string | undefined;
+}
+
+/** Key parts of one column from `low` up to, but not including, `high`. */
+interface Interval {
+  readonly low: string;
+  readonly high: string;
+  /** It holds only the value whose key part is `low`. */
+  readonly isPoint: boolean;
+}
+
+/** The values that a column can have in a matching row. */
+interface Values {
+  /** Ascending and disjoint. */
+  readonly intervals: readonly Interval[];
+  /** Every row with such a value matches. */
+  readonly isExact: boolean;
+}
+
+/** Above every byte string. */
+const top = '\u0100';
+const span = (low: string, high: string): Interval[] => (low < high ? [{ low, high, isPoint: false }] : []);
+const anything: Values = { intervals: span('', top), isExact: false };
+const above = (part: string): string => afterPrefix(part) ?? top;
+const point = (part: string): Interval => ({ low: part, high: above(part), isPoint: true });
+
+/** No indexed value is this long, so the rest of an operand decides nothing. It could be a megabyte in every range. */
+const clip = (operand: string): string => operand.slice(0, keyBytesMax + 1);
+
+/** Combinations of listed values of several columns, beyond which later columns do not narrow the ranges. */
+const rangesMax = 1_024;
+
+function complement(intervals: readonly Interval[]): Interval[] {
+  const gaps = intervals.flatMap(({ low }, i) => span(intervals[i - 1]?.high ?? '', low));
+  return [...gaps, ...span(intervals.at(-1)?.high ?? '', top)];
+}
+
+function intersection(a: readonly Interval[], b: readonly Interval[]): Interval[] {
+  const shared: Interval[] = [];
+  for (let i = 0, j = 0; i < a.length && j < b.length; ) {
+    const x = a[i] as Interval;
+    const y = b[j] as Interval;
+    const low = x.low > y.low ? x.low : y.low;
+    const high = x.high < y.high ? x.high : y.high;
+    if (low < high) shared.push({ low, high, isPoint: x.isPoint || y.isPoint });
+    if (x.high === high) i++;
+    else j++;
+  }
+  return shared;
+}
+
+function union(intervals: readonly Interval[]): Interval[] {
+  const merged: Interval[] = [];
+  for (const next of [...intervals].sort((a, b) => (a.low < b.low ? -1 : a.low > b.low ? 1 : 0))) {
+    const last = merged.at(-1);
+    if (last === undefined || next.low >= last.high) merged.push(next);
+    else if (next.high > last.high) merged[merged.length - 1] = { low: last.low, high: next.high, isPoint: false };
+  }
+  return merged;
+}
+
+function intervalsOf(operator: Test['operator'], operand: string): Interval[] {
+  if (operator === 'prefix') return span(operand, above(operand));
+  // An empty operand is null in a column that is never null: it lies below every value.
+  const end = operand === '' ? '' : above(operand);
+  switch (operator) {
+    case 'eq':
+      return operand === '' ? [] : [point(operand)];
+    case 'ne':
+      return [...span('', operand), ...span(end, top)];
+    case 'lt':
+      return span('', operand);
+    case 'lte':
+      return span('', end);
+    case 'gt':
+      return span(end, top);
+    case 'gte':
+      return span(operand, top);
+  }
+}
+
+function valuesOf(predicate: Predicate, place: number): Values {
+  if ('place' in predicate) {
+    if (predicate.place !== place || predicate.kind === 'decoded') return anything;
+    const intervals =
+      predicate.kind === 'in'
+        ? union(predicate.operands.map((operand) => point(clip(operand))))
+        : intervalsOf(predicate.operator, clip(predicate.operand));
+    return { intervals, isExact: true };
+  }
+  const parts = predicate.parts.map((part) => valuesOf(part, place));
+  const isExact = parts.every((part) => part.isExact);
+  const lists = parts.map((part) => part.intervals);
+  if (predicate.kind === 'and') return { intervals: lists.reduce(intersection, anything.intervals), isExact };
+  if (predicate.kind === 'or') return { intervals: union(lists.flat()), isExact };
+  return isExact ? { intervals: complement(lists.flat()), isExact } : anything;
+}
+
+/** The conditions that must all hold. */
+export const conjunctsOf = (predicate: Predicate): readonly Predicate[] =>
+  predicate.kind === 'and' ? predicate.parts.flatMap(conjunctsOf) : [predicate];
+
+/** The key part that a column has in every matching row, if there is one. */
+export function constantOf(predicate: Predicate, place: number): string | undefined {
+  const [only, ...others] = valuesOf(predicate, place).intervals;
+  return only?.isPoint === true && others.length === 0 ? only.low : undefined;
+}
+
+export interface Narrowing {
+  /** Ascending and disjoint. */
+  readonly ranges: readonly KeyRange[];
+  /** Two for each leading column with listed values, and one for a range after them. 0: the ranges hold all keys. */
+  readonly score: number;
+  /** Every row in the ranges matches. */
+  readonly isExact: boolean;
+}
+
+/** The ranges of a map whose keys consist of the columns at `places`. */
+export function narrow(predicate: Predicate, places: readonly number[]): Narrowing {
+  let intervals: readonly Interval[] = [point('')];
+  let score = 0;
+  let used = 0;
+  for (const place of places) {
+    const own = valuesOf(predicate, place).intervals;
+    if (own.length * intervals.length > rangesMax) break;
+    used += 1;
+    if (own[0]?.low === '' && own[0].high === top) break;
+    intervals = intervals.flatMap((prefix) =>
+      own.map(({ low, high, isPoint }) => ({
+        low: prefix.low + low,
+        high: high === top ? prefix.high : prefix.low + high,
+        isPoint,
+      })),
+    );
+    const isListed = own.every(({ isPoint }) => isPoint);
+    score += isListed ? 2 : 1;
+    if (!isListed) break;
+  }
+  const usedPlaces = places.slice(0, used);
+  return {
+    ranges: intervals.map(({ low, high }) => ({ low, high: high === top ? undefined : high })),
+    score,
+    isExact: conjunctsOf(predicate).every((part) => usedPlaces.some((place) => valuesOf(part, place).isExact)),
+  };
+}

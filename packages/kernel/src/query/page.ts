@@ -1,0 +1,47 @@
+import { utf8Length } from '@kimberlite/base';
+import { queryReplyBytesMax } from '../limits.ts';
+import { showCell } from '../values/cell.ts';
+import { cellAt } from '../values/columns.ts';
+import type { Cell, Column, Row, StoredRow, Value } from '../values/value.ts';
+import type { Prepared } from './prepare-query.ts';
+
+const cellBytes = (cell: Cell): number =>
+  typeof cell === 'string' ? utf8Length(cell) + 5 : cell instanceof Uint8Array ? cell.length + 5 : 9;
+
+/** The rows of one answer, up to its limits on rows and bytes. */
+export class Page {
+  readonly rows: Row[] = [];
+  bytes = 0;
+  private readonly prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>;
+
+  constructor(prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>) {
+    this.prepared = prepared;
+  }
+
+  get isFull(): boolean {
+    const { length } = this.rows;
+    return length >= this.prepared.limit || (length > 0 && this.bytes > queryReplyBytesMax);
+  }
+
+  /** Returns false, and adds nothing, if the row does not fit. */
+  add(row: StoredRow): boolean {
+    if (this.isFull) return false;
+    const { table, shown } = this.prepared;
+    const shape: Record<string, Value> = {};
+    for (const place of shown) {
+      if (place < 0) {
+        if (place === -1) shape['$version'] = row.version;
+        else shape['$expiresAt'] = row.expiresAt ?? null;
+        this.bytes += 20;
+        continue;
+      }
+      const { name, type } = table.columns[place] as Column;
+      const cell = cellAt(table, row, place);
+      this.bytes += name.length + 1 + cellBytes(cell);
+      shape[name] = showCell(type, cell);
+    }
+    if (this.isFull) return false;
+    this.rows.push(shape);
+    return true;
+  }
+}

@@ -1,0 +1,128 @@
+import type { EntryMap } from '../pages/entry-map.ts';
+import { afterPrefix } from '../values/key.ts';
+import { conjunctsOf, constantOf, type KeyRange, narrow } from './key-ranges.ts';
+import type { Predicate } from './where-operators.ts';
+
+// Lists the ways to find a query's rows. search.ts chooses among them.
+
+/** A map that leads to the rows: the primary key, or an index. */
+export interface Access {
+  readonly kind: 'primary-key' | 'index';
+  readonly name: string;
+  /** The columns of its keys. Those of an index are followed by the primary key. */
+  readonly places: readonly number[];
+  /** No two rows have this many leading columns in common, unless one is null. */
+  readonly unique: number;
+  readonly entries: EntryMap | undefined;
+}
+
+export interface Order {
+  readonly place: number;
+  readonly descending: boolean;
+}
+
+/** The key parts, by place, of the last row of the previous page. */
+export type After = ReadonlyMap<number, string>;
+
+/** Ranges of one map, and what their rows must still satisfy. */
+export interface Leg {
+  readonly access: Access;
+  readonly ranges: readonly KeyRange[];
+  /** Null if every row in the ranges matches. */
+  readonly filter: Predicate | null;
+}
+
+export interface Route {
+  /** Together they find each matching row once. */
+  readonly legs: readonly Leg[];
+  /** How far the condition narrows it; see `Narrowing`. */
+  readonly score: number;
+  /** The number of leading sort columns in whose order it finds the rows. */
+  readonly orderedColumns: number;
+  readonly descending: boolean;
+}
+
+export interface Wanted {
+  readonly predicate: Predicate;
+  /** No column appears twice. Empty if the order does not matter. */
+  readonly order: readonly Order[];
+  readonly after?: After | undefined;
+}
+
+/** Cuts a range down to the keys that can follow one with this prefix. */
+function seek({ low, high }: KeyRange, prefix: string, descending: boolean): KeyRange {
+  if (!descending) return { low: prefix > low ? prefix : low, high };
+  const end = afterPrefix(prefix);
+  return { low, high: end !== undefined && (high === undefined || end < high) ? end : high };
+}
+
+function routeThrough(access: Access, { predicate, order, after }: Wanted): Route {
+  const { ranges, score, isExact } = narrow(predicate, access.places);
+  // A column that is equal in all matching rows, or that came earlier in the key, does not affect their order.
+  const known = new Map<number, string>();
+  for (const place of order.length === 0 ? [] : access.places) {
+    const constant = constantOf(predicate, place);
+    if (constant !== undefined) known.set(place, constant);
+  }
+  let descending: boolean | undefined;
+  let orderedColumns = 0;
+  for (const by of order) {
+    if (!known.has(by.place)) {
+      descending ??= by.descending;
+      if (by.place !== access.places.find((place) => !known.has(place)) || by.descending !== descending) break;
+      known.set(by.place, after?.get(by.place) ?? '');
+    }
+    orderedColumns += 1;
+  }
+  const isDescending = descending === true && orderedColumns > 0;
+  const unknown = access.places.findIndex((place) => !known.has(place));
+  const leading = after === undefined ? [] : access.places.slice(0, unknown < 0 ? undefined : unknown);
+  const prefix = leading.map((place) => known.get(place)).join('');
+  const rest = prefix === '' ? ranges : ranges.map((range) => seek(range, prefix, isDescending));
+  const leg = { access, ranges: rest, filter: isExact ? null : predicate };
+  return { legs: [leg], score, orderedColumns, descending: isDescending };
+}
+
+/** Groups the branches of an `or` by the access that narrows each most. Undefined if a branch has none. */
+function branchesByAccess(
+  accesses: readonly Access[],
+  branches: readonly Predicate[],
+): ReadonlyMap<Access, readonly Predicate[]> | undefined {
+  const grouped = new Map<Access, Predicate[]>();
+  for (const branch of branches) {
+    const scores = accesses.map(({ places }) => narrow(branch, places).score);
+    const best = Math.max(...scores);
+    if (best === 0) return undefined;
+    const access = accesses[scores.indexOf(best)] as Access;
+    grouped.set(access, [...(grouped.get(access) ?? []), branch]);
+  }
+  return grouped;
+}
+
+/** A union of several accesses for an `or`. Each leg leaves out the rows that an earlier leg finds. */
+function unionRoute(accesses: readonly Access[], predicate: Predicate): Route | undefined {
+  const conjuncts = conjunctsOf(predicate);
+  for (const either of conjuncts) {
+    const grouped = either.kind === 'or' ? branchesByAccess(accesses, either.parts) : undefined;
+    if (grouped === undefined || grouped.size < 2) continue;
+    const required = conjuncts.filter((other) => other !== either);
+    const legs = [...grouped].map(([access, branches]): Leg => {
+      const own: Predicate = { kind: 'or', parts: branches };
+      const filter: Predicate = { kind: 'and', parts: [own, ...required] };
+      required.push({ kind: 'not', parts: [own] });
+      const { ranges, isExact } = narrow(filter, access.places);
+      return { access, ranges, filter: isExact ? null : filter };
+    });
+    return { legs, score: 1, orderedColumns: 0, descending: false };
+  }
+  return undefined;
+}
+
+/** The route through the primary key, then every other that narrows the search or saves sorting. */
+export function routesFor(accesses: readonly Access[], wanted: Wanted): readonly Route[] {
+  const routes = accesses
+    .map((access) => routeThrough(access, wanted))
+    .filter((route, i) => i === 0 || route.score > 0 || route.orderedColumns > 0);
+  const union = accesses.length > 1 ? unionRoute(accesses, wanted.predicate) : undefined;
+  return union === undefined ? routes : [...routes, union];
+}

@@ -1,0 +1,188 @@
+import { assert } from '@kimberlite/base';
+import { readRowKey } from '../pages/entry-map.ts';
+import { RecordMap } from '../pages/record-map.ts';
+import { compareKey, isHashedAt, keyAt, type Memory, valueAt } from '../pages/record.ts';
+import type { QueryTable } from '../state/state.ts';
+import type { StoredRow } from '../values/value.ts';
+import type { Cells } from './cells.ts';
+import { bytesPerWork, type Effort, lookupWork } from './effort.ts';
+import type { KeyRange } from './key-ranges.ts';
+import { Matcher } from './matcher.ts';
+import type { Leg, Route } from './routes.ts';
+import type { Predicate } from './where-operators.ts';
+
+/** The row that a sink is being offered. */
+export interface Offer {
+  readonly cells: Cells;
+  key(): string;
+  row(): StoredRow;
+}
+
+/** Receives the matching rows. */
+export interface Sink {
+  /** The cells that it reads. */
+  readonly places: readonly number[];
+  /** Whether this row and all later ones are unwanted. Only a route in the sink's order can end early. */
+  readonly isSatisfied: ((cells: Cells) => boolean) | null;
+  take(offer: Offer): void;
+}
+
+const everyRow: Predicate = { kind: 'and', parts: [] };
+
+/** Index entries that are counted per unit of work. */
+const entriesPerWork = 4;
+
+/** Offers the rows of a route to a sink, or without one only counts its keys. It can pause before any row. */
+export class Scan implements Offer {
+  isDone = false;
+  /** Rows examined or counted, and the work of reaching them. */
+  examined = 0;
+  cost = 0;
+  /** Bytes of text compared or decoded. */
+  bytesRead = 0;
+  private readonly table: QueryTable;
+  private readonly route: Route;
+  private readonly sink: Sink | null;
+  private readonly effort: Effort;
+  private legIndex = -1;
+  private matcher: Matcher | null = null;
+  /** The current leg's remaining ranges. The next one is last. */
+  private ranges: KeyRange[] = [];
+  private costMax = 0;
+  /** The current row: a record, or for a table of objects its key and value. */
+  private memory: Memory | null = null;
+  private at = 0;
+  private object: readonly [string, StoredRow] | null = null;
+
+  constructor(table: QueryTable, route: Route, sink: Sink | null, effort: Effort) {
+    this.table = table;
+    this.route = route;
+    this.sink = sink;
+    this.effort = effort;
+  }
+
+  get cells(): Cells {
+    return (this.matcher as Matcher).cells;
+  }
+
+  key(): string {
+    return this.object?.[0] ?? keyAt((this.memory as Memory).data, this.at);
+  }
+
+  row(): StoredRow {
+    return this.object?.[1] ?? (this.table.rows as RecordMap<StoredRow>).read(this.memory as Memory, this.at);
+  }
+
+  get isOverLimit(): boolean {
+    return this.examined > this.effort.rowsMax || this.bytesRead > this.effort.bytesMax;
+  }
+
+  /** Continues until the scan is done, the slice or a limit is used up, or its cost has reached `costMax`. */
+  advance(costMax: number): void {
+    this.costMax = costMax;
+    while (!this.isDone && !this.mustPause()) {
+      const range = this.ranges.pop();
+      if (range === undefined) {
+        this.startLeg();
+        continue;
+      }
+      const leg = this.route.legs[this.legIndex] as Leg;
+      const map = leg.access.entries ?? this.table.rows;
+      this.effort.work += lookupWork;
+      const next = map instanceof RecordMap ? this.scanRecords(map, leg, range) : this.scanObjects(leg, range);
+      if (next === undefined) continue;
+      this.ranges.push(this.route.descending ? { low: range.low, high: `${next}\u0000` } : { ...range, low: next });
+    }
+  }
+
+  private mustPause(): boolean {
+    return this.effort.isDue || this.cost >= this.costMax || this.isOverLimit;
+  }
+
+  private startLeg(): void {
+    const leg = this.route.legs[++this.legIndex];
+    this.isDone = leg === undefined;
+    if (leg === undefined) return;
+    this.ranges = this.route.descending ? [...leg.ranges] : [...leg.ranges].reverse();
+    if (this.sink !== null) this.matcher = new Matcher(leg.filter ?? everyRow, this.table, this.sink.places);
+  }
+
+  /** Returns the key at which it paused, if it did. */
+  private scanRecords(map: RecordMap<unknown>, leg: Leg, { low, high }: KeyRange): string | undefined {
+    const { descending } = this.route;
+    const isIndex = leg.access.entries !== undefined;
+    const rowCost = isIndex ? lookupWork : 1;
+    const end = descending ? (low === '' ? undefined : low) : high;
+    const cursor = map.records(low, high).seek(descending ? high : low, !descending);
+    for (; cursor.memory !== null; cursor.next()) {
+      const { memory, at } = cursor;
+      if (end !== undefined && compareKey(memory.data, at, end, 0) < 0 === descending) break;
+      if (this.mustPause()) return keyAt(memory.data, at);
+      if (this.sink === null) this.count(rowCost);
+      else {
+        if (isIndex) this.lookUp(readRowKey(memory, at));
+        else this.load(memory, at);
+        if (!this.offer(this.sink, leg, rowCost)) break;
+      }
+    }
+    return undefined;
+  }
+
+  private scanObjects(leg: Leg, { low, high }: KeyRange): string | undefined {
+    const { descending } = this.route;
+    const { rows } = this.table;
+    for (const at = descending ? rows.descend(high) : rows.ascend(low); at.key !== undefined; at.next()) {
+      if (descending ? at.key < low : high !== undefined && at.key >= high) break;
+      if (this.mustPause()) return at.key;
+      if (this.sink === null) this.count(1);
+      else {
+        this.object = [at.key, at.value];
+        this.cells.load(at.value);
+        this.effort.work += lookupWork;
+        if (!this.offer(this.sink, leg, 1)) break;
+      }
+    }
+    return undefined;
+  }
+
+  private count(rowCost: number): void {
+    this.examined += 1;
+    this.cost += rowCost;
+    if (this.examined % entriesPerWork === 0) this.effort.work += 1;
+  }
+
+  private lookUp(key: string): void {
+    const records = (this.table.rows as RecordMap<StoredRow>).records(key, key);
+    const memory = records.find(key);
+    assert(memory !== null, 'an index entry leads to a row');
+    this.load(memory, records.foundAt);
+  }
+
+  private load(memory: Memory, at: number): void {
+    if (this.memory !== memory) this.memory = memory;
+    this.at = at;
+    // In a table's past, a record without a hash refers to a row in the change log.
+    if (isHashedAt(memory.data, at)) this.cells.loadValue(memory, valueAt(memory.data, at));
+    else this.cells.load(this.row());
+  }
+
+  /** Returns false if the sink needs no more rows. */
+  private offer(sink: Sink, { filter }: Leg, rowCost: number): boolean {
+    const matcher = this.matcher as Matcher;
+    const { cells } = matcher;
+    if (sink.isSatisfied?.(cells) === true) {
+      this.isDone = true;
+      return false;
+    }
+    this.examined += 1;
+    this.cost += rowCost;
+    this.effort.work += rowCost + matcher.extraWork;
+    if (filter === null || matcher.matchesLoaded()) sink.take(this);
+    if (cells.bytesRead > 0) {
+      this.bytesRead += cells.bytesRead;
+      this.effort.work += Math.floor(cells.bytesRead / bytesPerWork);
+      cells.bytesRead = 0;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,183 @@
+import { packedKeyPart } from '../values/row-view.ts';
+import type { Column, StoredRow } from '../values/value.ts';
+import type { Cells } from './cells.ts';
+import { type Comparable, compareValues } from './comparable.ts';
+import type { Effort, Steps } from './effort.ts';
+import { Page } from './page.ts';
+import type { Prepared } from './prepare-query.ts';
+import type { After, Order } from './routes.ts';
+import type { Offer, Sink } from './scan.ts';
+
+/** Work to add a row to the heap or take it out, and to build one row of the answer apart from its bytes. */
+export const heapWork = 16;
+const rowWork = 24;
+/** Bytes of the answer that are built and encoded per unit of work. */
+const answerBytesPerWork = 4;
+/** Memory of a heap entry, and of each of its values apart from text. */
+const entryBytes = 96;
+const valueBytes = 24;
+
+interface Entry {
+  readonly key: string;
+  readonly values: readonly Comparable[];
+  readonly bytes: number;
+}
+
+/** The complete order of a result: `orderBy`, then the primary key in the last direction. */
+export function totalOrder({ table, order }: Prepared): readonly Order[] {
+  const descending = order.at(-1)?.descending ?? false;
+  const total: Order[] = [];
+  const has = (place: number): boolean => total.some((by) => by.place === place);
+  for (const by of [...order, ...table.keyPlaces.map((place) => ({ place, descending }))]) {
+    if (!has(by.place) && !table.keyPlaces.every(has)) total.push(by);
+  }
+  return total;
+}
+
+export function afterOf({ table, order, after }: Prepared): After | undefined {
+  if (after === undefined) return undefined;
+  const places = [...table.keyPlaces, ...order.map(({ place }) => place)];
+  return new Map([...after.key, ...after.order].map((part, i) => [places[i] as number, part]));
+}
+
+/** Collects one page. Rows that do not arrive in order go through a heap that keeps the first `limit` of them. */
+export class Selection implements Sink {
+  readonly places: readonly number[];
+  readonly isSatisfied: ((cells: Cells) => boolean) | null;
+  readonly page: Page;
+  /** Whether rows may follow the page, and the key of its last row. */
+  hasMore = false;
+  lastKey: string | undefined;
+  private readonly prepared: Prepared;
+  private readonly order: readonly Order[];
+  private readonly effort: Effort;
+  private after: After | undefined;
+  /** The row that sorts last is first. Null if the rows arrive in order. */
+  private readonly heap: Entry[] | null;
+
+  /** The rows arrive sorted by the first `orderedColumns` of `totalOrder`. */
+  constructor(prepared: Prepared, orderedColumns: number, effort: Effort) {
+    this.prepared = prepared;
+    this.order = totalOrder(prepared);
+    this.effort = effort;
+    this.after = afterOf(prepared);
+    this.page = new Page(prepared);
+    this.heap = orderedColumns === this.order.length ? null : [];
+    this.places = this.heap === null && this.after === undefined ? [] : this.order.map(({ place }) => place);
+    const isSatisfied = (cells: Cells): boolean => {
+      const isPast = this.heap === null ? this.page.isFull : this.isBeyondHeap(cells, orderedColumns);
+      this.hasMore ||= isPast;
+      return isPast;
+    };
+    this.isSatisfied = orderedColumns > 0 ? isSatisfied : null;
+  }
+
+  take(offer: Offer): void {
+    const { cells } = offer;
+    if (this.isBeyondHeap(cells, this.order.length)) this.hasMore = true;
+    else if (this.after !== undefined && !this.follows(cells, this.after)) return;
+    else if (this.heap !== null) this.push(this.heap, offer);
+    else {
+      this.after = undefined;
+      this.show(offer.key(), offer.row());
+    }
+  }
+
+  /** Sorts the heap into the page. `fetch` returns the row of an offered key. */
+  *finish(fetch: (key: string) => StoredRow): Steps<void> {
+    const { heap, effort } = this;
+    if (heap === null) return;
+    const keys: string[] = [];
+    for (let last = heap.pop(); last !== undefined; last = heap.pop()) {
+      keys.push((heap[0] ?? last).key);
+      if (heap.length > 0) this.sink(heap, last);
+      effort.work += heapWork;
+      if (effort.isDue) yield;
+    }
+    for (const key of keys.reverse()) {
+      if (!this.show(key, fetch(key))) return;
+      if (effort.isDue) yield;
+    }
+  }
+
+  private show(key: string, row: StoredRow): boolean {
+    const { page } = this;
+    const { bytes } = page;
+    const fits = page.add(row);
+    this.effort.work += rowWork + Math.floor((page.bytes - bytes) / answerBytesPerWork);
+    if (fits) this.lastKey = key;
+    else this.hasMore = true;
+    return fits;
+  }
+
+  /** Whether the heap is full, and the row's first `columns` sort after those of all its entries. */
+  private isBeyondHeap(cells: Cells, columns: number): boolean {
+    const { heap, order } = this;
+    if (heap === null || heap.length < this.prepared.limit) return false;
+    const { values } = heap[0] as Entry;
+    for (let i = 0; i < columns; i++) {
+      const { place, descending } = order[i] as Order;
+      const difference = cells.compare(place, values[i] as Comparable);
+      if (difference !== 0) return difference < 0 === descending;
+    }
+    return false;
+  }
+
+  private follows(cells: Cells, after: After): boolean {
+    for (const { place, descending } of this.order) {
+      const column = this.prepared.table.columns[place] as Column;
+      const part = packedKeyPart(column, cells.memory, cells.offsets[place] as number);
+      const last = after.get(place) as string;
+      cells.bytesRead += part.length;
+      this.effort.work += 2;
+      if (part !== last) return part < last === descending;
+    }
+    return false;
+  }
+
+  private isLater(a: Entry, b: Entry): boolean {
+    const { order } = this;
+    for (let i = 0; i < order.length; i++) {
+      const difference = compareValues(a.values[i] as Comparable, b.values[i] as Comparable);
+      if (difference !== 0) return difference < 0 === (order[i] as Order).descending;
+    }
+    return false;
+  }
+
+  private push(heap: Entry[], offer: Offer): void {
+    const { cells } = offer;
+    const { bytesRead } = cells;
+    const key = offer.key();
+    const values = this.order.map(({ place }) => cells.comparable(place));
+    const entry = {
+      key,
+      values,
+      bytes: entryBytes + key.length + valueBytes * values.length + cells.bytesRead - bytesRead,
+    };
+    this.effort.work += heapWork;
+    this.effort.memoryBytes += entry.bytes;
+    if (heap.length === this.prepared.limit) {
+      this.hasMore = true;
+      this.effort.memoryBytes -= (heap[0] as Entry).bytes;
+      return this.sink(heap, entry);
+    }
+    let at = heap.length;
+    for (let parent = (at - 1) >> 1; at > 0 && this.isLater(entry, heap[parent] as Entry); parent = (at - 1) >> 1) {
+      heap[at] = heap[parent] as Entry;
+      at = parent;
+    }
+    heap[at] = entry;
+  }
+
+  /** Replaces the heap's first entry. */
+  private sink(heap: Entry[], entry: Entry): void {
+    let at = 0;
+    for (let child = 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && this.isLater(heap[child + 1] as Entry, heap[child] as Entry)) child += 1;
+      if (!this.isLater(heap[child] as Entry, entry)) break;
+      heap[at] = heap[child] as Entry;
+      at = child;
+    }
+    heap[at] = entry;
+  }
+}

@@ -1,0 +1,66 @@
+import type { TestQuery } from './random-queries.ts';
+
+export function literal(value: unknown): string {
+  if (value instanceof Uint8Array) return `x'${Buffer.from(value).toString('hex')}'`;
+  if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`;
+  return typeof value === 'object' && value !== null ? literal(JSON.stringify(value)) : String(value);
+}
+
+const symbols: Record<string, string> = { eq: '=', ne: '<>', lt: '<', lte: '<=', gt: '>', gte: '>=' };
+const jsonTypes: Record<string, string> = { number: "'integer', 'real'", string: "'text'", boolean: "'true', 'false'" };
+
+/** One operator as SQL. With `isLowest`, every result that SQL leaves unknown is decided as if null were the lowest value. */
+function comparison(name: string, operator: string, operand: unknown, ignoreCase: boolean, isLowest: boolean): string {
+  if (operator === 'in') {
+    const each = (operand as unknown[]).map((item) => comparison(name, 'eq', item, ignoreCase, isLowest));
+    return `(${[...each, 'false'].join(' or ')})`;
+  }
+  const path = name.startsWith('doc') ? literal(`$${name.slice(3)}`) : undefined;
+  const fold = (sql: string) => (ignoreCase ? `lower(${sql})` : sql);
+  const column = fold(path ? `json_extract(doc, ${path})` : name);
+  const value = fold(literal(operand));
+  if (operand === null) {
+    const lowest = { eq: 'is null', ne: 'is not null', lte: 'is null', gt: 'is not null' }[operator];
+    if (!isLowest && operator !== 'eq' && operator !== 'ne') return 'null';
+    return lowest ? `(${column} ${lowest})` : String(operator === 'gte');
+  }
+  let sql = `${column} ${symbols[operator]} ${value}`;
+  if (operator === 'prefix') sql = `instr(${column}, ${value}) = 1`;
+  if (operator === 'contains') sql = `instr(${column}, ${value}) > 0`;
+  // JSON values of different types are unequal and have no order.
+  const isOtherType = `${column} is not null and json_type(doc, ${path}) not in (${jsonTypes[typeof operand]})`;
+  if (path) sql = `iif(${isOtherType}, ${operator === 'ne'}, ${sql})`;
+  return isLowest ? `coalesce(${sql}, ${['lt', 'lte', 'ne'].includes(operator)})` : `(${sql})`;
+}
+
+function condition(where: object, isLowest: boolean): string {
+  const parts = Object.entries(where).flatMap(([name, member]) => {
+    if (name === 'not') return `(not ${condition(member, isLowest)})`;
+    if (name === 'and' || name === 'or') {
+      return `(${member.map((item: object) => condition(item, isLowest)).join(` ${name} `)})`;
+    }
+    const { ignoreCase = false, ...operators } = member?.constructor === Object ? member : { eq: member };
+    return Object.entries(operators).map(([operator, operand]) =>
+      comparison(name, operator, operand, ignoreCase, isLowest),
+    );
+  });
+  return `(${[...parts, 'true'].join(' and ')})`;
+}
+
+function aggregateSql([name, aggregate]: [string, string | object]): string {
+  const [kind, column] = typeof aggregate === 'string' ? ['count', '*'] : (Object.entries(aggregate)[0] as string[]);
+  return `${kind === 'countDistinct' ? `count(distinct ${column})` : `${kind}(${column})`} as ${name}`;
+}
+
+export function toSql(query: TestQuery, primaryKey: readonly string[], rowsMax: number): string {
+  const { where = {}, nulls, groupBy = [], aggregates, select = [], orderBy = [] } = query;
+  const shown = aggregates ? [...groupBy, ...Object.entries(aggregates).map(aggregateSql)] : select;
+  const ties = (aggregates ? groupBy : primaryKey).map((column) => ({ column, direction: orderBy.at(-1)?.direction }));
+  const order = [...orderBy, ...ties].map(({ column, direction = 'asc' }) => `${column} ${direction}`);
+  return [
+    `select ${shown} from t where ${condition(where, nulls === 'lowest')}`,
+    groupBy.length > 0 ? `group by ${groupBy}` : '',
+    order.length > 0 ? `order by ${order}` : '',
+    `limit ${rowsMax}`,
+  ].join(' ');
+}

@@ -1,0 +1,119 @@
+import { err, replyBytesMax } from '@kimberlite/base';
+import {
+  answerColumns,
+  type ColumnType,
+  type KernelError,
+  type KernelState,
+  namedKey,
+  type Query,
+  QueryRun,
+  type QueryState,
+  queryTooSlow,
+  validateQuery,
+} from '@kimberlite/kernel';
+import type { Present, RunningQuery } from '@kimberlite/vsr';
+import { encodeQueryAnswer, packAnswer } from '../client/answers.ts';
+import { decodeQuery } from '../client/commands.ts';
+import { readCompactGet } from '../compact/key-query.ts';
+import { isCompact } from '../compact/shapes.ts';
+import { answerGet } from './answer-get.ts';
+
+// Reads outside the log. The replica measures their work in entries, each worth about a lookup by key.
+
+/** The kernel's units of work, and bytes of a query to decode, that take as long as an entry. */
+const workPerEntry = 8;
+const bytesPerEntry = 100;
+/** A read of a captured state looks through the writes since. This many take as long as an entry. */
+const laterCommandsPerEntry = 64;
+/** Caps that charge, because a restore skips positions. */
+const laterCommandsMax = 65_536;
+/** Entries that a read by primary key counts for: the query and its row. */
+const getEntries = 2;
+/** Entries that planning a query counts for. */
+const planEntries = 20;
+
+/** Types of the columns of a user's table or projection. Those of a system table are not sent. */
+function typesOf(state: QueryState, asked: Query): Readonly<Record<string, ColumnType>> {
+  const key = namedKey(asked.tenantId, asked.table);
+  const table = state.tables.get(key) ?? state.projections.get(key)?.view;
+  const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };
+  const columns = table === undefined ? [] : answerColumns(table, asked);
+  for (const { name, type } of columns) if (name !== '') types[name] = type;
+  return types;
+}
+
+class TableQuery implements RunningQuery {
+  readonly group: number;
+  private readonly state: QueryState;
+  private readonly asked: Query;
+  private readonly latestUs: number | undefined;
+  private readonly examined: Present<KernelState>['examined'] | undefined;
+  private run: QueryRun;
+
+  constructor(state: KernelState, asked: Query, present: Present<KernelState> | undefined) {
+    const isOfSessions = asked.table === '$sessions' && present !== undefined;
+    this.group = asked.tenantId;
+    this.state = isOfSessions ? { ...present.state, sessions: present.sessions() } : state;
+    this.asked = asked;
+    this.latestUs = asked.at !== undefined && 'timestamp' in asked.at ? present?.latestUs() : undefined;
+    this.examined = present?.examined;
+    this.run = new QueryRun(this.state, asked, this.latestUs);
+  }
+
+  get memoryBytes(): number {
+    return this.run.memoryBytes;
+  }
+
+  advance(): Uint8Array | null {
+    const { work } = this.run;
+    const answered = this.run.advance();
+    this.examined?.(planEntries + Math.floor((this.run.work - work) / workPerEntry));
+    if (answered === undefined) return null;
+    if (!answered.ok) return encodeQueryAnswer(answered);
+    const types = typesOf(this.state, this.asked);
+    const bytes = packAnswer(answered.value, types);
+    if (bytes.length <= replyBytesMax) return new Uint8Array(bytes);
+    const limit = answered.value.rows.length >> 1;
+    if (limit === 0) return encodeQueryAnswer(answered, types);
+    // JSON can encode to more bytes than the kernel counts.
+    this.run = new QueryRun(this.state, { ...this.asked, limit }, this.latestUs);
+    return null;
+  }
+
+  timedOut(limitMs: number): Uint8Array {
+    return encodeQueryAnswer(err(queryTooSlow({ tenantId: this.asked.tenantId, name: this.asked.table }, limitMs)));
+  }
+}
+
+/** Answers a read by primary key or an invalid query at once, and prepares any other. */
+export function startQuery(
+  state: KernelState,
+  body: Uint8Array,
+  present?: Present<KernelState>,
+): Uint8Array | RunningQuery {
+  const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
+  present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
+  const get = isCompact(body) ? readCompactGet(body) : null;
+  const direct = get === null ? null : answerGet(state, get);
+  if (direct !== null) {
+    present?.examined(getEntries);
+    return direct;
+  }
+  const decoded = decodeQuery(body);
+  if (!decoded.ok) {
+    const message = `The query cannot be read: ${decoded.error.message}.`;
+    return encodeQueryAnswer(err<KernelError>({ code: 'InvalidCommand', message, retryable: false, path: '' }));
+  }
+  const valid = validateQuery(decoded.value);
+  return valid.ok ? new TableQuery(state, valid.value, present) : encodeQueryAnswer(valid);
+}
+
+/** Answers a query without pausing. */
+export function answerQuery(state: KernelState, body: Uint8Array, present?: Present<KernelState>): Uint8Array {
+  const started = startQuery(state, body, present);
+  if (started instanceof Uint8Array) return started;
+  for (;;) {
+    const answer = started.advance();
+    if (answer !== null) return answer;
+  }
+}
