@@ -57,15 +57,18 @@ export const bulkRowsMax = queryLimitMax;
 export const bulkBytesMax = 16_777_216;
 /**
  * Work after which an op, or a transaction, starts no further such command. The unit is the time to examine one row. Bounds
- * how long an op blocks the event loop, and is above what an op full of ordinary InsertMany commands takes.
+ * how long an op blocks the event loop.
  */
-export const bulkWorkMax = 500_000;
-/** Work counted for each row written, for each index and projection that it is written to, and for each of its bytes. */
-export const bulkWork = { row: 4, derived: 2, byte: 1 / 128 } as const;
-/** Maximum packed bytes of the rows that one command, or one request, returns: half a reply. */
+export const bulkWorkMax = 200_000;
+/**
+ * Work counted for a command, for a row that is examined and sorted, for a written row, for each of its
+ * indexes and projections, and for each of its bytes.
+ */
+export const bulkWork = { command: 64, sorted: 2, row: 8, derived: 2, byte: 1 / 128 } as const;
+/** Maximum bytes of the rows that one command, or one request, returns: half a reply. */
 export const returnedBytesMax = queryReplyBytesMax;
 /** The same for all requests of one op. Bounds the replies that one op encodes and stores. */
-export const opReturnedBytesMax = 16_777_216;
+export const opReturnedBytesMax = 4_194_304;
 /** Maximum rows expired by one command. Bounds how long it blocks the event loop. */
 export const expiredRowsMax = 512;
 /** Maximum time to live, in milliseconds: 100 years. */

@@ -157,7 +157,7 @@ test.each<[string, object, string]>([
   expect(result.ok ? '' : result.error.message).toContain(message);
 });
 
-test('whatever its commands, a transaction leaves nothing when it is rejected, and one change a command when it is not', () => {
+test('whatever its commands, a transaction leaves nothing when it is rejected, and one change a row when it is not', () => {
   let rejected = 0;
   fc.assert(
     fc.property(commands(40), (list) => {
@@ -167,7 +167,9 @@ test('whatever its commands, a transaction leaves nothing when it is rejected, a
         const outcome = only(next.outcomes);
         if (command.type === 'Transaction' && outcome.ok && !outcome.isReplay) {
           const changes = next.effects[0]?.filter(({ type }) => type === 'WriteToLog');
-          expect(changes).toHaveLength(command.commands.length);
+          const { results } = outcome.result as { results: readonly ({ count?: number } | null)[] };
+          expect(results).toHaveLength(command.commands.length);
+          expect(changes).toHaveLength(results.reduce((rows, result) => rows + (result?.count ?? 1), 0));
         }
         if (command.type === 'Transaction' && !outcome.ok && command.idempotencyId === undefined) {
           rejected++;

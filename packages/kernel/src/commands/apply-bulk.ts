@@ -63,7 +63,7 @@ function findMatches(
   }
   const { rows, cursor, plan } = answer.value;
   assert(plan !== undefined, 'an explained answer has a plan');
-  spend(draft, plan.examined + 1);
+  spend(draft, plan.examined * (plan.sorted ? bulkWork.sorted : 1));
   return ok({ keys: rows, isCut: cursor !== undefined });
 }
 
@@ -109,6 +109,7 @@ export function applyBulkCommand(draft: Draft, command: BulkCommand): Failure {
   if (found === undefined) return draft.missingTable(command.tenantId, command.table);
   const problem = workProblem(draft);
   if (problem !== undefined) return problem;
+  spend(draft, bulkWork.command);
   // Every row is then written to this same object.
   const table = draft.ownTable(found);
   return command.type === 'InsertMany' ? insertMany(draft, table, command) : changeMatches(draft, table, command);

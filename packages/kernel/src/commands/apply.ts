@@ -181,10 +181,10 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
     if (known.commandHash !== hash.hex()) {
       return { ok: false, error: duplicateIdempotencyId(id, known.position), position: draft.position };
     }
+    const error = returnAgain(draft, known);
+    if (error !== undefined) return { ok: false, error, position: draft.position };
     const first = restoreOutcome(known.outcome);
-    if (!first.ok) return first;
-    const error = first.result && returnAgain(draft, first.result);
-    return error === undefined ? { ...first, isReplay: true } : { ok: false, error, position: draft.position };
+    return first.ok ? { ...first, isReplay: true } : first;
   }
   const full = needsRoomForOutcome(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
   if (full !== undefined) {

@@ -1,22 +1,37 @@
-import { type Plain, scratch } from '../codec/packed.ts';
+import { utf8Length } from '@kimberlite/base';
+import { cellEnd } from '../codec/packed.ts';
 import type { Returning } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { type CommandResult, returnedBy } from '../outcome.ts';
+import { outcomeReserveBytes, returnedBytesMax } from '../limits.ts';
+import { returnedBy } from '../outcome.ts';
 import { columnNotFound } from '../rejections/reject.ts';
 import type { Draft } from '../state/draft.ts';
+import type { OutcomeView } from '../state/outcome-record.ts';
 import type { TableState } from '../state/state.ts';
 import { showCell } from '../values/cell.ts';
 import { cellAt, columnNames } from '../values/columns.ts';
-import type { Column, Row, StoredRow, Value } from '../values/value.ts';
-import { returnProblem, spend } from './write-limits.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Cell, Column, Row, Value } from '../values/value.ts';
+import { reserveReturned } from './write-limits.ts';
 
 const rowFields = ['$version', '$expiresAt'];
 
-/** The packed size, which is at least the size in a reply. */
-const bytesOf = (row: Row): number => {
-  scratch.reset().plain(row as Plain);
-  return scratch.length;
-};
+/** A tag and a length, and the longest number. */
+const headerBytes = 5;
+const numberBytes = 9;
+/** The most that a reply takes for a byte of JSON text: `0.5,` becomes a float. */
+const jsonGrowthMax = numberBytes / 4;
+
+function defaultBytes(cell: Cell | undefined): number {
+  if (typeof cell === 'string') return headerBytes + utf8Length(cell);
+  return cell instanceof Uint8Array ? headerBytes + cell.length : numberBytes;
+}
+
+function cellBytes({ columns, defaults }: TableState, row: RowView, place: number): number {
+  const at = row.locate(place);
+  const bytes = at < 0 ? defaultBytes(defaults[place]) : cellEnd(row.memory.data, at) - at;
+  return columns[place]?.type === 'json' ? Math.ceil(bytes * jsonGrowthMax) : bytes;
+}
 
 /** Collects the rows that a command returns. A row is added before it is written, so that one that does not fit changes nothing. */
 export class ReturnedRows {
@@ -29,20 +44,28 @@ export class ReturnedRows {
     this.names = names;
   }
 
-  add(draft: Draft, table: TableState, stored: StoredRow): KernelError | undefined {
+  add(draft: Draft, table: TableState, stored: RowView): KernelError | undefined {
+    const problem = reserveReturned(draft, this.bytesOf(table, stored));
+    this.isFull = problem !== undefined;
+    if (problem !== undefined) return problem;
     const row: Record<string, Value> = {};
     for (const name of this.names) {
       const place = table.places.get(name);
       if (place === undefined) row[name] = name === '$version' ? stored.version : (stored.expiresAt ?? null);
       else row[name] = showCell((table.columns[place] as Column).type, cellAt(table, stored, place));
     }
-    const bytes = bytesOf(row);
-    const problem = returnProblem(draft, bytes);
-    this.isFull = problem !== undefined;
-    if (problem !== undefined) return problem;
-    spend(draft, 0, bytes);
     this.rows.push(row);
     return undefined;
+  }
+
+  /** At least the row's size in a reply. Nothing is decoded, so that refusing a row costs little. */
+  private bytesOf(table: TableState, stored: RowView): number {
+    let bytes = headerBytes;
+    for (const name of this.names) {
+      const place = table.places.get(name);
+      bytes += headerBytes + name.length + (place === undefined ? numberBytes : cellBytes(table, stored, place));
+    }
+    return bytes;
   }
 }
 
@@ -55,11 +78,11 @@ export function returnedRows(table: TableState, returning: Returning['returning'
   return unknown === undefined ? new ReturnedRows(names) : columnNotFound(table, unknown, [...columns, ...rowFields]);
 }
 
-/** Counts the rows of a remembered result as they were counted at first, or returns why they do not fit this time. */
-export function returnAgain(draft: Draft, result: CommandResult): KernelError | undefined {
-  const bytes = returnedBy(result).reduce((sum, row) => sum + bytesOf(row), 0);
-  if (bytes === 0) return undefined;
-  const problem = returnProblem(draft, bytes);
-  if (problem === undefined) spend(draft, 0, bytes);
-  return problem;
+/** Counts the rows of a remembered outcome, or returns why they do not fit this time. Alone, they always fit. */
+export function returnAgain(draft: Draft, remembered: OutcomeView): KernelError | undefined {
+  if (!remembered.isCompactSuccess) return undefined;
+  // Only returned rows make an outcome this large, so it need not be decoded to tell.
+  const outcome = remembered.bytes > outcomeReserveBytes ? null : remembered.outcome;
+  if (outcome?.ok === true && returnedBy(outcome.result ?? null).length === 0) return undefined;
+  return reserveReturned(draft, Math.min(remembered.bytes, returnedBytesMax));
 }

@@ -38,10 +38,12 @@ export function workProblem(draft: Draft): KernelError | undefined {
   return opWork - commandWork > bulkWorkMax ? batchLimitReached('work') : undefined;
 }
 
-/** Why this many more bytes of rows cannot be returned. A write is refused rather than its result cut from the reply. */
-export function returnProblem(draft: Draft, bytes: number): KernelError | undefined {
+/** Counts bytes of returned rows, or returns why they do not fit. A write is refused rather than its result cut from the reply. */
+export function reserveReturned(draft: Draft, bytes: number): KernelError | undefined {
   const { opBytes, sessionBytes, commandBytes } = spentNow(draft);
   if (commandBytes + bytes > returnedBytesMax) return resultTooLarge(returnedBytesMax);
-  const fits = sessionBytes + bytes <= returnedBytesMax && opBytes + bytes <= opReturnedBytesMax;
-  return fits ? undefined : batchLimitReached('returned');
+  if (sessionBytes + bytes > returnedBytesMax || opBytes + bytes > opReturnedBytesMax)
+    return batchLimitReached('returned');
+  spend(draft, 0, bytes);
+  return undefined;
 }
