@@ -4,11 +4,22 @@ import { isAccessCode, reportOf } from './failure.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
+/** A column as `$tables` shows it. `type` ends with ? where the column is nullable. */
+export interface ColumnShape {
+  readonly name: string;
+  readonly type: string;
+  readonly default?: unknown;
+  readonly generated?: string;
+  readonly lastId?: number;
+}
+
 export interface TableColumn {
   readonly name: string;
   readonly type: ColumnType;
   readonly nullable: boolean;
   readonly hasDefault: boolean;
+  /** The highest id that a generated id column has held. 0 for other columns. */
+  readonly lastId: number;
 }
 
 export interface TableSchema {
@@ -24,13 +35,14 @@ export type ColumnTypes = ReadonlyMap<string, ColumnType>;
 
 /** Reads a row of `$tables`, or a CreateTable command that was made from one. */
 export function schemaOf(row: Row): TableSchema {
-  const columns = row['columns'] as readonly { readonly name: string; readonly type: string }[];
+  const columns = row['columns'] as readonly ColumnShape[];
   return {
     columns: columns.map((column) => ({
       name: column.name,
       type: column.type.replace('?', '') as ColumnType,
       nullable: column.type.endsWith('?'),
-      hasDefault: 'default' in column,
+      hasDefault: 'default' in column || column.generated === 'now',
+      lastId: column.lastId ?? 0,
     })),
     primaryKey: row['primaryKey'] as readonly string[],
     rows: Number(row['rows'] ?? 0),

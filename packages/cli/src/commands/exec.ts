@@ -61,6 +61,10 @@ export function addExec(program: Command, context: Context): void {
       `kimberlite exec '{"type":"Update","tenantId":1,"table":"patients","key":{"id":1},"set":{"name":"Ada L."},"idempotencyId":"req-7"}'`,
     ],
     [
+      'update the first row that matches, and print it',
+      `kimberlite exec '{"type":"UpdateWhere","tenantId":1,"table":"patients","where":{"name":{"prefix":"Ada"}},"limit":1,"set":{"name":"Ada King"},"returning":true}'`,
+    ],
+    [
       'check conditions and change rows atomically',
       `kimberlite exec '{"type":"Transaction","tenantId":1,"if":[{"table":"patients","key":{"id":1}}],"commands":[{"type":"Delete","table":"patients","key":{"id":1}}]}'`,
     ],

@@ -12,6 +12,7 @@ import {
 import { fail } from '../failure.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
+import type { ColumnShape } from '../table-schema.ts';
 import { grantOf, scopedReader } from '../token-scope.ts';
 import { timestampText } from '../values/timestamps.ts';
 import { ask, type QueryDocument, type Reader } from '../ask.ts';
@@ -145,13 +146,6 @@ const nameOf = (row: Row): string | undefined => {
   return typeof name === 'string' ? name : undefined;
 };
 
-/** `type` ends with ? where the column is nullable. */
-interface ColumnShape {
-  readonly name: string;
-  readonly type: string;
-  readonly default?: unknown;
-}
-
 function columnsOf(row: Row): readonly ColumnShape[] {
   const { columns } = row;
   return Array.isArray(columns) ? (columns as readonly ColumnShape[]) : [];
@@ -165,8 +159,11 @@ export function shortTable(row: Row): Row {
   return { ...row, columns: columns.join(' '), primaryKey: key };
 }
 
-const defaultText = ({ type, default: value }: ColumnShape): string =>
-  type.startsWith('timestamp') && value !== null ? timestampText(String(value)) : JSON.stringify(value);
+function defaultText({ type, default: value, generated }: ColumnShape): string {
+  if (generated !== undefined) return generated === 'id' ? 'generated id' : 'commit time';
+  if (value === undefined) return '';
+  return type.startsWith('timestamp') && value !== null ? timestampText(String(value)) : JSON.stringify(value);
+}
 
 export function printDescription(context: Context, { tenantId, table, indexes, projections }: Description): void {
   const { terminal } = context;
@@ -177,7 +174,7 @@ export function printDescription(context: Context, { tenantId, table, indexes, p
     column: column.name,
     type: column.type.replace('?', ''),
     nullable: column.type.endsWith('?') ? 'yes' : 'no',
-    default: column.default === undefined ? '' : defaultText(column),
+    default: defaultText(column),
   }));
   line(terminal.out, rowsTable(terminal, columns));
   for (const derived of [indexes, projections]) {

@@ -17,7 +17,7 @@ const mayNeedRewriting = (value: unknown): value is string =>
   /\d[-/. ].*\d\d/.test(value) &&
   !/^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d{1,6})?)?(Z|[+-]\d\d:\d\d))?$/.test(value);
 
-const rowFields = ['row', 'set', 'key'];
+const rowFields = ['row', 'rows', 'set', 'min', 'max', 'key'];
 
 /** Rewrites the timestamps of row commands, such as PostgreSQL's `2024-01-01 10:00:00+00`, as microseconds. */
 export class CommandTimestamps {
@@ -42,10 +42,12 @@ export class CommandTimestamps {
     }
     let rewritten = command;
     for (const field of rowFields) {
-      const row = command[field];
-      if (!isObject(row) || !Object.values(row).some(mayNeedRewriting)) continue;
+      const given = command[field];
+      const rows: readonly unknown[] = Array.isArray(given) ? given : [given];
+      if (!rows.some((row) => isObject(row) && Object.values(row).some(mayNeedRewriting))) continue;
       const types = await this.typesOf(Number(tenantId), String(table));
-      rewritten = { ...rewritten, [field]: this.rewriteRow(row, types, line) };
+      const converted = rows.map((row) => (isObject(row) ? this.rewriteRow(row, types, line) : row));
+      rewritten = { ...rewritten, [field]: Array.isArray(given) ? converted : converted[0] };
     }
     return rewritten;
   }

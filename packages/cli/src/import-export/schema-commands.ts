@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { parseJson } from '@kimberlite/wire';
 import type { Reader } from '../ask.ts';
 import { askWhole, listTables, listTenants } from '../commands/tables.ts';
@@ -58,6 +57,12 @@ interface Schema {
   readonly position: number;
 }
 
+/** The schema without what writes change: the position and the `lastId` of generated columns. */
+const definitionsOf = ({ tenants, tables }: Schema): string =>
+  JSON.stringify({ tenants, tables }, (_, value: Row | null) =>
+    value?.['generated'] === 'id' ? { ...value, lastId: 0 } : value,
+  );
+
 /** Times that the schema is read again before an export gives up on a cluster whose schema keeps changing. */
 const rereadsMax = 10;
 
@@ -69,7 +74,8 @@ export async function readStableSchema(client: Reader, wanted: Wanted): Promise<
   let before = await readSchema(client, wanted);
   for (let i = 0; i < rereadsMax; i++) {
     const after = await readSchema(client, wanted);
-    if (isDeepStrictEqual({ ...after, position: before.position }, before)) return before;
+    // The later reading has the higher `lastId`, which covers every row up to the earlier position.
+    if (definitionsOf(after) === definitionsOf(before)) return { ...after, position: before.position };
     before = after;
   }
   throw fail('SchemaChanging', 'The schema kept changing while the export read it.', 'Retry, or export fewer tables.');

@@ -19,19 +19,25 @@ export interface ResumePoint extends Stored {
 
 async function firstKeyOf(reader: Reader, target: Target, key: string | null, flags: RowFlags): Promise<number> {
   const { tenantId, table, schema } = target;
-  if (key === null || schema === null || schema.rows === 0) return 1;
+  if (key === null || schema === null) return 1;
+  // A generated id column must not get the ids of deleted rows.
+  const lastId = schema.columns.find(({ name }) => name === key)?.lastId ?? 0;
+  if (schema.rows === 0) return lastId + 1;
+  const keyAt = async (direction: 'asc' | 'desc'): Promise<number> => {
+    const orderBy = [{ column: key, direction }];
+    const { rows } = await ask(reader, { tenantId, table, select: [key], orderBy, limit: 1 });
+    return Number(rows[0]?.[key] ?? 0);
+  };
   if (flags.append !== true) {
-    if (flags.resume === true) return 1;
+    if (flags.resume === true) return lastId === 0 ? 1 : keyAt('asc');
     throw fail(
       'KeyMissing',
       `The file has no column "${key}", and table "${table}" already has rows, so repeated rows could not be recognized.`,
       'Pass --append to add all rows with new numbers, or --resume to finish an interrupted import.',
     );
   }
-  const orderBy = [{ column: key, direction: 'desc' }];
-  const { rows } = await ask(reader, { tenantId, table, select: [key], orderBy, limit: 1 });
-  const next = Number(rows[0]?.[key] ?? 0) + 1;
-  if (next <= 2 ** 52) return Math.max(next, 1);
+  const next = Math.max(await keyAt('desc'), lastId) + 1;
+  if (next <= 2 ** 52) return next;
   throw fail(
     'KeyMissing',
     `The keys of table "${table}" are too high to continue.`,
