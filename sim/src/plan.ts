@@ -72,6 +72,8 @@ const damaging: ReadonlySet<FaultKind> = new Set(['rot', 'rot-header', 'rot-supe
 
 /** Runs in which clients fight over leases too. */
 const leasesRate = 0.4;
+/** Runs in which clients also work on a job queue. */
+const jobsRate = 0.25;
 /** Runs with clients that follow all changes. */
 const watchersRate = 0.3;
 /** Runs that keep projections. */
@@ -117,7 +119,8 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
       ? { choresRate: randomPick(random, choresRates), erasures: true }
       : {};
   const scrubs = isFree && randomChance(random, seldomScrubbedRate) ? { scrubSeconds: seldomScrubSeconds } : {};
-  const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores };
+  const jobs = isFree && randomChance(random, jobsRate) ? { jobRate: 0.25 } : {};
+  const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores, ...jobs };
   // A plan that was cut down to fewer nodes still leaves a quorum unhurt.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

@@ -43,6 +43,7 @@ const checkerNames = [
   'watch',
   'projections',
   'erasure',
+  'jobs',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 

@@ -12,7 +12,7 @@ type Fields = Readonly<Record<string, unknown>>;
 const isFields = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
 
 /** One text per command, whatever the order of its fields; without the id itself. */
-function textOf(value: unknown, leaveOut?: string): string {
+export function textOf(value: unknown, leaveOut?: string): string {
   if (Array.isArray(value)) return `[${value.map((item) => textOf(item)).join()}]`;
   if (!isFields(value) || value instanceof Uint8Array) return `${typeof value} ${String(value)}`;
   const names = Object.keys(value).filter((name) => name !== leaveOut);

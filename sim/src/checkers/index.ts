@@ -10,6 +10,7 @@ import { erasure } from './erasure.ts';
 import { expiry } from './expiry.ts';
 import { Groups } from './groups.ts';
 import { idempotency } from './idempotency.ts';
+import { jobs } from './jobs.ts';
 import { Ledger } from './ledger.ts';
 import { issueOrder, logOrder } from './log-order.ts';
 import { nackRules } from './nacks.ts';
@@ -83,5 +84,6 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     linearizability(operations, fail),
     watches(ledger, simTenant, fail),
     projections(world, simTenant, fail),
+    jobs(ledger, fail),
   ];
 }

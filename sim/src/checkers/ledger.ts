@@ -1,6 +1,6 @@
 import { bytesEqual, stateHashInterval } from '@kimberlite/base';
 import { type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
-import type { AppliedRequest } from '@kimberlite/vsr';
+import { type AppliedRequest, firstVersion } from '@kimberlite/vsr';
 import { decodeCommands, decodeOutcomes } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Execution, Fail } from './checker.ts';
@@ -48,8 +48,14 @@ const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
   a.client === b.client &&
   bytesEqual(a.body, b.body);
 
-function entryOf({ replica, request, applied }: Execution, index: number, before: number): LedgerEntry {
-  const { state, reply, effects } = applied;
+/** The reply that all replicas agree on. Under version 1, the primary rewords its own for commands of a newer version. */
+const replyOf = ({ request, applied }: Execution): Uint8Array =>
+  request.version === firstVersion ? (applied.storedReply ?? applied.reply) : applied.reply;
+
+function entryOf(execution: Execution, index: number, before: number): LedgerEntry {
+  const { replica, request } = execution;
+  const { state, effects } = execution.applied;
+  const reply = replyOf(execution);
   const commands = decodeCommands(request.body);
   const outcomes = decodeOutcomes(reply);
   return {
@@ -166,9 +172,10 @@ export class Ledger {
     else this.compare(execution, entry);
   }
 
-  private compareFlipped({ replica, request, applied }: Execution, entry: LedgerEntry): void {
+  private compareFlipped(execution: Execution, entry: LedgerEntry): void {
+    const { replica, request, applied } = execution;
     const isLike = sameRequest(entry.request, request) && sameState(applied.state, entry);
-    this.flips.executed(replica, isLike && bytesEqual(applied.reply, entry.reply));
+    this.flips.executed(replica, isLike && bytesEqual(replyOf(execution), entry.reply));
   }
 
   private believe(replica: number): void {
@@ -236,7 +243,8 @@ export class Ledger {
     }
   }
 
-  private compare({ replica, request, applied }: Execution, entry: LedgerEntry): void {
+  private compare(execution: Execution, entry: LedgerEntry): void {
+    const { replica, request, applied } = execution;
     const { fail } = this;
     const who = (): string => `replica ${entry.replica} executed ${describe(entry.request)}`;
     if (!sameRequest(entry.request, request)) {
@@ -245,7 +253,7 @@ export class Ledger {
     if (applied.state.position !== entry.positionAfter || !sameState(applied.state, entry)) {
       return fail('state-hash', `${who()}; replica ${replica} reaches a different state at ${applied.state.position}`);
     }
-    if (!bytesEqual(applied.reply, entry.reply))
+    if (!bytesEqual(replyOf(execution), entry.reply))
       fail('state-hash', `${who()}; replica ${replica} produces a different reply`);
     if (applied.effects.length !== entry.effects.length) {
       fail('effects', `${who()}; replica ${replica} produces different effects`);

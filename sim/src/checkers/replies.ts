@@ -1,13 +1,29 @@
 import { bytesEqual } from '@kimberlite/base';
-import type { ClientReply } from '@kimberlite/vsr';
+import type { Outcome } from '@kimberlite/kernel';
+import { type ClientReply, firstVersion } from '@kimberlite/vsr';
+import { decodeOutcomes } from '@kimberlite/wire';
 import type { Asked } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Groups } from './groups.ts';
-import type { Ledger } from './ledger.ts';
+import { textOf } from './idempotency.ts';
+import type { Ledger, LedgerEntry } from './ledger.ts';
 import type { Requests } from './requests.ts';
 
 type OutcomeReply = Extract<ClientReply, { readonly type: 'outcome' }>;
+
+const unworded = (outcomes: readonly Outcome[]): string =>
+  textOf(outcomes.map((each) => (isInvalid(each) ? { ...each, error: { ...each.error, message: '' } } : each)));
+
+const isInvalid = (outcome: Outcome): outcome is Outcome & { readonly ok: false } =>
+  !outcome.ok && outcome.error.code === 'InvalidCommand';
+
+/** Under version 1, the primary's first reply to a command of a newer version has a message of its own. */
+function isReworded({ request, outcomes }: LedgerEntry, body: Uint8Array): boolean {
+  if (request.version !== firstVersion || !outcomes.some(isInvalid)) return false;
+  const sent = decodeOutcomes(body);
+  return sent.ok && unworded(sent.value) === unworded(outcomes);
+}
 
 /**
  * What leaves for a client is what the log says: the outcome of that very request of that very client, as it was
@@ -38,7 +54,7 @@ export function replies(
     if (entry === undefined)
       return fail('replies', `${what()}, to client ${client}, but no replica executed it for that client`);
     const same = entry.request.op === op && entry.request.timestamp === reply.timestamp;
-    if (!same || !bytesEqual(entry.reply, reply.body))
+    if (!same || !(bytesEqual(entry.reply, reply.body) || isReworded(entry, reply.body)))
       fail('replies', `${what()}; it differs from the executed outcome`);
     if (!ledger.reached(replica, entry.index)) fail('replies', `${what()}, and has not executed it`);
     if (!hasBeenPrimary.has(replica)) fail('effects', `${what()}, and has not been primary since it booted`);

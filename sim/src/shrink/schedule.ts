@@ -55,6 +55,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   sharedRate: number,
   bursts: optional(flag),
   readerPauses: optional(number),
+  jobRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

@@ -3,6 +3,7 @@ import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
 import { type Call, type CallEnd, History } from '../clients/history.ts';
 import { createAndErase } from './erasures.ts';
+import { Jobs } from './jobs.ts';
 import { Leases, leaseTable } from './leases.ts';
 import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
@@ -27,6 +28,8 @@ export interface WorkloadOptions {
   readonly readerPauses?: number;
   /** Share of turns in which a client moves something between accounts instead; left out: there are none. */
   readonly transferRate?: number;
+  /** Share of turns in which a client that writes works on a job queue instead; left out: none. */
+  readonly jobRate?: number;
   /** Leases that the clients fight over beside all that; left out: none. */
   readonly leases?: number;
   /** Projections are kept of one of the tables; left out: none. */
@@ -94,6 +97,7 @@ export class Workload {
   private readonly returned: (call: Call) => void;
   private readonly epochs: number[];
   private readonly transfers: Transfers;
+  private readonly jobs: Jobs;
   private readonly setup: readonly CommandInput[];
   private readonly leases: Leases | null;
   private shared: Shared[] = [];
@@ -117,6 +121,7 @@ export class Workload {
     this.epochs = options.clients.map(() => 0);
     const { scheduler, fail } = options;
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
+    this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     const { leases: count = 0, transferRate, projections = false } = this.options;
     this.leases = count === 0 ? null : new Leases({ scheduler, tenantId: simTenant, count });
     this.setup = [
@@ -206,7 +211,7 @@ export class Workload {
     const client = this.clients[index];
     if (client === undefined) return;
     const { random } = this;
-    const { transferRate, choresRate = 0 } = this.options;
+    const { transferRate, jobRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
         return createAndErase(client, ++this.lastTenant, () => this.goOn(index, epoch));
@@ -215,6 +220,9 @@ export class Workload {
     }
     if (transferRate !== undefined && randomChance(random, transferRate)) {
       return this.transfers.turn(client, onlyReads(index), () => this.goOn(index, epoch));
+    }
+    if (jobRate !== undefined && !onlyReads(index) && randomChance(random, jobRate)) {
+      return this.jobs.turn(client, `c${index}`, () => this.goOn(index, epoch));
     }
     const table = randomPick(random, tables);
     const key = randomInt(random, 1, this.options.keys);
