@@ -21,7 +21,7 @@ const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts', 
 const slow = [
   'sim/test/**/*.test.ts',
   'packages/log/test/{*crash,checkpoint,damage,erasure,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
-  'packages/kernel/test/{big-work,bounds,checkpoint,flipped-state,histories/*,memory,properties,sqlite/*}.test.ts',
+  'packages/kernel/test/{big-work,bounds,checkpoint,flipped-state,histories/*,large-queries,memory,properties,sqlite/*}.test.ts',
   'packages/client/test/{lost-answers,session-chaos}.test.ts',
   'packages/cli/test/{import-rows,lines,members,output,rejected-work,sim-failure}.test.ts',
   'packages/host/test/{health,heap-guard,watches}.test.ts',

@@ -112,6 +112,7 @@ const messages = [
   ['watch', [watch(null), status], ofTenant(read)],
   ['watch-more', [{ type: 'watch-more', watch: 1, credit: 1 }, status], valid],
   ['unwatch', [{ type: 'unwatch', watch: 1 }, status], valid],
+  ['cancel-query', [{ type: 'cancel-query', query: 1 }, status], valid],
   ['status', [status], valid],
 ];
 

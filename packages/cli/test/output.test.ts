@@ -96,7 +96,7 @@ describe('an export beside writes', () => {
   }
   const change = () => exec({ type: 'Delete', table: 't', key: { id: 1_050 } }, insert({ id: 2_000, v: 'new' }));
 
-  it.each([[['export', '--snapshot']], [['export', '--format', 'csv']], [['query', query(), '--format', 'csv']]])(
+  it.each([[['export']], [['export', '--format', 'csv']], [['query', query(), '--format', 'csv']]])(
     '%j is one snapshot',
     async (argv) => {
       await fillAndWriteLater(change);
@@ -105,7 +105,7 @@ describe('an export beside writes', () => {
     },
   );
 
-  it.each([[['export']], [['export', '--format', 'csv', '--no-snapshot']]])(
+  it.each([[['export', '--no-snapshot']], [['export', '--format', 'csv', '--no-snapshot']]])(
     '%j reads the newest rows',
     async (argv) => {
       await fillAndWriteLater(change);
@@ -113,11 +113,20 @@ describe('an export beside writes', () => {
     },
   );
 
-  it('fails once its snapshot has left the history, and leaves a file that cannot be imported', async () => {
-    await fillAndWriteLater(async () => {
-      await exec({ type: 'SetRetention', retainBytes: 1 });
-      await exec(...[1, 2, 3].map((id) => insert({ id: -id, v: 'x'.repeat(100_000) })));
-    });
+  async function outrunHistory(): Promise<void> {
+    await exec({ type: 'SetRetention', retainBytes: 1 });
+    await exec(...[1, 2, 3].map((id) => insert({ id: -id, v: 'x'.repeat(100_000) })));
+  }
+
+  it('warns once its snapshot has left the history, and goes on with the newest rows', async () => {
+    await fillAndWriteLater(outrunHistory);
+    const { out, err } = await cli(['export']);
+    expect(err).toContain('so it is not consistent');
+    expect(new Set(out.match(/"id":-?\d+/g)).size).toBe(1_103);
+  });
+
+  it('with --snapshot fails instead, and leaves a file that cannot be imported', async () => {
+    await fillAndWriteLater(outrunHistory);
     const { out } = await cli(['export', '--snapshot', '--out', 'all.jsonl', '--json']);
     expect(JSON.parse(out)).toMatchObject({ ok: false, error: { code: 'SnapshotLost' } });
     expect((await cli(['import', 'all.jsonl'])).err).toContain('rows are missing');

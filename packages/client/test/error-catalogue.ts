@@ -113,8 +113,8 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: [{ type: 'SetBudget', budgetBytes: 1 }, insert({ id: 2, name: 'Eva' })],
   },
   QueryTooExpensive: {
-    when: 'The query reached its work limit before it had an answer.',
-    by: { query: { tenantId: 1, table: 'large', where: { value: 'nowhere' } } },
+    when: 'The query reached a [limit](limits.md#queries) before it had an answer; `bound` names it.',
+    by: [{ type: 'Query', tenantId: 1, table: 'large', where: { value: 'nowhere' } }],
   },
   PositionUnavailable: {
     when: 'The requested position is no longer retained, was lost in a restore, or is in the future.',

@@ -20,11 +20,11 @@ function provoke({ by }: Provoked): KernelError {
   const kernel = new Kernel();
   kernel.run(...before);
   if ('query' in by) {
-    if (by.query.table === 'large') withLargeTable(kernel);
     const answer = kernel.ask({ ...by.query });
     if (answer.ok) throw new Error('expected no answer');
     return answer.error;
   }
+  if (by.some(({ table }) => table === 'large')) withLargeTable(kernel);
   for (const command of by.slice(0, -1)) expect(kernel.run(command).ok).toBe(true);
   const last = validate(by.at(-1));
   return last.ok ? kernel.error(last.value) : last.error;

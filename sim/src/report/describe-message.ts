@@ -143,6 +143,8 @@ function describeClientMessage(message: ClientMessage): MessageSummary {
         detail: `${query} of session ${session}, ${level.type}, after request ${after}`,
       });
     }
+    case 'cancel-query':
+      return summary('query', type, { detail: `${message.query}` });
     case 'watch':
       return summary('query', type, { detail: `${message.watch}: after position ${message.after}` });
     case 'watch-more':

@@ -43,15 +43,15 @@ export function addExport(program: Command, context: Context): void {
     .description(
       'Export tenants, tables, rows, indexes and projections as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
         'With --format csv, export the rows of one table instead.\n' +
-        'With --snapshot, all rows are read as of one position. The export fails if that position leaves the retained history.',
+        'All rows are read as of one position. If it leaves the retained history, JSON lines continue from the newest rows, with a warning.',
     )
     .argument('[tables...]', 'export only these tables (default: all)')
     .option('--tenant <n>', 'export only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
     .option('--out <file>', 'write to this file (default: stdout)')
     .addOption(new Option('--format <format>', 'write this format (default: jsonl)').choices(['jsonl', 'csv']))
     .option('--bom', 'start CSV with a byte order mark, which Excel needs to read UTF-8')
-    .option('--snapshot', 'read all rows as of one position (default for CSV)')
-    .option('--no-snapshot', 'read each page at the newest position, which needs no history (default for JSON lines)')
+    .option('--snapshot', 'fail if the position leaves the retained history (default for CSV)')
+    .option('--no-snapshot', 'read each page at the newest position, which needs no history')
     .option('--resume', 'continue an interrupted export')
     .action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
   examples(command, [
@@ -93,7 +93,11 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
       const reader: Reader = { query: (query, options) => client.query(query, { ...options, signal: patience }) };
       const from =
         sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), tables, flags, sink), 0));
-      return exportRows(reader, from, { sink, progressLine, signal: abort.signal });
+      const warn = (text: string): void => {
+        progressLine.end();
+        line(context.terminal.err, text);
+      };
+      return exportRows(reader, from, { sink, progressLine, signal: abort.signal, warn });
     });
     progressLine.end();
     sink.finish();
@@ -129,18 +133,28 @@ async function begin(client: Reader, names: readonly string[], flags: Flags, sin
     isCsv ? csvStart(tables, flags) : jsonLines([...tenants, ...tables.map(({ create }) => create)]),
   );
   const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv };
-  // A snapshot can be lost under heavy writes, so the released form of the command does not depend on one.
-  return (flags.snapshot ?? isCsv) ? { ...start, at: position } : start;
+  return flags.snapshot === false ? start : { ...start, at: position, mayLeaveSnapshot: !(flags.snapshot ?? isCsv) };
 }
 
 async function exportRows(
   client: Reader,
   begun: Progress,
-  { sink, progressLine, signal }: { sink: Sink; progressLine: ProgressLine; signal: AbortSignal },
+  {
+    sink,
+    progressLine,
+    signal,
+    warn,
+  }: { sink: Sink; progressLine: ProgressLine; signal: AbortSignal; warn: (text: string) => void },
 ): Promise<Progress> {
   let now = begun;
   for (let source = now.tables[now.table]; source !== undefined && !sink.isLeft(); source = now.tables[now.table]) {
-    now = await untilInterrupted(exportPage(client, source, now, sink), now.rows);
+    const { at, mayLeaveSnapshot, ...rest } = now;
+    now = await untilInterrupted(exportPage(client, source, now, sink), now.rows).catch((error: unknown) => {
+      if (mayLeaveSnapshot !== true || reportOf(error).code !== 'SnapshotLost') throw error;
+      warn(`Warning: the snapshot at position ${at} has left the retained history. ${snapshotLeft}`);
+      // The cursor belongs to the snapshot. Rows are written as upserts, so the table can start over.
+      return { ...rest, cursor: null };
+    });
     sink.keep(now);
     await sink.drained();
     const { rows, table, tables } = now;
@@ -168,6 +182,9 @@ const interrupted = (rows: number): CliFailure =>
 const snapshotFix =
   'The output is incomplete; start a new export. Run it while the tenant writes less, keep more history with SetRetention, ' +
   'export from a `kimberlite fork`, or pass --no-snapshot to accept rows from different moments.';
+
+const snapshotLeft =
+  'The export continues from the newest rows, so it is not consistent. Keep more history with SetRetention, or pass --snapshot to fail instead.';
 
 function pageText(rows: readonly Row[], source: ExportedTable, isLast: boolean, { isCsv }: Progress): string {
   if (isCsv === true) return csvRows(rows, columnNames(source), typesOf(schemaOf(source.create)));

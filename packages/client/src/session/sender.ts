@@ -29,6 +29,7 @@ export class Sender {
   registrationSentMs: number | null = null;
   private lastSession = 0;
   private outbox: ClientMessage[] = [];
+  private readonly cancelled: number[] = [];
   private readonly options: SessionOptions;
   private readonly links: Connections;
   private readonly calls: PendingCalls;
@@ -71,6 +72,12 @@ export class Sender {
     if (this.registrationSentMs !== null && nowMs - this.registrationSentMs > this.resendMs) {
       this.registrationSentMs = null;
     }
+  }
+
+  /** Gives up a query, and tells the node to stop working on it. Version 1 has no such message. */
+  cancel({ query, onWire }: QueryInFlight): void {
+    this.flight.queries.take(query);
+    if (onWire) this.cancelled.push(query);
   }
 
   /** Forgets what was to go out. */
@@ -182,6 +189,10 @@ export class Sender {
 
   flush(emit: (output: SessionOutput) => void): void {
     const { active } = this.links;
+    if (this.cancelled.length > 0) {
+      const queries = this.cancelled.splice(0);
+      if ((active?.version ?? 0) > 1) for (const query of queries) this.outbox.push({ type: 'cancel-query', query });
+    }
     if (this.outbox.length === 0) return;
     assert(active !== null, 'outgoing messages need an active connection');
     for (const frame of this.options.codec.encodeClientFrames(this.outbox, active.version)) {

@@ -163,7 +163,7 @@ class Session implements ClientSession {
     const call = this.calls.find(id);
     if (call === undefined) return;
     const { at } = call;
-    if (at !== null && 'query' in at) this.flight.queries.take(at.query);
+    if (at !== null && 'query' in at) this.sender.cancel(at);
     const certain = at === null || 'query' in at || certainlyNotAdmitted(at);
     const text = certain ? why : `${why} The command was sent and may still take effect.`;
     this.calls.fail(call, failure(code, certain ? 'not-applied' : 'unknown', text));

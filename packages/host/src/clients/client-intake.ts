@@ -89,7 +89,7 @@ export class ClientIntake<State> {
       if (connection !== undefined) this.tell(connection, { type: 'view', ...this.whereTo() });
       return connection !== undefined;
     },
-    cancel: (client) => this.own.post({ type: 'queries-cancelled', client }),
+    post: (event) => this.own.post(event),
   });
   private turnPending = false;
   private arrived: Arrival[] = [];
@@ -182,6 +182,9 @@ export class ClientIntake<State> {
         return this.scheduleTurn();
       case 'query':
         this.asked.push(queryOf(client, message.query));
+        return this.scheduleTurn();
+      case 'cancel-query':
+        this.longQueries.noteCancelled(client, message.query);
         return this.scheduleTurn();
       case 'watch':
         return this.watches.open(connection, message);
@@ -360,6 +363,7 @@ export class ClientIntake<State> {
       this.asked = [];
       this.own.post({ type: 'client-queries', queries });
     }
+    this.longQueries.postCancelled();
     // Before anything is sent, so that a token never sees data that committed after its revocation.
     for (const connection of this.access.newlyRevoked()) this.hangUp(connection, 'unauthenticated', revokedMessage);
     this.watches.turn();

@@ -69,6 +69,7 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
       case 'hello':
       case 'watch-more':
       case 'unwatch':
+      case 'cancel-query':
       case 'status':
         return allowed;
       default:

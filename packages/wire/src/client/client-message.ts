@@ -22,6 +22,8 @@ export type ClientMessage =
   | Hello
   | { readonly type: 'request'; readonly request: Omit<ClientRequest, 'client'> }
   | { readonly type: 'query'; readonly query: Omit<ClientQuery, 'client'> }
+  /** The client no longer wants this query's answer. Since protocol version 2. */
+  | { readonly type: 'cancel-query'; readonly query: number }
   | WatchRequest
   /** Allows the node to send `credit` more messages for a watch. */
   | { readonly type: 'watch-more'; readonly watch: number; readonly credit: number }

@@ -76,6 +76,7 @@ const clientMessages = [
   }),
   object({ type: literal('watch-more'), watch: natural, credit: credit }),
   object({ type: literal('unwatch'), watch: natural }),
+  object({ type: literal('cancel-query'), query: natural }),
   object({ type: literal('status') }),
 ] as const;
 

@@ -1,0 +1,94 @@
+import { expect, test } from 'vitest';
+import { QueryRun, queryMemoryBytesMax, rowsExaminedMax, validateQuery } from '../src/index.ts';
+import { Kernel } from './kernel.ts';
+
+const at = { tenantId: 1, table: 't' } as const;
+const count = rowsExaminedMax + 10_000;
+
+function tableOf(columns: object, indexes: readonly string[][], rows: readonly object[]): Kernel {
+  const kernel = Object.assign(new Kernel(), { version: 2 });
+  kernel.run(
+    { type: 'CreateTenant', tenantId: 1, name: 't' },
+    { type: 'CreateTable', ...at, columns: { id: 'int', ...columns }, primaryKey: ['id'] },
+    ...indexes.map((indexed) => ({ type: 'CreateIndex', ...at, index: indexed.join('_'), columns: indexed })),
+    ...rows.map((row, id) => ({ type: 'Insert', ...at, row: { id, ...row } })),
+  );
+  return kernel;
+}
+
+const flights = tableOf(
+  { delay: 'int?', day: 'int', gate: 'int', seats: 'int' },
+  [['delay'], ['day'], ['gate']],
+  Array.from({ length: count }, (_, i) => ({
+    delay: i % 100 === 0 ? null : i % 1_000,
+    day: Math.floor(i / 200),
+    gate: i % 600,
+    seats: i % 7,
+  })),
+);
+
+const desc = (column: string) => ({ column, direction: 'desc' });
+
+test.each([
+  ['count', { aggregates: { n: 'count' } }, [{ n: count }], 1],
+  ['max of the key', { aggregates: { n: { max: 'id' } } }, [{ n: count - 1 }], 2],
+  ['min and max of an index', { aggregates: { a: { min: 'delay' }, b: { max: 'delay' } } }, [{ a: 1, b: 999 }], 3],
+  ['a wide range with a limit', { where: { delay: { gt: 0 } }, select: ['id'], limit: 2 }, [{ id: 1 }, { id: 2 }], 3],
+  ['the order of an index', { orderBy: [desc('gate')], select: ['id'], limit: 1 }, [{ id: count - 1 }], 1],
+  ['partial index order', { orderBy: ['day', desc('seats')], select: ['id'], limit: 1 }, [{ id: 195 }], 200],
+  [
+    'or on one column',
+    { where: { or: [{ id: { lt: 1 } }, { id: { gt: count - 2 } }] }, select: ['id'] },
+    [{ id: 0 }, { id: count - 1 }],
+    2,
+  ],
+  ['or on two indexes', { where: { or: [{ day: 0 }, { gate: 5 }] }, aggregates: { n: 'count' } }, [{ n: 299 }], 301],
+])('%s reads few rows, also in the log', (_, query, rows, examined) => {
+  const asked = { ...at, ...query, explain: true };
+  expect(flights.ask(asked)).toMatchObject({ value: { rows, plan: { examined } } });
+  expect(flights.askInLog(asked, 2)).toMatchObject({ value: { rows } });
+});
+
+test('an index does not make a query in the log fail', () => {
+  // The order of `day` finds the first match after more rows than the limit, and that of the key at once.
+  const asked = { ...at, where: { day: { gte: 0 }, gate: { gte: 0 }, seats: 3 }, select: ['id'], limit: 1 };
+  expect(flights.askInLog(asked, 1)).toMatchObject({ error: { code: 'QueryTooExpensive' } });
+  expect(flights.askInLog(asked, 2)).toMatchObject({ value: { rows: [{ id: 3 }] } });
+});
+
+function inSlices(kernel: Kernel, query: object) {
+  const run = new QueryRun(kernel.state, validateQuery({ ...at, ...query }).value);
+  const works: number[] = [];
+  for (;;) {
+    const { work } = run;
+    const answer = run.advance();
+    works.push(run.work - work);
+    if (answer !== undefined) return { answer, works };
+  }
+}
+
+test.each([
+  [{ aggregates: { n: { sum: 'seats' } } }],
+  [{ groupBy: ['id'], aggregates: { n: { avg: 'delay' } }, orderBy: ['n'], limit: 10_000 }],
+  [{ aggregates: { n: { countDistinct: 'id' } } }],
+  [{ orderBy: [desc('seats')], limit: 10_000 }],
+  [{ at: 10, limit: 1 }],
+])('%j is answered in many short slices', (query) => {
+  const { answer, works } = inSlices(flights, query);
+  expect(answer.ok).toBe(true);
+  expect(works.length).toBeGreaterThan(5);
+  expect(Math.max(...works)).toBeLessThan(8_500);
+});
+
+test('a query that needs too much memory is refused by name, and a smaller one is not', () => {
+  const text = 'x'.repeat(250_000);
+  const wide = tableOf(
+    { text: 'text' },
+    [],
+    Array.from({ length: 550 }, (_, i) => ({ text: `${i}${text}` })),
+  );
+  const refused = { error: { code: 'QueryTooExpensive', bound: 'queryMemoryBytesMax', limit: queryMemoryBytesMax } };
+  expect(inSlices(wide, { aggregates: { n: { countDistinct: 'text' } } }).answer).toMatchObject(refused);
+  expect(inSlices(wide, { orderBy: ['text'], select: ['id'] }).answer).toMatchObject(refused);
+  expect(wide.rows({ ...at, orderBy: ['text'], select: ['id'], limit: 1 })).toEqual([{ id: 0 }]);
+});

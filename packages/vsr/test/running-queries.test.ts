@@ -1,0 +1,116 @@
+import { expect, test } from 'vitest';
+import { cloneReplica } from '../src/index.ts';
+import { queryRunMsMax, refuseAnswers } from '../src/reads/answers.ts';
+import { byteMachine, bytesOf, textOf } from './byte-machine.ts';
+import { alone, register, request } from './replica-alone.ts';
+
+const mebibyte = 1_048_576;
+const clientOf = (letter: string) => letter.repeat(32) as never;
+
+/** A replica whose queries say how many slices they need, and how much memory each slice adds. */
+function replicaWithLongQueries() {
+  const slices: number[] = [];
+  const node = alone({
+    ...byteMachine,
+    startQuery(state, body, present) {
+      const { id, group, needed, growth } = JSON.parse(textOf(body));
+      let done = 0;
+      return {
+        group,
+        get memoryBytes() {
+          return done * growth;
+        },
+        advance() {
+          slices.push(id);
+          present?.examined(1_000);
+          return ++done < needed ? null : byteMachine.query(state, bytesOf(''));
+        },
+        timedOut: (limitMs) => bytesOf(`over ${limitMs}`),
+      };
+    },
+  });
+  const ask = (id: number, { client = 'a', group = 1, needed = 1_000, growth = 0 } = {}) => {
+    const body = bytesOf(JSON.stringify({ id, group, needed, growth }));
+    const query = { client: clientOf(client), session: 0, query: id, after: 0, level: { type: 'linearizable' }, body };
+    node.send({ type: 'client-queries', queries: [query as never] });
+  };
+  const steps = (count: number): number[] => {
+    slices.length = 0;
+    for (let i = 0; i < count && node.replica.armed.has('answer'); i++) node.send({ type: 'timer', timer: 'answer' });
+    return [...slices];
+  };
+  const answers = () =>
+    node.replies.flatMap((reply) => (reply.type === 'answer' ? [[reply.query, textOf(reply.body)]] : []));
+  return { node, ask, steps, answers };
+}
+
+test('a long query takes a few slices per step, is answered once, and sees no later write', () => {
+  const { node, ask, steps, answers } = replicaWithLongQueries();
+  const session = register(node, 'c');
+  ask(1, { needed: 20 });
+  expect(steps(1)).toHaveLength(3);
+  node.send({ type: 'client-requests', requests: [request('c', session, 1)] });
+  expect(node.replies.at(-1)).toMatchObject({ type: 'outcome' });
+  ask(1, { needed: 20 });
+  ask(2, { needed: 1 });
+  expect(steps(100)).toHaveLength(16);
+  expect(answers()).toEqual([
+    [2, expect.stringMatching(/^1 /)],
+    [1, '0 '],
+  ]);
+});
+
+test('groups get equal shares however many queries they have, and eight of a group advance at a time', () => {
+  const { ask, steps } = replicaWithLongQueries();
+  for (let id = 1; id <= 20; id++) ask(id, { client: id % 2 === 0 ? 'a' : 'b' });
+  ask(99, { client: 'd', group: 2 });
+  const slices = steps(20);
+  expect(slices.filter((id) => id === 99)).toHaveLength(30);
+  expect(new Set(slices)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 99]));
+});
+
+test('queries that wait behind others are all answered', () => {
+  const { ask, steps, answers } = replicaWithLongQueries();
+  for (let id = 1; id <= 30; id++) ask(id, { needed: 5 });
+  steps(1_000);
+  expect(answers()).toHaveLength(30);
+});
+
+test('when memory is short, only the largest query and the small ones advance', () => {
+  const { ask, steps, answers } = replicaWithLongQueries();
+  ask(1, { growth: 50 * mebibyte, needed: 5 });
+  ask(2, { growth: 90 * mebibyte, needed: 4, group: 2 });
+  ask(3, { needed: 4 });
+  const slices = steps(100);
+  expect(slices.indexOf(1)).toBeGreaterThan(slices.lastIndexOf(2));
+  expect(slices.indexOf(3)).toBeLessThan(slices.lastIndexOf(2));
+  expect(answers()).toHaveLength(3);
+});
+
+test('a query ends at the time limit', () => {
+  const { node, ask, steps, answers } = replicaWithLongQueries();
+  ask(1);
+  node.later(queryRunMsMax);
+  expect(steps(5)).toEqual([]);
+  expect(answers()).toEqual([[1, `over ${queryRunMsMax}`]]);
+});
+
+test('cancelling stops the named queries of that client, or all of them', () => {
+  const { node, ask, steps, answers } = replicaWithLongQueries();
+  for (const id of [1, 2]) ask(id);
+  ask(3, { client: 'b' });
+  node.send({ type: 'queries-cancelled', client: clientOf('a'), queries: [1, 3] });
+  expect(new Set(steps(2))).toEqual(new Set([2, 3]));
+  for (const client of ['a', 'b']) node.send({ type: 'queries-cancelled', client: clientOf(client) });
+  expect(steps(2)).toEqual([]);
+  expect([answers(), node.replica.armed.has('answer')]).toEqual([[], false]);
+});
+
+test('running queries are refused when the state is in doubt, and a copy of the replica starts them again', () => {
+  const { node, ask, steps } = replicaWithLongQueries();
+  ask(1);
+  expect(cloneReplica(node.replica).reading.answering).toMatchObject({ count: 1, running: { size: 0 } });
+  refuseAnswers(node.replica, 'quarantined');
+  expect(node.replica.out).toMatchObject([{ reply: { type: 'query-refused', query: 1 } }]);
+  expect(steps(2)).toEqual([]);
+});
