@@ -1,4 +1,4 @@
-import { type KernelState, type Row, type RowCommand, showCell } from '../../src/index.ts';
+import { type KernelState, type Row, showCell, type WriteCommand } from '../../src/index.ts';
 import type { TableState } from '../../src/state/state.ts';
 import type { Cell, Column } from '../../src/values/value.ts';
 import type { Draw } from './draw.ts';
@@ -46,8 +46,8 @@ const someExpiry = (draw: Draw): { readonly ttlMs?: number; readonly expiresAt?:
     [1, () => ({ expiresAt: null })],
   ]);
 
-/** Writes a row, or takes one away. Some find no row, or one that is in their way. */
-export function someRowCommand(draw: Draw, state: KernelState): RowCommand {
+/** Writes or deletes one row or a few. Some find no row, or one that is in their way. */
+export function someRowCommand(draw: Draw, state: KernelState): WriteCommand {
   const at = { tenantId, table: draw.oneOf(tableNames) };
   const table = findTable(state, at.table);
   if (table === undefined) return { type: 'Delete', ...at, key: { id: 1 } };
@@ -57,7 +57,17 @@ export function someRowCommand(draw: Draw, state: KernelState): RowCommand {
     const given = others.filter((each) => (!each.nullable && each.default === undefined) || draw.chance(0.7));
     return { ...someKey(draw, table, known), ...rowOf(draw, given) };
   };
-  return draw.weighted<RowCommand>([
+  const ordered = others.filter(({ type }) => type !== 'json').map((column) => ({ ...column, nullable: false }));
+  const greater = () => ({ max: rowOf(draw, [draw.oneOf(ordered)]), returning: true, ...someExpiry(draw) }) as const;
+  const someRows = () => {
+    const [name = '', gte = null] = Object.entries(someKey(draw, table, 0.9))[0] ?? [];
+    return { where: { [name]: { gte } }, limit: 1 + draw.below(4) };
+  };
+  return draw.weighted<WriteCommand>([
+    [1, () => ({ type: 'InsertMany', ...at, rows: [row(0), row(0), row(0.1)], ...someExpiry(draw) })],
+    [ordered.length > 0 ? 1 : 0, () => ({ type: 'Increment', ...at, key: someKey(draw, table, 0.9), ...greater() })],
+    [ordered.length > 0 ? 2 : 0, () => ({ type: 'UpdateWhere', ...at, ...someRows(), ...greater() })],
+    [1, () => ({ type: 'DeleteWhere', ...at, ...someRows() })],
     [8, () => ({ type: 'Insert', ...at, row: row(0.1), ...someExpiry(draw) })],
     [5, () => ({ type: 'Upsert', ...at, row: row(0.5), ...someExpiry(draw) })],
     [
