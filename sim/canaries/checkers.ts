@@ -78,4 +78,12 @@ export const checkers: readonly Canary[] = [
     caughtBy: { kind: 'replica' },
     world: faults('upgrade'),
   },
+  {
+    ...plain,
+    id: '44b.8',
+    name: 'the ids of deleted rows are generated again',
+    patches: [kernel('(table.lastId ?? 0) + 1', 'table.rows.size + 1')],
+    caughtBy: { kind: 'jobs' },
+    world: withWorkload({ jobRate: 0.5 }),
+  },
 ];

@@ -23,16 +23,10 @@ export const executedTwice: readonly Patch[] = [
 ];
 
 /** What a transaction did before one of its commands was rejected stays (pitfall 69). */
-export const halfTransactions: readonly Patch[] = [kernel('draft.fork()', 'draft')];
+export const halfTransactions: readonly Patch[] = [kernel('? draft : draft.fork()', '? draft : draft')];
 
 /** An insert is not rejected for a row that is there (pitfall 38). */
-export const insertsOverRows: readonly Patch[] = [
-  kernel(
-    '    if (old !== undefined)\n        return reject.duplicateKey(',
-    '    if (old !== undefined && false)\n        return reject.duplicateKey(',
-  ),
-  kernel('return writeRow(draft, table, key, null);', 'return writeRow(draft, table, key, old ?? null);'),
-];
+export const insertsOverRows: readonly Patch[] = [kernel('if (!isUpsert && old !== null)', 'if (false)')];
 
 /** Sessions are few, so that runs reach the end of the table. */
 const fewSessions: readonly Patch[] = [base('sessionsMax = 1024', 'sessionsMax = 6')];
