@@ -56,6 +56,17 @@ test('an index does not make a query in the log fail', () => {
   expect(flights.askInLog(asked, 2)).toMatchObject({ value: { rows: [{ id: 3 }] } });
 });
 
+test('nor does an index whose few rows have too much text', () => {
+  const text = 'x'.repeat(200_000);
+  const kernel = tableOf(
+    { n: 'int', text: 'text' },
+    [['n']],
+    Array.from({ length: 50 }, (_, n) => ({ n, text })),
+  );
+  const asked = { ...at, where: { n: { gte: 0 }, text: { contains: 'x' } }, select: ['id'], limit: 1, explain: true };
+  expect(kernel.askInLog(asked, 2)).toMatchObject({ value: { rows: [{ id: 0 }], plan: { access: 'scan' } } });
+});
+
 function inSlices(kernel: Kernel, query: object) {
   const run = new QueryRun(kernel.state, validateQuery({ ...at, ...query }).value);
   const works: number[] = [];
@@ -78,6 +89,19 @@ test.each([
   expect(answer.ok).toBe(true);
   expect(works.length).toBeGreaterThan(5);
   expect(Math.max(...works)).toBeLessThan(8_500);
+});
+
+test.each([
+  ['id', 'asc'],
+  ['id', 'desc'],
+  ['day', 'asc'],
+  ['day', 'desc'],
+])('a scan by %s, %s, resumes at the row where it paused', (column, direction) => {
+  const { answer, works } = inSlices(flights, { orderBy: [{ column, direction }], select: ['id'], limit: 5_000 });
+  expect(works.length).toBeGreaterThan(5);
+  expect(answer.value.rows).toEqual(
+    Array.from({ length: 5_000 }, (_, i) => ({ id: direction === 'asc' ? i : count - 1 - i })),
+  );
 });
 
 test('a query that needs too much memory is refused by name, and a smaller one is not', () => {
