@@ -129,7 +129,7 @@ describe('as a store', () => {
     expect(getSnapshot()).toBe(first);
     table.write([{ id: 0 }, { id: 1 }]);
     await pass(100);
-    expect(getSnapshot()).toEqual({ status: 'ready', rows: [{ id: 0 }, { id: 1 }], hasMore: false, position: 3 });
+    expect(getSnapshot()).toEqual({ status: 'ready', rows: [{ id: 0 }, { id: 1 }], more: false, position: 3 });
     expect(getSnapshot().rows[1]).toBe(first.rows[0]);
     expect(listener).toHaveBeenCalledTimes(2);
   });
@@ -213,6 +213,17 @@ describe('load', () => {
     await pass(1_000);
     expect(getSnapshot().rows).toEqual([{ id: 1_000 }]);
     expect(table.reads.length - 1).toBeLessThanOrEqual(readsMax);
+  });
+
+  test('one slow read, as during a failover, does not delay the next', async () => {
+    const { table, getSnapshot } = await subscribed();
+    table.readMs = 2_000;
+    table.write([{ id: 2 }]);
+    await pass(2_000);
+    table.readMs = 0;
+    table.write([{ id: 3 }]);
+    await pass(100);
+    expect(getSnapshot().rows).toEqual([{ id: 3 }]);
   });
 
   test('an idle cluster receives no queries', async () => {

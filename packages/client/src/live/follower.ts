@@ -6,10 +6,10 @@ import { fingerprint } from './stable-rows.ts';
 
 /** The shortest pause between two reads. All changes during a pause cost one read. */
 const pauseMsMin = 50;
-/** The longest pause, so that a read that waited for a failover does not delay the next. */
-const pauseMsMax = 1_000;
-/** A pause lasts this many times as long as the read before it, so a busy replica receives fewer reads. */
+/** A pause lasts this many times as long as a read, so an expensive query or a busy replica gets fewer reads. */
 const pausePerRead = 3;
+/** Outlasts a node's time limit, so a query that is too slow fails with `QueryTooExpensive` and is not retried. */
+const readTimeoutMs = 90_000;
 /** Time after a read in which the watch must catch up with it. Otherwise a new watch skips the backlog. */
 const catchUpMs = 1_000;
 /** Between schema checks. Watches do not report `AlterTable` or `DropProjection`. */
@@ -76,6 +76,8 @@ class Attempt<R, Query extends LiveQueryInput> {
   /** When the latest read ended, and when the next may start. */
   private readMs = 0;
   private nextReadMs = 0;
+  /** The duration of the latest read. */
+  private tookMs = 0;
 
   constructor(
     source: LiveSource<R, Query>,
@@ -112,12 +114,14 @@ class Attempt<R, Query extends LiveQueryInput> {
     const { signal, query } = this;
     const startedMs = performance.now();
     const consistency = atLeast === undefined ? 'linearizable' : { atLeast };
-    const result = await this.source.query(query, { signal, consistency });
+    const result = await this.source.query(query, { signal, consistency, timeoutMs: readTimeoutMs });
     if (result.cursor !== undefined && result.rows.length < (query.limit ?? limitDefault)) throw incomplete(result);
     this.position = result.position;
     this.readMs = performance.now();
-    const pauseMs = pausePerRead * (this.readMs - startedMs);
-    this.nextReadMs = this.readMs + Math.min(pauseMsMax, Math.max(pauseMsMin, pauseMs));
+    const tookMs = this.readMs - startedMs;
+    // The shorter of two reads counts, because a single slow one may only have waited for a failover.
+    this.nextReadMs = this.readMs + Math.max(pauseMsMin, pausePerRead * Math.min(tookMs, this.tookMs));
+    this.tookMs = tookMs;
     if (!signal.aborted) this.publish(result);
   }
 

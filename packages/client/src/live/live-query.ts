@@ -137,10 +137,10 @@ export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
   private publish({ rows: fresh, cursor, position }: QueryResult<R>): void {
     const { snapshot } = this;
     const rows = this.rows.next(fresh);
-    const hasMore = cursor !== undefined;
-    const isSame = snapshot.status === 'ready' && snapshot.rows === rows && snapshot.hasMore === hasMore;
+    const more = cursor !== undefined;
+    const isSame = snapshot.status === 'ready' && snapshot.rows === rows && snapshot.more === more;
     this.isCurrent = true;
-    this.show(isSame ? snapshot : { status: 'ready', rows, hasMore, position });
+    this.show(isSame ? snapshot : { status: 'ready', rows, more, position });
   }
 
   private fail(cause: unknown): void {

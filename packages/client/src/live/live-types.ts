@@ -16,7 +16,7 @@ export interface LiveResult<R = Row> {
   /** The matching rows. An unchanged row is the same object as in the previous result, so do not modify it. */
   readonly rows: readonly R[];
   /** True if the result was cut off at `limit`, which defaults to 1,000. */
-  readonly hasMore: boolean;
+  readonly more: boolean;
   /** The position at which this result was first read. It increases with each result. */
   readonly position: number;
   readonly error?: undefined;
