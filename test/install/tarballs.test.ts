@@ -7,6 +7,7 @@ import { build } from 'esbuild';
 import { publint } from 'publint';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freeBasePort, repository, temporaryDirectory, upLine } from '../support/dev-cluster.ts';
+import { testExamples } from './examples.ts';
 import { Project } from './project.ts';
 
 // Packs both tarballs, installs each offline in an empty project, and uses it there.
@@ -149,6 +150,8 @@ describe('kimberlite/testing', () => {
     expect(await typeCheck(full, files)).toBe('');
   });
 });
+
+describe('the examples', () => testExamples(full));
 
 describe('the installed CLI', () => {
   test('reports the version of its package', async () => {

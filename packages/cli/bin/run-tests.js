@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { run } from './tools.js';
 
 const node = process.execPath;
-const lintPaths = ['packages', 'sim', 'test', 'vitest.config.ts'];
+const formatPaths = ['packages', 'sim', 'test', 'docs/examples'];
+const lintPaths = [...formatPaths, 'vitest.config.ts'];
 
 /** Each must end with 0. They are not counted as tests that passed, but a failing one counts as a failure. */
 const checks = [
   { name: "the SDK's public types", args: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.sdk-types.json'] },
   { name: 'lint', args: ['node_modules/oxlint/bin/oxlint', '--ignore-pattern', 'test/probe/**', ...lintPaths] },
-  { name: 'format', args: ['node_modules/@biomejs/biome/bin/biome', 'format', 'packages', 'sim', 'test'] },
+  { name: 'format', args: ['node_modules/@biomejs/biome/bin/biome', 'format', ...formatPaths] },
 ];
 
 /** Counts of vitest's JSON report. A file that did not load has no test to its name, so it counts itself. */
