@@ -5,6 +5,7 @@ export {
   applyCommitted,
   type CommittedCommand,
 } from './commands/apply.ts';
+export { beforeRequest } from './commands/write-limits.ts';
 export { Auditor, type AuditStep } from './state/memory-audit.ts';
 export { changesOf } from './changes/change-log.ts';
 export { beginRestore, finishRestore } from './restore/restore.ts';

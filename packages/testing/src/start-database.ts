@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { protocolVersion } from '@kimberlite/base';
-import { connect, type ConnectOptions, type Database } from '@kimberlite/client';
+import { type BigintDatabase, connect, type ConnectOptions, type Database } from '@kimberlite/client';
 import { checkConfig, explainProblems, formatNode, type RunningNode, StartError, startNode } from '@kimberlite/node';
 import { newClusterId, openTestDirectory } from './test-directory.ts';
 
-/** Options for {@link startDatabase}. `ints`, `timeoutMs` and `onNotice` are those of `connect`. */
-export interface TestDatabaseOptions extends Pick<ConnectOptions, 'ints' | 'timeoutMs' | 'onNotice'> {
+/** Options for {@link startDatabase}. `ints`, `nulls`, `timeoutMs` and `onNotice` are those of `connect`. */
+export interface TestDatabaseOptions extends Pick<ConnectOptions, 'ints' | 'nulls' | 'timeoutMs' | 'onNotice'> {
   /**
    * Keeps the data here, so that a later start finds it. It must be missing, empty or from an earlier start.
    * @default the data stays in memory
@@ -26,7 +26,7 @@ export interface TestDatabase extends Database {
   readonly endpoint: string;
 }
 
-const optionNames = ['directory', 'allowedOrigins', 'onLog', 'ints', 'timeoutMs', 'onNotice'];
+const optionNames = ['directory', 'allowedOrigins', 'onLog', 'ints', 'nulls', 'timeoutMs', 'onNotice'];
 
 /** Time allowed for the newest protocol version to take effect once the log is open. */
 const readyTimeoutMs = 30_000;
@@ -85,7 +85,11 @@ async function untilNewestProtocol(database: Database, signal: AbortSignal): Pro
  * await using db = await startDatabase();
  * await db.createTenant({ tenantId: 1, name: 'clinic' });
  */
-export async function startDatabase(options: TestDatabaseOptions = {}): Promise<TestDatabase> {
+export function startDatabase(
+  options: TestDatabaseOptions & { readonly ints: 'bigint' },
+): Promise<BigintDatabase & Pick<TestDatabase, 'endpoint'>>;
+export function startDatabase(options?: TestDatabaseOptions): Promise<TestDatabase>;
+export async function startDatabase(options: TestDatabaseOptions = {}): Promise<Pick<TestDatabase, 'endpoint'>> {
   checkOptions(options);
   const { directory: _directory, allowedOrigins: _allowedOrigins, onLog: _onLog, ...clientOptions } = options;
   const node = await startSingleNode(options);

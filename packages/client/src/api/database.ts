@@ -23,6 +23,7 @@ import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
 import type { RowMapping } from './row-mapping.ts';
 import { execSchemaCommand } from './schema-commands.ts';
+import { replyShare } from './reply-share.ts';
 import { Tenant } from './tenant.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts';
 
@@ -184,12 +185,14 @@ export class Database {
     const { idempotencyKey } = options;
     const command = idempotencyKey === undefined ? input : withId(input, idempotencyKey);
     let packed = this.driver.acceptsCompact ? encodeCompactCommand(command) : null;
+    let share = 0;
     if (packed === null) {
       const encoded = this.encode(command);
       if (!encoded.ok) return Promise.resolve({ type: 'failure', failure: encoded.error });
       packed = encoded.value;
+      share = replyShare(input);
     }
-    const sent = this.driver.command(packed, options);
+    const sent = this.driver.command(packed, options, share);
     return 'idempotencyId' in command && command.idempotencyId !== undefined ? sent.then(again) : sent;
   }
 

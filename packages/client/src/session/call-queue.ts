@@ -13,6 +13,7 @@ export interface Call {
   readonly deadlineMs: number;
   /** No command behind it is sent before it is answered. */
   readonly isBarrier: boolean;
+  readonly replyShare: number;
   /** The request or query that carries it; null while it is in the queue. */
   at: Request | QueryInFlight | null;
   settled: boolean;
@@ -57,6 +58,7 @@ export class CallQueue {
     let bytes = batchOverheadBytes;
     let compactBytes = batchOverheadBytes;
     let hasCompact = false;
+    let replyShare = 0;
     for (let at = this.at; at < this.items.length && calls.length < commandsPerRequestMax; at++) {
       const call = this.items[at];
       if (call === undefined || call.type === 'query') break;
@@ -65,6 +67,8 @@ export class CallQueue {
       compactBytes += compactItemBytesMax(call.packed);
       hasCompact ||= isCompact(call.packed);
       if ((hasCompact ? compactBytes : bytes) > requestBodyBytesMax) break;
+      replyShare += call.replyShare;
+      if (replyShare > 1 && calls.length > 0) break;
       calls.push(call);
     }
     assert(calls.length > 0, 'every command fits into a request of its own');

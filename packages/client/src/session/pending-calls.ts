@@ -49,7 +49,8 @@ export class PendingCalls {
     const level = input.type === 'query' ? input.level : linearizable;
     const isBarrier = input.type === 'query' && input.isBarrier === true;
     const { call: id, type, packed } = input;
-    const call: Call = { id, type, packed, level, deadlineMs, isBarrier, at: null, settled: false };
+    const replyShare = input.type === 'command' ? (input.replyShare ?? 0) : 0;
+    const call: Call = { id, type, packed, level, deadlineMs, isBarrier, replyShare, at: null, settled: false };
     this.live.add(call.id, call);
     this.bytes += call.packed.length;
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);

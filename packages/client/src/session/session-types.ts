@@ -48,6 +48,8 @@ export type SessionInput =
       readonly type: 'command';
       readonly call: CallId;
       readonly packed: Uint8Array;
+      /** The fraction of a request's limit on returned rows to reserve for it. @default 0 */
+      readonly replyShare?: number;
       readonly timeoutMs?: number | undefined;
     }
   /** A query, packed by `encodeQuery`, or by `encodeCompactGet` if the session accepts that. */

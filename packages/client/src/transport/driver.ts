@@ -175,8 +175,8 @@ export class Driver {
     return this.session.acceptsCompact();
   }
 
-  command(packed: Uint8Array, { signal, timeoutMs }: CallOptions): Promise<CallResult> {
-    return this.call({ type: 'command', call: this.nextCall++, packed, timeoutMs }, signal);
+  command(packed: Uint8Array, { signal, timeoutMs }: CallOptions, replyShare = 0): Promise<CallResult> {
+    return this.call({ type: 'command', call: this.nextCall++, packed, replyShare, timeoutMs }, signal);
   }
 
   /** `isBarrier`: commands behind it wait for its answer. */

@@ -2,7 +2,7 @@ import type { KernelError } from '../error.ts';
 import { bulkWorkMax, opReturnedBytesMax, returnedBytesMax } from '../limits.ts';
 import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../rejections/reject-write.ts';
 import type { Draft } from '../state/draft.ts';
-import { spentIn, type WritesSpent } from '../state/state.ts';
+import { type KernelState, spentIn, type WritesSpent } from '../state/state.ts';
 
 // A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for commands
 // that are then rejected. A command that exceeds a limit alone is rejected for good; otherwise it may be sent again.
@@ -15,6 +15,13 @@ function spentNow(draft: Draft): WritesSpent {
   const { opWork, opBytes } = writes;
   const sessionBytes = writes.session === session ? writes.sessionBytes : 0;
   return { opWork, opBytes, session, sessionBytes, position, commandWork: 0, commandBytes: 0 };
+}
+
+/** The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op. */
+export function beforeRequest(state: KernelState): KernelState {
+  const { spent } = state;
+  if (spent.writes.sessionBytes === 0) return state;
+  return { ...state, spent: { ...spent, writes: { ...spent.writes, sessionBytes: 0 } } };
 }
 
 export function spend(draft: Draft, work: number, returnedBytes = 0): void {

@@ -9,6 +9,7 @@ import {
 } from '@kimberlite/base';
 import {
   applyBatch,
+  beforeRequest,
   Auditor,
   beginRestore,
   branchOf,
@@ -205,7 +206,7 @@ function apply(
   admitted: readonly ClientCommand[] | undefined,
 ): Applied<KernelState> {
   const run: Run = {
-    state,
+    state: beforeRequest(state),
     version: request.version ?? firstVersion,
     outcomes: [],
     owners: new Map(),

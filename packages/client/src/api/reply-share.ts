@@ -1,0 +1,21 @@
+import type { CommandInput } from '@kimberlite/kernel';
+
+// The commands of one request may together return only 1 MiB of rows. Batching must not make calls fail that would each
+// succeed, so a request holds no more of them than are likely to fit.
+
+/** Returned rows per request, which allows 32 KiB for each. */
+const rowsPerRequest = 32;
+/** Inserted rows per request, each of which may return a generated key. */
+const keysPerRequest = 10_000;
+
+/** The fraction of a request's returned rows to reserve for a valid command. From 1, it is sent alone. */
+export function replyShare(command: CommandInput): number {
+  if (command.type === 'Transaction') {
+    return command.commands.reduce((share, part) => share + replyShare(part as CommandInput), 0);
+  }
+  const isReturning = 'returning' in command && command.returning !== undefined;
+  if (command.type === 'InsertMany') return command.rows.length / (isReturning ? rowsPerRequest : keysPerRequest);
+  if (!isReturning) return 0;
+  const isBulk = command.type === 'UpdateWhere' || command.type === 'DeleteWhere';
+  return (isBulk ? (command.limit ?? rowsPerRequest) : 1) / rowsPerRequest;
+}

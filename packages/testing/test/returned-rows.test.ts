@@ -1,0 +1,20 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { startDatabase } from '../src/index.ts';
+
+test('concurrent writes that each return little do not share a request that returns too much', async () => {
+  const db = await startDatabase({ nulls: 'sql' });
+  onTestFinished(() => db.close());
+  await db.createTenant({ tenantId: 1, name: 't' });
+  await db.tenant(1).createTable('t', { columns: { id: 'int', n: 'int?', text: 'text' }, primaryKey: ['id'] });
+  const table = db.tenant(1).table('t');
+  await table.insertMany(
+    Array.from({ length: 40 }, (_, id) => ({ id, n: id === 0 ? null : 0, text: 'x'.repeat(20_000) })),
+  );
+  const counts = Array.from({ length: 200 }, () => table.increment({ id: 1 }, { n: 1 }, { returning: true }));
+  expect((await Promise.all(counts)).map(({ row }) => row.n)).toEqual(counts.map((_, i) => i + 1));
+  const where = { n: { lt: 1_000 } };
+  const updates = [1, 2, 3].map((n) =>
+    db.exec({ type: 'UpdateWhere', tenantId: 1, table: 't', where, set: { n }, returning: true }),
+  );
+  expect((await Promise.all(updates)).map(({ result }) => result.rows.length)).toEqual([39, 39, 39]);
+});
