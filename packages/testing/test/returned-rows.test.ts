@@ -1,3 +1,4 @@
+import { connect } from '@kimberlite/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '../src/index.ts';
 
@@ -18,3 +19,20 @@ test('concurrent writes that each return little do not share a request that retu
   );
   expect((await Promise.all(updates)).map(({ result }) => result.rows.length)).toEqual([39, 39, 39]);
 });
+
+test.each([1, 5])(
+  'large inserts from %i client(s) all succeed, although one op has no capacity for them',
+  async (clients) => {
+    const db = await startDatabase();
+    const others = await Promise.all(Array.from({ length: clients }, () => connect({ endpoints: [db.endpoint] })));
+    onTestFinished(() => Promise.all([...others, db].map((client) => client.close())));
+    await db.createTenant({ tenantId: 1, name: 't' });
+    await db.tenant(1).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });
+    await db.tenant(1).createIndex('t', 'i', { columns: ['id'] });
+    const tables = others.map((client) => client.tenant(1).table('t'));
+    for (const table of tables) await table.upsert({ id: -1 });
+    const rows = (batch: number) => Array.from({ length: 10_000 }, (_, i) => ({ id: batch * 10_000 + i }));
+    await Promise.all([0, 1, 2, 3, 4].map((batch) => tables[batch % clients].insertMany(rows(batch))));
+    expect((await tables[0].query({ aggregates: { n: 'count' } })).rows).toEqual([{ n: 50_001 }]);
+  },
+);

@@ -1,11 +1,11 @@
 import type { CommandInput } from '@kimberlite/kernel';
 
-// The commands of one request may together return only 1 MiB of rows. Batching must not make calls fail that would each
+// The commands of one request may together return only 1 MiB of rows, and those of one op share a limit on work. Batching must not make calls fail that would each
 // succeed, so a request holds no more of them than are likely to fit.
 
 /** Returned rows per request, which allows 32 KiB for each. */
 const rowsPerRequest = 32;
-/** Inserted rows per request, each of which may return a generated key. */
+/** Written rows per request. Each may return a generated key. */
 const keysPerRequest = 10_000;
 
 /** The fraction of a request's returned rows to reserve for a valid command. From 1, it is sent alone. */
@@ -15,7 +15,7 @@ export function replyShare(command: CommandInput): number {
   }
   const isReturning = 'returning' in command && command.returning !== undefined;
   if (command.type === 'InsertMany') return command.rows.length / (isReturning ? rowsPerRequest : keysPerRequest);
-  if (!isReturning) return 0;
   const isBulk = command.type === 'UpdateWhere' || command.type === 'DeleteWhere';
+  if (!isReturning) return isBulk ? Math.max(1 / rowsPerRequest, (command.limit ?? 0) / keysPerRequest) : 0;
   return (isBulk ? (command.limit ?? rowsPerRequest) : 1) / rowsPerRequest;
 }

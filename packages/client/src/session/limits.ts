@@ -17,6 +17,9 @@ export const requestsGatheringMax = 8;
 /** Requests in flight at all: queries between commands close batches early, and order must be kept. */
 export const requestsInFlightMax = sessionWindowMax;
 
+/** No further request is made while those in flight have this much `replyShare`, because they may all end up in one op. */
+export const replySharesInFlightMax = 2;
+
 /** Bytes of requests in flight. */
 export const bytesInFlightMax = 8_388_608;
 

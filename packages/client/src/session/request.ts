@@ -10,6 +10,8 @@ export interface Request {
   readonly number: RequestNumber;
   /** The calls in the body, in order, settled ones included. */
   calls: readonly Call[];
+  /** The sum of the original calls' `replyShare`. */
+  readonly replyShare: number;
   body: Uint8Array;
   checksum: Checksum;
   /** Transmissions on the present connection that were not refused so far. */
@@ -35,6 +37,7 @@ export function makeRequest(number: RequestNumber, calls: readonly Call[], hashe
   return {
     number,
     calls,
+    replyShare: calls.reduce((sum, call) => sum + call.replyShare, 0),
     body,
     checksum: hasher(body),
     onWire: 0,

@@ -1,6 +1,6 @@
 import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
 import type { Call } from './call-queue.ts';
-import { bytesInFlightMax, type ClientTiming, queriesInFlightMax } from './limits.ts';
+import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInFlightMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
 import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
 
@@ -32,6 +32,7 @@ export class RequestsInFlight {
   /** Queries that commands behind them wait for, and some that are over. */
   private barriers: readonly number[] = [];
   private bytes = 0;
+  private replyShares = 0;
   /** Requests that were given up, their bytes, and those of the largest, of those that the present connection has said nothing after. */
   private givenUp = { requests: 0, bytes: 0, largest: 0 };
   /** The first of those. */
@@ -54,6 +55,7 @@ export class RequestsInFlight {
     const count = this.requests.size + givenUp.requests;
     if (count === 0) return true;
     if (count >= requestsMax || this.bytes + givenUp.bytes >= bytesInFlightMax) return false;
+    if (this.requests.size > 0 && this.replyShares >= replySharesInFlightMax) return false;
     return this.nextNumber < this.floor() + sessionWindowMax;
   }
 
@@ -70,6 +72,7 @@ export class RequestsInFlight {
   addRequest(calls: readonly Call[]): Request {
     const request = makeRequest(requestNumber(this.nextNumber++), calls, this.hasher);
     this.requests.add(request.number, request);
+    this.replyShares += request.replyShare;
     this.bytes += request.body.length;
     return request;
   }
@@ -89,6 +92,8 @@ export class RequestsInFlight {
   forget(request: Request): void {
     assert(this.requests.get(request.number) === request, 'a request is forgotten once');
     this.requests.take(request.number);
+    // Starting from zero keeps rounding errors from adding up.
+    this.replyShares = this.requests.size === 0 ? 0 : this.replyShares - request.replyShare;
     this.bytes -= request.body.length;
   }
 
@@ -231,6 +236,7 @@ export class RequestsInFlight {
   clear(): void {
     this.requests.clear();
     this.queries.clear();
+    this.replyShares = 0;
     this.bytes = 0;
     this.startOver(0);
     this.nextNumber = 1;
