@@ -354,7 +354,7 @@ describe('queries', () => {
     expect(rows({ name: 'short' })).toEqual([]);
     const refused = { code: 'QueryTooExpensive', bound: 'charactersExaminedMax', limit: charactersExaminedMax };
     const asked = { tenantId: 1, table: 'patients' } as const;
-    expect(query({ ...kernel.state, version }, { ...asked, where: { name: text } })).toMatchObject({
+    expect(query({ ...kernel.state, version }, { ...asked, where: { name: { lt: text } } })).toMatchObject({
       ok: false,
       error: refused,
     });

@@ -1,4 +1,4 @@
-import { cellEnd, int64At, PackedWriter, tags } from '../codec/packed.ts';
+import { int64At, PackedWriter, tags } from '../codec/packed.ts';
 import { valueLengthBytes } from '../pages/record.ts';
 import { cellAt, type Layout } from '../values/columns.ts';
 import { type Packed, RowView } from '../values/row-view.ts';
@@ -32,14 +32,16 @@ export class Cells {
   /** Loads the stored row whose value starts at `from`. */
   loadValue(memory: Memory, from: number): void {
     const { offsets } = this;
-    const { data } = memory;
+    const { bytes, data } = memory;
     const to = from + data.getInt32(from - valueLengthBytes);
     // A negative version is followed by the expiry time.
+    // The loop repeats `cellEnd`, because it is the innermost of every scan.
     let at = from + (data.getInt8(from) < 0 ? 16 : 8);
     for (let place = 0; place < offsets.length; place++) {
-      if (place > 0) at = cellEnd(data, at);
       if (at >= to) return this.repack(new RowView(memory, from, 0));
       offsets[place] = at;
+      const tag = bytes[at] as number;
+      at += tag <= tags.true ? 1 : tag <= tags.float ? 9 : 5 + data.getInt32(at + 1);
     }
     if (this.data !== data) {
       this.memory = memory;
@@ -80,6 +82,17 @@ export class Cells {
     }
     if (tag < tags.text) return compareValues(comparableAt(data, at), value);
     return typeof value === 'string' ? this.compareText(at, value, data.getInt32(at + 1)) : 1;
+  }
+
+  /** Whether a text or bytes cell has this value. Values often share their start, so it compares from the end. */
+  equals(place: number, value: string): boolean {
+    const { data } = this;
+    const at = this.offsets[place] as number;
+    if (data.getUint8(at) === tags.null || data.getInt32(at + 1) !== value.length) return false;
+    let left = value.length;
+    while (left > 0 && data.getUint8(at + 4 + left) === value.charCodeAt(left - 1)) left--;
+    this.bytesRead += value.length - left;
+    return left === 0;
   }
 
   startsWith(place: number, prefix: string): boolean {

@@ -62,7 +62,8 @@ export class Matcher {
         }
         return true;
       case 'or':
-        for (const part of predicate.parts) if (this.holds(part)) return true;
+        for (const part of predicate.parts)
+          if (part.kind === 'test' ? this.passes(part) : this.holds(part)) return true;
         return false;
       case 'not':
         return !this.holds(predicate.parts[0] as Predicate);
@@ -78,6 +79,7 @@ export class Matcher {
 
   private passes({ operator, place, value }: Test): boolean {
     if (operator === 'prefix') return this.cells.startsWith(place, value as string);
+    if (operator === 'eq' && typeof value === 'string') return this.cells.equals(place, value);
     const order = this.cells.compare(place, value);
     if (order === 0) return operator === 'eq' || operator === 'gte' || operator === 'lte';
     if (order > 0) return operator === 'gt' || operator === 'gte' || operator === 'ne';

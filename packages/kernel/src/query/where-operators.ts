@@ -181,7 +181,7 @@ function groupOf(kind: Group['kind'], compiled: readonly Compiled[]): Compiled {
     if (!part.ok) return part;
     parts.push(part.value);
   }
-  return ok({ kind, parts });
+  return ok(kind === 'and' && parts.length === 1 ? (parts[0] as Predicate) : { kind, parts });
 }
 
 /** Compiles a validated `where` by the rules of a protocol version. Validation has bounded its depth and size. */
