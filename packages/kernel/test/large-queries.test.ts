@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { QueryRun, queryMemoryBytesMax, rowsExaminedMax, validateQuery } from '../src/index.ts';
+import { branchOf, QueryRun, queryMemoryBytesMax, rowsExaminedMax, validateQuery } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 
 const at = { tenantId: 1, table: 't' } as const;
@@ -35,7 +35,7 @@ test.each([
   ['min and max of an index', { aggregates: { a: { min: 'delay' }, b: { max: 'delay' } } }, [{ a: 1, b: 999 }], 3],
   ['a wide range with a limit', { where: { delay: { gt: 0 } }, select: ['id'], limit: 2 }, [{ id: 1 }, { id: 2 }], 3],
   ['the order of an index', { orderBy: [desc('gate')], select: ['id'], limit: 1 }, [{ id: count - 1 }], 1],
-  ['partial index order', { orderBy: ['day', desc('seats')], select: ['id'], limit: 1 }, [{ id: 195 }], 200],
+  ['partial index order', { orderBy: ['day', desc('seats')], select: ['id'], limit: 1 }, [{ id: 195 }], 201],
   [
     'or on one column',
     { where: { or: [{ id: { lt: 1 } }, { id: { gt: count - 2 } }] }, select: ['id'] },
@@ -102,6 +102,47 @@ test.each([
   expect(answer.value.rows).toEqual(
     Array.from({ length: 5_000 }, (_, i) => ({ id: direction === 'asc' ? i : count - 1 - i })),
   );
+});
+
+test('a sort column that only the filter fixes does not end a scan early', () => {
+  const rows = [
+    [2, 'open', 1],
+    [1, 'open', 9],
+    [1, 'open', 8],
+    [1, 'waiting', 5],
+  ];
+  const kernel = tableOf(
+    { owner: 'int', status: 'text', rank: 'int' },
+    [['owner', 'status']],
+    rows.map(([owner, status, rank]) => ({ owner, status, rank })),
+  );
+  const first = (orderBy: string[]) =>
+    kernel.rows({ ...at, where: { status: 'open' }, orderBy, select: ['id'], limit: 1 });
+  expect([first(['status', 'rank']), first(['owner', 'status', 'rank'])]).toEqual([[{ id: 0 }], [{ id: 2 }]]);
+});
+
+test('writes since the capture are undone over several slices, and count as memory', () => {
+  const kernel = tableOf(
+    { n: 'int' },
+    [],
+    Array.from({ length: 20_000 }, () => ({ n: 1 })),
+  );
+  const run = new QueryRun(kernel.state, validateQuery({ ...at, aggregates: { n: { sum: 'n' } } }).value);
+  kernel.state = branchOf(kernel.state);
+  for (const where of [{ id: { lt: 10_000 } }, { id: { gte: 10_000 } }])
+    kernel.run({ type: 'UpdateWhere', ...at, where, set: { n: 2 } });
+  const memory: number[] = [];
+  let answer;
+  while ((answer = run.advance()) === undefined) memory.push(run.memoryBytes);
+  expect(answer.value.rows).toEqual([{ n: 20_000 }]);
+  expect(memory[0]).toBeGreaterThan(0);
+  expect(memory[0]).toBeLessThan(memory.at(-1) / 2);
+});
+
+test('in the log, costly planning counts as rows examined', () => {
+  const many = Array.from({ length: 80 }, (_, i) => -i - 1);
+  const where = { delay: { in: many }, day: { in: many }, gate: { in: many } };
+  expect(flights.askInLog({ ...at, where, explain: true }, 2).value.plan.examined).toBeGreaterThan(500);
 });
 
 test('a query that needs too much memory is refused by name, and a smaller one is not', () => {

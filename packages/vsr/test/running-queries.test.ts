@@ -29,7 +29,7 @@ function replicaWithLongQueries() {
       };
     },
   });
-  const ask = (id: number, { client = 'a', group = 1, needed = 1_000, growth = 0 } = {}) => {
+  const ask = (id: number, { client = 'a', group = 1, needed = 1_000_000, growth = 0 } = {}) => {
     const body = bytesOf(JSON.stringify({ id, group, needed, growth }));
     const query = { client: clientOf(client), session: 0, query: id, after: 0, level: { type: 'linearizable' }, body };
     node.send({ type: 'client-queries', queries: [query as never] });
@@ -64,15 +64,25 @@ test('groups get equal shares however many queries they have, and eight of a gro
   const { ask, steps } = replicaWithLongQueries();
   for (let id = 1; id <= 20; id++) ask(id, { client: id % 2 === 0 ? 'a' : 'b' });
   ask(99, { client: 'd', group: 2 });
+  steps(21 * 64);
   const slices = steps(20);
   expect(slices.filter((id) => id === 99)).toHaveLength(30);
   expect(new Set(slices)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 99]));
 });
 
+test('a query of a few slices does not wait for the large ones of its group', () => {
+  const { ask, steps, answers } = replicaWithLongQueries();
+  for (let id = 1; id <= 10; id++) ask(id);
+  steps(10 * 64);
+  ask(11, { needed: 10 });
+  steps(10);
+  expect(answers()).toHaveLength(1);
+});
+
 test('queries that wait behind others are all answered', () => {
   const { ask, steps, answers } = replicaWithLongQueries();
-  for (let id = 1; id <= 30; id++) ask(id, { needed: 5 });
-  steps(1_000);
+  for (let id = 1; id <= 30; id++) ask(id, { needed: id % 2 === 0 ? 5 : 100 });
+  steps(10_000);
   expect(answers()).toHaveLength(30);
 });
 

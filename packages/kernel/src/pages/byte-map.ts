@@ -48,6 +48,8 @@ export class ByteMap<V> extends RecordMap<V> {
   private later: UndoReader | null = null;
   private overlay: Overlay | null = null;
   private scans = 0;
+  /** The value of `loggedWrites` up to which the overlay is current. */
+  private undoneUntil = 0;
 
   private constructor(read: ReadRecord<V>, lineage: Lineage | null, edit: Edit | null) {
     super(read, lineage?.tree.size ?? 0);
@@ -67,6 +69,11 @@ export class ByteMap<V> extends RecordMap<V> {
   /** The number of writes that newer versions have logged. It only grows, by one for each record to catch up on. */
   get loggedWrites(): number {
     return this.lineage?.undo?.records ?? 0;
+  }
+
+  get backlog(): RecordMap<V>['backlog'] {
+    const writes = this.later === null ? 0 : this.loggedWrites - this.undoneUntil;
+    return { writes, overlayBytes: this.overlay?.changes.liveBytes ?? 0 };
   }
 
   records(low?: string, high?: string): RecordSource {
@@ -91,12 +98,12 @@ export class ByteMap<V> extends RecordMap<V> {
     return overlay ?? this.newestTree;
   }
 
-  /** Does part of the work that the next read of an old version needs. Returns true if none is left. */
   catchUp(recordsMax: number): boolean {
     const { later } = this;
     if (later === null) return true;
     for (let records = 0; records < recordsMax; records++) {
       if (!later.next()) return true;
+      this.undoneUntil += 1;
       this.overlay ??= new Overlay(this.newestTree);
       undoInto(this.overlay, later);
     }
@@ -149,6 +156,7 @@ export class ByteMap<V> extends RecordMap<V> {
       return new ByteMap(this.read, { tree: new PageTree(lineage.tree), undo: null }, edit);
     }
     this.later = lineage.undo.reader();
+    this.undoneUntil = lineage.undo.records;
     edit.before.push(this);
     return new ByteMap(this.read, lineage, edit);
   }

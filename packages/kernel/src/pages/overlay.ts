@@ -1,5 +1,6 @@
 import { PageTree } from './page-tree.ts';
 import {
+  compareKey,
   compareRecords,
   isAbsentAt,
   type Memory,
@@ -39,8 +40,8 @@ export class Overlay implements RecordSource {
     return found;
   }
 
-  seek(bound: string | undefined, up: boolean): RecordCursor {
-    return new MergingCursor(this.changes.seek(bound, up), this.base.seek(bound, up), up);
+  seek(bound: string | undefined, up: boolean, until?: string): RecordCursor {
+    return new MergingCursor(this.changes.seek(bound, up), this.base.seek(bound, up, until), up, until);
   }
 }
 
@@ -50,9 +51,11 @@ class MergingCursor implements RecordCursor {
   private readonly changes: RecordCursor;
   private readonly base: RecordCursor;
   private readonly direction: 1 | -1;
+  private readonly until: string | undefined;
   private current: RecordCursor;
 
-  constructor(changes: RecordCursor, base: RecordCursor, up: boolean) {
+  constructor(changes: RecordCursor, base: RecordCursor, up: boolean, until: string | undefined) {
+    this.until = until;
     this.changes = changes;
     this.base = base;
     this.direction = up ? 1 : -1;
@@ -73,6 +76,11 @@ class MergingCursor implements RecordCursor {
       const order =
         base.memory === null ? -1 : this.direction * compareRecords(data, changes.at, base.memory.data, base.at);
       if (order > 0) break;
+      // Otherwise every short range would pass over all the absent keys that follow it.
+      if (this.until !== undefined && this.direction * compareKey(data, changes.at, this.until, 0) > 0) {
+        this.memory = null;
+        return;
+      }
       if (order === 0) base.next();
       if (isAbsentAt(data, changes.at)) continue;
       this.current = changes;

@@ -18,6 +18,12 @@ export abstract class RecordMap<V> implements SortedMap<V> {
   /** With both bounds, the result need only be right for the keys from `low` to `high`. */
   abstract records(low?: string, high?: string): RecordSource;
 
+  /** For an old version: the later writes that it has yet to undo, and the bytes that it holds for the others. */
+  abstract readonly backlog: { readonly writes: number; readonly overlayBytes: number };
+
+  /** Does part of the work that the next read of an old version needs. Returns true if none is left. */
+  abstract catchUp(recordsMax: number): boolean;
+
   has(key: string): boolean {
     return this.size > 0 && this.records(key, key).find(key) !== null;
   }
@@ -30,11 +36,11 @@ export abstract class RecordMap<V> implements SortedMap<V> {
   }
 
   ascend(from = '', until?: string): Cursor<V> {
-    return new ValueCursor(this.records(from, until).seek(from, true), this.read);
+    return new ValueCursor(this.records(from, until).seek(from, true, until), this.read);
   }
 
   descend(before?: string, until?: string): Cursor<V> {
-    return new ValueCursor(this.records(until, before).seek(before, false), this.read);
+    return new ValueCursor(this.records(until, before).seek(before, false, until), this.read);
   }
 }
 

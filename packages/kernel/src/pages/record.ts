@@ -140,6 +140,9 @@ export interface RecordSource {
   /** The memory that holds the key's record, at `foundAt`; null if there is none. */
   find(key: string): Memory | null;
   readonly foundAt: number;
-  /** Ascends from the first key at or above `bound`, or descends from the last key below it. Undefined: no bound. */
-  seek(bound: string | undefined, up: boolean): RecordCursor;
+  /**
+   * Ascends from the first key at or above `bound`, or descends from the last key below it. Undefined: no bound. The cursor
+   * may end once it has passed `until`.
+   */
+  seek(bound: string | undefined, up: boolean, until?: string): RecordCursor;
 }

@@ -4,9 +4,9 @@ import { readCell } from '../values/row-view.ts';
 import type { Cell, Column } from '../values/value.ts';
 import type { Cells } from './cells.ts';
 import type { Steps } from './effort.ts';
-import { type Route, routesFor, type Wanted } from './routes.ts';
+import type { Route, Wanted } from './routes.ts';
 import { type Offer, Scan, type Sink } from './scan.ts';
-import { run, search, type Source } from './search.ts';
+import { plan, run, search, type Source } from './search.ts';
 import type { Predicate } from './where-operators.ts';
 
 // Aggregates over all matching rows that need not read them all: a count is the table's size or a count of keys, and a
@@ -48,8 +48,9 @@ function withValue({ table }: Source, predicate: Predicate, { place }: Fold): Pr
   return { kind: 'and', parts: [predicate, { kind: 'test', place, operator: 'ne', operand: nullPart, value: null }] };
 }
 
-function countShortcut({ table, accesses, effort }: Source, predicate: Predicate): Shortcut | undefined {
-  const route = routesFor(accesses, { predicate, order: [] }).find(({ legs }) => legs.every((leg) => !leg.filter));
+function countShortcut(source: Source, predicate: Predicate): Shortcut | undefined {
+  const { table, effort } = source;
+  const route = plan(source, { predicate, order: [] }).find(({ legs }) => legs.every((leg) => !leg.filter));
   if (route === undefined) return undefined;
   return function* () {
     if (route.score === 0) return { cell: table.rows.size, route };
@@ -63,7 +64,7 @@ function countShortcut({ table, accesses, effort }: Source, predicate: Predicate
 function extremeShortcut(source: Source, predicate: Predicate, fold: Fold): Shortcut | undefined {
   const order = [{ place: fold.place, descending: fold.kind === 'max' }];
   const wanted: Wanted = { predicate, order };
-  if (!routesFor(source.accesses, wanted).some(({ orderedColumns }) => orderedColumns > 0)) return undefined;
+  if (!plan(source, wanted).some(({ orderedColumns }) => orderedColumns > 0)) return undefined;
   return function* () {
     const sinkFor = ({ orderedColumns }: Route): Extreme => new Extreme(fold, orderedColumns > 0);
     const found = yield* search(source, { predicate, order, askedOrder: order, sortWork: 0, sinkFor });
@@ -83,8 +84,9 @@ export function* aggregateDirectly(
     const isExtreme = fold.kind === 'min' || fold.kind === 'max';
     const shortcut =
       fold.kind === 'count' ? countShortcut(source, own) : isExtreme ? extremeShortcut(source, own, fold) : undefined;
-    if (shortcut === undefined) return null;
+    if (shortcut === undefined || source.effort.examined > source.effort.rowsMax) return null;
     shortcuts.push(shortcut);
+    if (source.effort.isDue) yield;
   }
   const cells: Cell[] = [];
   let route: Route | undefined;
@@ -94,6 +96,7 @@ export function* aggregateDirectly(
     if (computed === null) return null;
     cells.push(computed.cell);
     route = computed.route;
+    if (source.effort.isDue) yield;
   }
   return route === undefined ? null : { cells, route };
 }

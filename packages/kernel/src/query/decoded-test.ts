@@ -4,14 +4,18 @@ import type { JsonValue } from '../values/value.ts';
 import { compareValues } from './comparable.ts';
 import type { Step } from './json-path.ts';
 
+export type Scalar = null | boolean | number | string;
+
 /** A condition that key order cannot decide: `contains`, `ignoreCase`, or any on a JSON path. */
 export interface DecodedTest {
   readonly kind: 'decoded';
   readonly place: number;
   readonly steps: readonly Step[];
   readonly operator: 'eq' | 'lt' | 'lte' | 'gt' | 'gte' | 'prefix' | 'contains';
-  /** The test passes if it does for any of them. With `ignoreCase`, their text is folded. */
-  readonly operands: readonly JsonValue[];
+  /** The test passes if it does for any operand. Text is folded for `ignoreCase`, and is a byte string for an ordering. */
+  readonly operands: readonly Scalar[];
+  /** The operands that are lists or objects, as canonical text. They are compared exactly, and have no order. */
+  readonly composites: readonly string[];
   readonly ignoreCase: boolean;
 }
 
@@ -29,43 +33,55 @@ export function foldCase(text: string): string {
     .replaceAll('ß', 'ss');
 }
 
-/** Lists and objects are compared exactly, whatever `fold` does. */
-function isEqual(value: JsonValue, operand: JsonValue, fold: (text: string) => string): boolean {
-  if (typeof value === 'string') return fold(value) === operand;
-  if (typeof value !== 'object' || typeof operand !== 'object') return value === operand;
-  return (value === null) === (operand === null) && canonicalJson(value) === canonicalJson(operand);
+type Fold = (text: string) => string;
+
+/** Prepares the operands once, so that a row costs no more than the size of its own value. */
+export function operandsOf(
+  operator: DecodedTest['operator'],
+  values: readonly JsonValue[],
+): Pick<DecodedTest, 'operands' | 'composites'> {
+  const isOrdering = operator !== 'eq' && operator !== 'prefix' && operator !== 'contains';
+  return {
+    operands: values
+      .filter(isScalar)
+      .map((value) => (isOrdering && typeof value === 'string' ? utf8Key(value) : value)),
+    composites: values.filter((value) => !isScalar(value)).map((value) => canonicalJson(value)),
+  };
+}
+
+const isScalar = (value: JsonValue): value is Scalar => value === null || typeof value !== 'object';
+
+function isEqual({ operands, composites }: DecodedTest, value: JsonValue, fold: Fold): boolean {
+  if (isScalar(value)) return operands.includes(typeof value === 'string' ? fold(value) : value);
+  return composites.length > 0 && composites.includes(canonicalJson(value));
 }
 
 /** NaN if the values have different types, or no order. Null is the lowest. */
-function order(value: JsonValue, operand: JsonValue): number {
+function order({ operands: [operand] }: DecodedTest, value: JsonValue): number {
   if (value === null || operand === null) return Number(value !== null) - Number(operand !== null);
-  if (typeof value !== typeof operand || typeof value === 'object') return Number.NaN;
-  if (typeof value === 'string') return compareValues(utf8Key(value), utf8Key(operand as string));
+  if (typeof value !== typeof operand) return Number.NaN;
+  if (typeof value === 'string') return compareValues(utf8Key(value), operand as string);
   return compareValues(Number(value), Number(operand));
 }
 
-/** Whether a value passes for one operand. `fold` is applied to the value's text. */
-export function passesDecoded(
-  operator: DecodedTest['operator'],
-  value: JsonValue,
-  operand: JsonValue,
-  fold: (text: string) => string,
-): boolean {
-  switch (operator) {
+/** `fold` is applied to the value's text. */
+export function passesDecoded(test: DecodedTest, value: JsonValue, fold: Fold): boolean {
+  const [text] = test.operands;
+  switch (test.operator) {
     case 'eq':
-      return isEqual(value, operand, fold);
+      return isEqual(test, value, fold);
     case 'lt':
-      return order(value, operand) < 0;
+      return order(test, value) < 0;
     case 'lte':
-      return order(value, operand) <= 0;
+      return order(test, value) <= 0;
     case 'gt':
-      return order(value, operand) > 0;
+      return order(test, value) > 0;
     case 'gte':
-      return order(value, operand) >= 0;
+      return order(test, value) >= 0;
     case 'prefix':
-      return typeof value === 'string' && typeof operand === 'string' && fold(value).startsWith(operand);
+      return typeof value === 'string' && typeof text === 'string' && fold(value).startsWith(text);
     case 'contains':
-      if (Array.isArray(value)) return value.some((item) => isEqual(item, operand, fold));
-      return typeof value === 'string' && typeof operand === 'string' && fold(value).includes(operand);
+      if (Array.isArray(value)) return value.some((item) => isEqual(test, item, fold));
+      return typeof value === 'string' && typeof text === 'string' && fold(value).includes(text);
   }
 }

@@ -1,4 +1,5 @@
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
+import { RecordMap } from '../pages/record-map.ts';
 
 /**
  * A computation that pauses after each slice of work. Writes may happen during a pause, so no cursor over pages, row view
@@ -16,6 +17,13 @@ export const lookupWork = 12;
 /** Bytes of text that count as one unit of work. */
 export const bytesPerWork = 16;
 
+/** Later writes that a read may undo in passing. With more, undoing them is work of its own. */
+const backlogWritesMax = 256;
+/** Later writes undone per slice: a few milliseconds. It is large so that a query can keep up with a busy table. */
+const undoneWritesMax = 4_096;
+/** Planning below this much work is not reported as rows examined. */
+const freePlanningWork = 256;
+
 /** Bytes that one query may hold for its groups, distinct values, sort keys and undone changes. */
 export const queryMemoryBytesMax = 134_217_728;
 
@@ -28,9 +36,13 @@ export class Effort {
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
   readonly rowsMax: number;
   readonly bytesMax: number;
+  readonly isInLog: boolean;
   private sliceEnd = sliceWork;
+  /** The maps that it reads, with the bytes of their overlays that `memoryBytes` includes. */
+  private readonly maps = new Map<RecordMap<unknown>, number>();
 
   constructor(isInLog: boolean) {
+    this.isInLog = isInLog;
     this.rowsMax = isInLog ? rowsExaminedMax : Number.POSITIVE_INFINITY;
     this.bytesMax = isInLog ? charactersExaminedMax : Number.POSITIVE_INFINITY;
   }
@@ -44,15 +56,39 @@ export class Effort {
     return this.memoryBytes > queryMemoryBytesMax;
   }
 
-  startSlice(): void {
+  /** Returns false if the slice went into undoing later writes, and the computation must not continue yet. */
+  startSlice(): boolean {
     this.sliceEnd = this.work + sliceWork;
+    for (const map of this.maps.keys()) if (!this.prepare(map) && !this.isOverMemory) return false;
+    // Undoing must not use up every slice of a query on a busy table.
+    this.sliceEnd = this.work + sliceWork;
+    return true;
+  }
+
+  /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
+  prepare(map: object): boolean {
+    // The log reads the present. What earlier states cost differs between replicas.
+    if (this.isInLog || !(map instanceof RecordMap)) return true;
+    const { writes } = map.backlog;
+    const isReady = writes <= backlogWritesMax || map.catchUp(undoneWritesMax);
+    if (writes > backlogWritesMax) this.work += Math.min(writes, undoneWritesMax) * lookupWork;
+    const { overlayBytes } = map.backlog;
+    this.memoryBytes += overlayBytes - (this.maps.get(map) ?? 0);
+    this.maps.set(map, overlayBytes);
+    return isReady;
+  }
+
+  /** In the log, costly planning counts as rows examined, so that the limits of an op cover it. */
+  chargePlanning(work: number): void {
+    this.work += work;
+    if (this.isInLog && work > freePlanningWork) this.examined += work;
   }
 }
 
 /** Runs a computation to its end without pausing. */
 export function finish<T>(steps: Steps<T>, effort: Effort): T {
   for (;;) {
-    effort.startSlice();
+    if (!effort.startSlice()) continue;
     const step = steps.next();
     if (step.done === true) return step.value;
   }

@@ -50,6 +50,14 @@ class PastRows extends RecordMap<RowView> {
     this.restored = restored;
   }
 
+  get backlog(): RowMap['backlog'] {
+    return this.present.backlog;
+  }
+
+  catchUp(recordsMax: number): boolean {
+    return this.present.catchUp(recordsMax);
+  }
+
   get isChanged(): boolean {
     return this.changes.size > 0;
   }

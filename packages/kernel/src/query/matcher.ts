@@ -14,9 +14,10 @@ const unchanged = (text: string): string => text;
 /** Decoding a value and testing it take about as long as comparing this many bytes. */
 const decodeBytes = 64;
 
-function comparisonsIn(predicate: Predicate): number {
+export function comparisonsIn(predicate: Predicate): number {
   if (predicate.kind === 'in') return predicate.values.length;
-  if (predicate.kind === 'decoded') return 8 * predicate.operands.length;
+  if (predicate.kind === 'decoded')
+    return 8 + predicate.operands.length + predicate.composites.length + predicate.steps.length;
   return predicate.kind === 'test' ? 1 : predicate.parts.reduce((sum, part) => sum + comparisonsIn(part), 0);
 }
 
@@ -86,7 +87,8 @@ export class Matcher {
     return operator === 'lt' || operator === 'lte' || operator === 'ne';
   }
 
-  private passesDecoded({ place, steps, operator, operands, ignoreCase }: DecodedTest): boolean {
+  private passesDecoded(test: DecodedTest): boolean {
+    const { place, steps, ignoreCase } = test;
     const { cells } = this;
     const at = cells.offsets[place] as number;
     cells.bytesRead += decodeBytes + cellEnd(cells.data, at) - at;
@@ -94,7 +96,7 @@ export class Matcher {
     this.decoded[place] ??= this.decode(place, at);
     const value = valueAtPath(this.decoded[place], steps);
     const fold = ignoreCase ? (text: string): string => this.fold(text) : unchanged;
-    return operands.some((operand) => passesDecoded(operator, value, operand, fold));
+    return passesDecoded(test, value, fold);
   }
 
   /** Bytes become a byte string. */

@@ -153,8 +153,7 @@ export class QueryRun {
 
   /** Works for about half a millisecond. Returns the result once there is one; it must not be called again then. */
   advance(): Answered | undefined {
-    this.effort.startSlice();
-    return this.steps.next().value;
+    return this.effort.startSlice() ? this.steps.next().value : undefined;
   }
 }
 

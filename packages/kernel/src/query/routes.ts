@@ -66,6 +66,7 @@ function routeThrough(access: Access, { predicate, order, after }: Wanted): Rout
   }
   let descending: boolean | undefined;
   let orderedColumns = 0;
+  const constants = known.size;
   for (const by of order) {
     if (!known.has(by.place)) {
       descending ??= by.descending;
@@ -74,6 +75,8 @@ function routeThrough(access: Access, { predicate, order, after }: Wanted): Rout
     }
     orderedColumns += 1;
   }
+  // Constants alone do not let a scan end early, unless they are the whole order.
+  if (known.size === constants && orderedColumns < order.length) orderedColumns = 0;
   const isDescending = descending === true && orderedColumns > 0;
   const unknown = access.places.findIndex((place) => !known.has(place));
   const leading = after === undefined ? [] : access.places.slice(0, unknown < 0 ? undefined : unknown);

@@ -22,15 +22,15 @@ export interface Offer {
 export interface Sink {
   /** The cells that it reads. */
   readonly places: readonly number[];
-  /** Whether this row and all later ones are unwanted. Only a route in the sink's order can end early. */
-  readonly isSatisfied: ((cells: Cells) => boolean) | null;
+  /** Whether all further rows are unwanted. Only a route in the sink's order can end early. */
+  readonly isSatisfied: (() => boolean) | null;
   take(offer: Offer): void;
 }
 
 const everyRow: Predicate = { kind: 'and', parts: [] };
 
 /** Index entries that are counted per unit of work. */
-const entriesPerWork = 4;
+export const entriesPerWork = 4;
 
 /** Offers the rows of a route to a sink, or without one only counts its keys. It can pause before any row. */
 export class Scan implements Offer {
@@ -81,13 +81,14 @@ export class Scan implements Offer {
   advance(costMax: number): void {
     this.costMax = costMax;
     while (!this.isDone && !this.mustPause()) {
-      const range = this.ranges.pop();
-      if (range === undefined) {
+      if (this.ranges.length === 0) {
         this.startLeg();
         continue;
       }
       const leg = this.route.legs[this.legIndex] as Leg;
       const map = leg.access.entries ?? this.table.rows;
+      if (!this.effort.prepare(map) || (this.sink !== null && !this.effort.prepare(this.table.rows))) return;
+      const range = this.ranges.pop() as KeyRange;
       this.effort.work += lookupWork;
       const next = map instanceof RecordMap ? this.scanRecords(map, leg, range) : this.scanObjects(leg, range);
       if (next === undefined) continue;
@@ -113,7 +114,7 @@ export class Scan implements Offer {
     const isIndex = leg.access.entries !== undefined;
     const rowCost = isIndex ? lookupWork : 1;
     const end = descending ? (low === '' ? undefined : low) : high;
-    const cursor = map.records(low, high).seek(descending ? high : low, !descending);
+    const cursor = map.records(low, high).seek(descending ? high : low, !descending, end);
     for (; cursor.memory !== null; cursor.next()) {
       const { memory, at } = cursor;
       if (end !== undefined && compareKey(memory.data, at, end, 0) < 0 === descending) break;
@@ -170,7 +171,7 @@ export class Scan implements Offer {
   private offer(sink: Sink, { filter }: Leg, rowCost: number): boolean {
     const matcher = this.matcher as Matcher;
     const { cells } = matcher;
-    if (sink.isSatisfied?.(cells) === true) {
+    if (sink.isSatisfied?.() === true) {
       this.isDone = true;
       return false;
     }

@@ -5,9 +5,10 @@ import { queryTooLarge } from '../rejections/query-rejections.ts';
 import * as reject from '../rejections/reject.ts';
 import type { QueryTable } from '../state/state.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
+import { comparisonsIn } from './matcher.ts';
 import type { Plan } from './query-types.ts';
 import { type Access, type Order, type Route, routesFor, type Wanted } from './routes.ts';
-import { Scan, type Sink } from './scan.ts';
+import { entriesPerWork, Scan, type Sink } from './scan.ts';
 import { suggestIndex } from './version-1/plan.ts';
 
 // Chooses a route and follows it. There are no statistics about values, so the planner counts the keys in each route's
@@ -37,6 +38,17 @@ export interface Search<S extends Sink> extends Wanted {
 export interface Found<S> {
   readonly sink: S;
   readonly route: Route;
+}
+
+/** Work to derive one range or one column's values from a condition. */
+const rangeWork = 4;
+
+/** The routes to the rows, with the work of deriving them charged. */
+export function plan({ accesses, effort }: Source, wanted: Wanted): readonly Route[] {
+  const routes = routesFor(accesses, wanted);
+  const ranges = routes.flatMap(({ legs }) => legs).reduce((sum, leg) => sum + leg.ranges.length, 0);
+  effort.chargePlanning(rangeWork * (ranges + accesses.length * comparisonsIn(wanted.predicate)));
+  return routes;
 }
 
 /** Continues a scan until it is done, over a limit, or has cost `costMax`. */
@@ -133,8 +145,8 @@ function tooExpensive({ table, accesses }: Source, wanted: Search<Sink>, { attem
 
 /** Offers the matching rows to a sink. Errors: QueryTooExpensive. */
 export function* search<S extends Sink>(source: Source, wanted: Search<S>): Steps<Result<Found<S>, KernelError>> {
-  const { table, accesses, effort } = source;
-  const candidates = routesFor(accesses, wanted).map((route) => new Candidate(source, wanted, route));
+  const { table, effort } = source;
+  const candidates = plan(source, wanted).map((route) => new Candidate(source, wanted, route));
   const primary = candidates[0] as Candidate<S>;
   let chosen = (candidates.length > 1 ? yield* choose(candidates, effort) : undefined) ?? primary;
   let isComplete = yield* chosen.follow();
@@ -143,8 +155,10 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
     chosen = primary;
     isComplete = yield* primary.follow();
   }
+  const counted = candidates.reduce((sum, { route, keys }) => sum + (route.score > 0 ? keys.examined : 0), 0);
+  if (effort.isInLog) effort.chargePlanning(Math.floor(counted / entriesPerWork));
   for (const { attempt } of candidates) {
-    const textRows = Number.isFinite(effort.bytesMax) ? Math.floor((attempt?.scan.bytesRead ?? 0) / bytesPerRow) : 0;
+    const textRows = effort.isInLog ? Math.floor((attempt?.scan.bytesRead ?? 0) / bytesPerRow) : 0;
     effort.examined += Math.max(attempt?.scan.examined ?? 0, textRows);
   }
   if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));

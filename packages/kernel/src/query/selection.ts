@@ -43,7 +43,7 @@ export function afterOf({ table, order, after }: Prepared): After | undefined {
 /** Collects one page. Rows that do not arrive in order go through a heap that keeps the first `limit` of them. */
 export class Selection implements Sink {
   readonly places: readonly number[];
-  readonly isSatisfied: ((cells: Cells) => boolean) | null;
+  readonly isSatisfied: (() => boolean) | null;
   readonly page: Page;
   /** Whether rows may follow the page, and the key of its last row. */
   hasMore = false;
@@ -51,6 +51,9 @@ export class Selection implements Sink {
   private readonly prepared: Prepared;
   private readonly order: readonly Order[];
   private readonly effort: Effort;
+  private readonly orderedColumns: number;
+  /** Set by a matching row only. Other rows need not be in order, because the filter may fix a column of the order. */
+  private hasPassedHeap = false;
   private after: After | undefined;
   /** The row that sorts last is first. Null if the rows arrive in order. */
   private readonly heap: Entry[] | null;
@@ -64,8 +67,9 @@ export class Selection implements Sink {
     this.page = new Page(prepared);
     this.heap = orderedColumns === this.order.length ? null : [];
     this.places = this.heap === null && this.after === undefined ? [] : this.order.map(({ place }) => place);
-    const isSatisfied = (cells: Cells): boolean => {
-      const isPast = this.heap === null ? this.page.isFull : this.isBeyondHeap(cells, orderedColumns);
+    this.orderedColumns = orderedColumns;
+    const isSatisfied = (): boolean => {
+      const isPast = this.heap === null ? this.page.isFull : this.hasPassedHeap;
       this.hasMore ||= isPast;
       return isPast;
     };
@@ -74,8 +78,10 @@ export class Selection implements Sink {
 
   take(offer: Offer): void {
     const { cells } = offer;
-    if (this.isBeyondHeap(cells, this.order.length)) this.hasMore = true;
-    else if (this.after !== undefined && !this.follows(cells, this.after)) return;
+    if (this.isBeyondHeap(cells, this.order.length)) {
+      this.hasMore = true;
+      this.hasPassedHeap = this.isBeyondHeap(cells, this.orderedColumns);
+    } else if (this.after !== undefined && !this.follows(cells, this.after)) return;
     else if (this.heap !== null) this.push(this.heap, offer);
     else {
       this.after = undefined;

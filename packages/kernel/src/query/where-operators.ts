@@ -9,7 +9,7 @@ import { columnNames } from '../values/columns.ts';
 import { keyPart, keyPrefix } from '../values/key.ts';
 import type { Cell, Column, JsonValue, Value } from '../values/value.ts';
 import { type Comparable, comparableOf } from './comparable.ts';
-import { type DecodedTest, foldCase } from './decoded-test.ts';
+import { type DecodedTest, foldCase, operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
 import type { Where } from './query-types.ts';
 
@@ -141,7 +141,14 @@ function compileDecoded(target: Target, operator: Operator, given: unknown): Com
     else return err(reject.wrongValueType(table, { ...column, nullable: false }, value));
   }
   const positive = operator === 'in' || operator === 'ne' ? 'eq' : operator;
-  const test: DecodedTest = { kind: 'decoded', place, steps, operator: positive, operands, ignoreCase };
+  const test: DecodedTest = {
+    kind: 'decoded',
+    place,
+    steps,
+    operator: positive,
+    ignoreCase,
+    ...operandsOf(positive, operands),
+  };
   return ok(operator === 'ne' ? not(test) : test);
 }
 

@@ -34,7 +34,7 @@ export const queryTooLarge = defineInTable('queryTooLarge', (at: TableName, limi
     at,
     'queryMemoryBytesMax',
     limitBytes,
-    `needs more than ${limitBytes / 1_048_576} MiB (queryMemoryBytesMax) for its groups, distinct values, sort keys or history; narrow it with where, lower its limit, use a later "at", or create a projection`,
+    `needs more than ${limitBytes / 1_048_576} MiB (queryMemoryBytesMax) for its groups, distinct values, sort keys, or rows written since the state that it reads; narrow it with where, lower its limit, use a later "at", or create a projection`,
   ),
 );
 

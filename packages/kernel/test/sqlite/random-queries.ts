@@ -72,7 +72,7 @@ export function randomSchema(random: Random) {
   ];
   const primaryKey = random.pick([['id'], ['id'], ['k', 'id'], ['id', 'k']]);
   const names = columns.filter(({ type }) => type !== 'json').map(({ name }) => name);
-  return { columns, primaryKey, indexes: random.times(random.below(5), () => random.some(names, 2)) };
+  return { columns, primaryKey, indexes: random.times(random.below(5), () => random.some(names, 3)) };
 }
 
 const comparisons = ['eq', 'eq', 'ne', 'lt', 'lte', 'gt', 'gte'];
@@ -124,6 +124,20 @@ function randomAggregates(random: Random, columns: readonly TestColumn[]) {
   return Object.fromEntries(random.times(1 + random.below(random.pick([1, 3])), (i) => [`x${i}`, aggregate()]));
 }
 
+/** Fixes some of an index's columns and sorts by some, which is where order and ranges interact. */
+function alongIndex(random: Random, columns: readonly TestColumn[], indexed: readonly string[]) {
+  const fixed = columns.filter(({ name }) => indexed.includes(name) && random.oneIn(2));
+  const sorted = new Set([...indexed.filter(() => !random.oneIn(3)), random.pick(['k', 'c0', 'c1'])]);
+  const direction = random.pick(['asc', 'desc']);
+  return {
+    where: Object.fromEntries(fixed.map((column) => [column.name, randomValue(random, column)])),
+    nulls: 'sql',
+    select: ['id'],
+    orderBy: [...sorted].map((column) => ({ column, direction })),
+    limit: random.pick([1, 2, 7]),
+  };
+}
+
 export function randomQuery(random: Random, columns: readonly TestColumn[], indexes: readonly string[][]) {
   const ordered = columns.filter(({ type }) => type !== 'json');
   const names = ordered.map(({ name }) => name);
@@ -143,6 +157,7 @@ export function randomQuery(random: Random, columns: readonly TestColumn[], inde
     () => randomWhere(random, leading, random.below(3)),
     ...random.times(3, () => () => randomWhere(random, columns, random.below(3))),
   ])();
+  if (!aggregates && indexes.length > 0 && random.oneIn(4)) return alongIndex(random, columns, random.pick(indexes));
   const select = aggregates
     ? undefined
     : random.oneIn(20)

@@ -40,11 +40,12 @@ export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, ne
 /** Gives a query its first slice. */
 export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   const { query, at, takenUs } = due;
+  let boundUs: number | undefined;
   const present: Present<S> = {
     state: r.state,
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
-    latestUs: () => Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at)),
+    latestUs: () => (boundUs ??= Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at))),
     examined: (entries) => {
       r.reading.answering.examined += entries;
     },
@@ -57,9 +58,8 @@ export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   if (body !== null) return sendAnswer(r, due, body);
   const { running } = r.reading.answering;
   if (!running.hasCapacityFor(run.group)) return refuseQuery(r, query, 'overloaded');
-  // In a long queue a query starts afresh, so that it holds no memory while it waits.
-  const fresh = running.isCrowded(run.group) ? start() : run;
-  running.add({ due, run: fresh instanceof Uint8Array ? run : fresh });
+  // The same state and body need slices again. The closure must not hold the first run, whose memory a restart frees.
+  running.add({ due, run, restart: start as () => RunningQuery, slices: 1 });
   branchState(r);
   armTimer(r, 'answer', 0);
 }
@@ -74,9 +74,11 @@ export function advanceRunning<S>(r: Replica<S>): void {
     const { due, run } = next;
     answering.examined += 1;
     const body = r.now - due.takenUs < queryRunMsMax * 1000 ? run.advance() : run.timedOut(queryRunMsMax);
-    if (body === null) continue;
-    answering.running.remove(next);
-    sendAnswer(r, due, body);
+    if (body === null) answering.running.noteSlice(next);
+    else {
+      answering.running.remove(next);
+      sendAnswer(r, due, body);
+    }
   }
 }
 
