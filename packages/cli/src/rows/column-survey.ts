@@ -2,10 +2,12 @@ import { assert } from '@kimberlite/base';
 import type { ColumnType } from '@kimberlite/kernel';
 import { isTotalsLabel } from '../files/csv-source.ts';
 import { Bare, type Field, quoted, trimmedText } from '../files/field.ts';
+import { plainNumber } from '../values/numbers.ts';
 import { Problem } from '../values/problem.ts';
 import { isMissing, isNullWord, notWhole, type Reading, type ValueFlags } from '../values/read-value.ts';
 import { twoDates } from '../values/timestamps.ts';
 import { Candidate } from './candidate.ts';
+import { confirmsThousands, type Evidence, type FileNotation, NumberSpelling, usesPoint } from './notation.ts';
 import { numberHint, timeHint } from './type-hints.ts';
 import { type Sample, valueFailure } from './value-failure.ts';
 
@@ -15,6 +17,7 @@ class Family {
   readonly candidates: readonly Candidate[];
   /** The first value that the two candidates read differently. */
   difference: Sample | null = null;
+  readonly spelling = new NumberSpelling();
 
   constructor(type: ColumnType, isGuess: boolean, isCsv: boolean, flags: ValueFlags) {
     const first: Reading = { type, isCsv, decimal: flags.decimal ?? '.', dateOrder: flags.dateOrder ?? 'dmy' };
@@ -29,6 +32,7 @@ class Family {
     const first = this.candidates[0]?.try(field, line);
     const second = this.candidates[1]?.try(field, line);
     if (second !== undefined && first !== second) this.difference ??= { line, field };
+    if (this.type === 'float' && (first ?? second) !== undefined) this.spelling.observe(trimmedText(field) ?? '');
   }
 
   fitting(): readonly Candidate[] {
@@ -45,6 +49,18 @@ const twoNumbers = new Problem(
   true,
 );
 
+const markName = ({ decimal }: Reading): string => (decimal === '.' ? 'decimal point' : 'decimal comma');
+
+function borrowedNote({ line, field }: Sample, { header, reading }: Evidence): string {
+  const [value, other] = [`${quoted(field)} on line ${line}`, `column ${quoted(header)}`];
+  if (reading.type !== 'float') {
+    const first = reading.dateOrder === 'mdy' ? 'month' : 'day';
+    return `reads ${value} with the ${first} first, as ${other} has it; --date-order can change that`;
+  }
+  const number = Number(plainNumber(trimmedText(field) ?? '', reading.decimal));
+  return `reads ${value} as ${number}, because ${other} has a ${markName(reading)}; --decimal can change that`;
+}
+
 /** Collects what the values of one column show about its type and notation, in constant memory. */
 export class ColumnSurvey {
   readonly header: string;
@@ -57,6 +73,8 @@ export class ColumnSurvey {
   private nullWords = 0;
   private hasNested = false;
   private last = -1;
+  /** The note to print if another column settled the notation. */
+  private borrowed: string | null = null;
   private readonly declared: ColumnType | null;
   private readonly families: readonly Family[];
   /** The family that takes the most values: the declared one, or text. */
@@ -98,16 +116,21 @@ export class ColumnSurvey {
     if (this.fallback.candidates.every(({ mismatch }) => mismatch !== null) && !this.hasNested) this.chosen();
   }
 
-  /** The reading that the values prove, if they rule out the other decimal mark or date order. */
-  evidence(): Reading | null {
+  /** Null unless the values rule out the other decimal mark or date order. */
+  evidence(): Evidence | null {
     const family = this.chosen();
     const [only, other] = family.fitting();
-    return family.candidates.length === 2 && other === undefined ? (only?.reading ?? null) : null;
+    if (family.candidates.length !== 2 || only === undefined || other !== undefined) return null;
+    return { header: this.header, reading: only.reading, isGrouped: family.spelling.isGrouped(only.reading.decimal) };
   }
 
-  /** Decides how to read the column. `evidence` comes from all columns of the file, and settles what this one leaves open. */
-  resolve(evidence: readonly Reading[], delimiter: string | null): Reading {
-    const candidate = this.settle(this.chosen(), evidence, delimiter);
+  hasDottedDates(): boolean {
+    return this.chosen().type === 'timestamp' && /^\d\d?\.\d\d?\.\d\d/.test(trimmedText(this.first?.field) ?? '');
+  }
+
+  /** Decides how to read the column. The rest of the file may settle what this column leaves open. */
+  resolve(file: FileNotation): Reading {
+    const candidate = this.settle(this.chosen(), file);
     const { reading, unsettled, fraction, hasFloatForm } = candidate;
     if (unsettled !== null) throw this.failure(unsettled, unsettled.problem);
     if (reading.type !== 'float' || this.declared === 'float') return reading;
@@ -120,8 +143,12 @@ export class ColumnSurvey {
     return this.count - (hasNullWords(this.chosen().type) ? this.nullWords : 0);
   }
 
-  /** Explains decisions that the user might not expect. */
+  /** Explains decisions that the user might not expect. Call it after `resolve`. */
   notes(): readonly string[] {
+    return this.borrowed === null ? this.typeNotes() : [this.borrowed, ...this.typeNotes()];
+  }
+
+  private typeNotes(): readonly string[] {
     const { type } = this.chosen();
     const word = this.firstNullWord;
     if (hasNullWords(type) && word !== null) {
@@ -136,7 +163,7 @@ export class ColumnSurvey {
       .sort((a, b) => b.accepted - a.accepted);
     const cause = near?.mismatch ?? null;
     return cause === null
-      ? numberHint(this.first)
+      ? numberHint(this.first, this.flags.decimal)
       : [`is text because of ${quoted(cause.field)} on line ${cause.line}`];
   }
 
@@ -163,21 +190,34 @@ export class ColumnSurvey {
     throw this.failure(furthest, furthest.problem);
   }
 
-  private settle(family: Family, evidence: readonly Reading[], delimiter: string | null): Candidate {
+  private settle(family: Family, file: FileNotation): Candidate {
     const fitting = family.fitting();
     const [first] = fitting;
     assert(first !== undefined, 'the chosen family has a candidate that fits');
-    const { difference, type } = family;
+    const { difference, type, spelling } = family;
     if (fitting.length === 1 || difference === null) return first;
-    const proven = fitting.filter(({ reading }) =>
-      evidence.some((it) => it.type === type && it.decimal === reading.decimal && it.dateOrder === reading.dateOrder),
-    );
-    if (proven.length === 1) return proven[0] ?? first;
-    // Programs that write JSON, or separate values by commas, use a decimal point.
-    const usesPoint =
-      (delimiter === null || delimiter === ',') && trimmedText(difference.field)?.includes('.') === true;
-    if (type === 'float' && usesPoint) return first;
-    throw this.failure(difference, type === 'float' ? twoNumbers : twoDates);
+    const [proven, contrary] = fitting.flatMap((candidate) => {
+      const { decimal, dateOrder } = candidate.reading;
+      const by = file.evidence.find(
+        ({ reading }) => reading.type === type && reading.decimal === decimal && reading.dateOrder === dateOrder,
+      );
+      return by === undefined ? [] : [{ candidate, by }];
+    });
+    const isPointAssumed = type === 'float' && usesPoint(file) && !spelling.isGrouped('.');
+    // The first candidate has the decimal point. Only evidence that is all against it puts it in doubt.
+    if (isPointAssumed && (proven === undefined || proven.candidate === first)) return first;
+    if (proven === undefined || contrary !== undefined) {
+      throw this.failure(difference, type === 'float' ? twoNumbers : twoDates);
+    }
+    const { candidate, by } = proven;
+    const { decimal } = candidate.reading;
+    const mustBeWhole = this.declared === 'int' && fitting.some(({ fraction }) => fraction !== null);
+    if (spelling.isGrouped(decimal) && !mustBeWhole && !confirmsThousands(decimal, spelling, file)) {
+      const doubt = `Column ${quoted(by.header)} has a ${markName(by.reading)}, but this one may differ.`;
+      throw this.failure(difference, new Problem(twoNumbers.what, `${doubt} ${twoNumbers.fix}`, true));
+    }
+    this.borrowed = borrowedNote(difference, by);
+    return candidate;
   }
 
   private failure(sample: Sample, problem: Problem): Error {

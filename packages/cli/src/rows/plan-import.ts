@@ -137,8 +137,9 @@ export async function planImport(source: RecordSource, target: Target, flags: Ro
     );
   }
   const evidence = surveyed.flatMap(({ survey }) => survey.evidence() ?? []);
+  const hasDottedDates = surveyed.some(({ survey }) => survey.hasDottedDates());
   const resolved = surveyed.map((column) => ({
-    reading: column.survey.resolve(evidence, source.delimiter),
+    reading: column.survey.resolve({ evidence, delimiter: source.delimiter, hasDottedDates }),
     ...column,
   }));
   const file = { source, columns: resolved, rows, flags };

@@ -1,5 +1,5 @@
 import { Bare, quoted, trimmedText } from '../files/field.ts';
-import { plainNumber } from '../values/numbers.ts';
+import { type DecimalMark, plainNumber } from '../values/numbers.ts';
 import type { Sample } from './value-failure.ts';
 
 // Notes on inferred columns that may be meant as another type. They never change what is stored.
@@ -8,10 +8,13 @@ const unit = /^[$€£¥₹]\s*|\s*[$€£¥₹%]$/;
 const isNumber = (text: string): boolean => plainNumber(text, '.') !== null || plainNumber(text, ',') !== null;
 
 /** For a text column whose first value resembles a number. */
-export function numberHint({ line, field }: Sample): readonly string[] {
+export function numberHint({ line, field }: Sample, decimal: DecimalMark | undefined): readonly string[] {
   const text = trimmedText(field) ?? '';
   const example = `${quoted(field)} on line ${line}`;
   if (unit.test(text) && isNumber(text.replace(unit, ''))) return [`is text because ${example} has a unit`];
+  if (decimal !== undefined && isNumber(text) && plainNumber(text, decimal) === null) {
+    return [`is text because ${example} does not fit --decimal`];
+  }
   return field instanceof Bare || !isNumber(text)
     ? []
     : [`is text because ${example} is quoted; --types can change that`];

@@ -1,0 +1,30 @@
+import { Command } from 'commander';
+import type { Input } from '../src/files/input.ts';
+import { openRecords } from '../src/files/open-records.ts';
+import { convertRow } from '../src/rows/convert-row.ts';
+import { addRowFlags, type RowFlags } from '../src/rows/flags.ts';
+import { planImport } from '../src/rows/plan-import.ts';
+
+function inputOf(content: string | Uint8Array, chunkBytes: number): Input {
+  const bytes = Buffer.from(content);
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes);
+  }
+  return { path: null, size: bytes.length, chunks, share: () => 0, close: async () => undefined };
+}
+
+/** Reads a file as `import --create` would. Small chunks put boundaries inside characters and line ends. */
+export async function read(
+  content: string | Uint8Array,
+  typed = '',
+  chunkBytes = content.length > 2_000 ? 65_536 : 17,
+) {
+  const command = new Command();
+  addRowFlags(command);
+  const flags = command.parse(`--table t --create ${typed}`.trim().split(' '), { from: 'user' }).opts<RowFlags>();
+  const { source } = await openRecords(inputOf(content, chunkBytes), flags, []);
+  const plan = await planImport(source, { tenantId: 1, table: 't', hasTenant: false, schema: null }, flags);
+  const rows = [];
+  for await (const records of source.read()) rows.push(...records.map((each) => convertRow(each, plan.columns, flags)));
+  return { ...plan, rows, types: Object.fromEntries(plan.columns.map(({ name, reading }) => [name, reading.type])) };
+}
