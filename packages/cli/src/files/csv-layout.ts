@@ -1,4 +1,5 @@
 import { CliFailure, fail } from '../failure.ts';
+import { dataIn, filled, findHeader } from './csv-header.ts';
 import { type CsvDialect, type CsvLine, csvLines } from './csv-lines.ts';
 import { quoted } from './field.ts';
 import { headerLinesMax } from './limits.ts';
@@ -27,19 +28,6 @@ export interface CsvLayout extends CsvDialect {
 
 /** In order of preference: a comma is the most likely of them to be part of a value. */
 const delimiters = ['\t', ';', '|', ','];
-
-const filled = ({ values }: CsvLine): number => values.filter((value) => value !== '').length;
-
-/** Whether a value is a number or a numeric date. */
-export const looksLikeData = (value: string): boolean => /^[-+−(]?[.,]?\d[\d\s.,:/TZ+)-]*$/.test(value);
-
-/** A detail such as `Exported:,today`, or the start of a code fence. */
-const isLabel = ({ values: [first = '', second = ''] }: CsvLine): boolean =>
-  first.startsWith('```') || (first.endsWith(':') && !second.endsWith(':'));
-
-/** Years are common column names. */
-const dataIn = ({ values }: CsvLine): string | undefined =>
-  values.find((value) => looksLikeData(value) && !/^(19|20)\d\d$/.test(value));
 
 async function sampleLines(sample: string, dialect: CsvDialect, firstLine: number): Promise<readonly CsvLine[]> {
   const lines: CsvLine[] = [];
@@ -84,32 +72,8 @@ function bestShape(shapes: readonly Shape[]): Shape | undefined {
   return split[0] ?? shapes.find(splitsFirst) ?? shapes.at(-1);
 }
 
-/** Skips titles and export details, which fill few columns. Fails if two lines could be the header. */
-function findHeader({ lines, width: commonWidth }: Shape): CsvLine | undefined {
-  const used = lines.map(({ values }) => values.findLastIndex((value) => value !== '') + 1);
-  const width = Math.min(commonWidth, Math.max(...used));
-  // Tools that write an index column leave its name empty.
-  const isComplete = ({ values }: CsvLine): boolean =>
-    values.length >= width && values.slice(1, width).every((value) => value !== '');
-  const isCandidate = (line: CsvLine): boolean =>
-    filled(line) > 0 && !isLabel(line) && (isComplete(line) || filled(line) * 2 > width);
-  const at = lines.findIndex(isCandidate);
-  const first = lines[at];
-  if (first === undefined) return lines.find((line) => filled(line) > 0);
-  if (isComplete(first)) return first;
-  const nextAt = lines.findIndex((line, i) => i > at && filled(line) > 0 && isComplete(line));
-  const next = lines[nextAt];
-  if (next === undefined || dataIn(next) !== undefined) return first;
-  if (lines.slice(at, nextAt).some((line) => filled(line) === 0)) return next;
-  throw fail(
-    'AmbiguousHeader',
-    `Line ${first.line} does not name all ${width} columns, so line ${next.line} could be the header instead.`,
-    `Pass --header-line ${first.line} or --header-line ${next.line}.`,
-  );
-}
-
-function checkedHeader(shape: Shape, { headerLine }: CsvFlags): CsvLine {
-  const header = headerLine === undefined ? findHeader(shape) : shape.lines[0];
+function checkedHeader(shape: Shape, { headerLine }: CsvFlags, columns: readonly string[]): CsvLine {
+  const header = headerLine === undefined ? findHeader(shape.lines, shape.width, columns) : shape.lines[0];
   if (header === undefined || filled(header) === 0) {
     const where = headerLine === undefined ? `in the first ${headerLinesMax} lines` : `on line ${headerLine}`;
     const fix = 'Give its line with --header-line. If quotes are ordinary characters in this file, pass --no-quotes.';
@@ -124,8 +88,8 @@ function checkedHeader(shape: Shape, { headerLine }: CsvFlags): CsvLine {
   );
 }
 
-/** Finds the delimiter and the header from the start of a file. */
-export async function detectLayout(sample: string, flags: CsvFlags): Promise<CsvLayout> {
+/** Finds the delimiter and the header from the start of a file. `columns` are those of the table, if it exists. */
+export async function detectLayout(sample: string, flags: CsvFlags, columns: readonly string[]): Promise<CsvLayout> {
   const quotes = flags.quotes !== false;
   const declared = /^"?sep=([^\r\n"])"?[,;\t]*[\r\n]/i.exec(sample)?.[1];
   const given = flags.delimiter ?? declared;
@@ -136,7 +100,7 @@ export async function detectLayout(sample: string, flags: CsvFlags): Promise<Csv
     shapes.push(shapeOf(delimiter, await sampleLines(sample, { delimiter, quotes }, from)));
   }
   const shape = bestShape(shapes) ?? shapeOf(',', []);
-  const header = hasHeader ? checkedHeader(shape, flags) : null;
+  const header = hasHeader ? checkedHeader(shape, flags, columns) : null;
   const rows = shape.lines.filter(({ line }) => line > (header?.line ?? 0));
   const hasBare = ({ values, quoted }: CsvLine): boolean => values.some((value, i) => value !== '' && !quoted?.[i]);
   // A single column has no other values to compare with, so its unquoted header decides.

@@ -1,5 +1,6 @@
 import { fail } from '../failure.ts';
-import { type CsvFlags, type CsvLayout, looksLikeData } from './csv-layout.ts';
+import { looksLikeData } from './csv-header.ts';
+import type { CsvFlags, CsvLayout } from './csv-layout.ts';
 import { type CsvLine, csvLines } from './csv-lines.ts';
 import { restoreText } from './csv-text.ts';
 import { Bare, type Field, type FileRecord, quoted, type RecordSource } from './field.ts';
@@ -48,7 +49,7 @@ function refuseUnits([first, ...others]: readonly CsvLine[]): void {
   throw fail(
     'AmbiguousRow',
     `Line ${first.line} looks like units or a second header: it has ${quoted(unit)} above a column of numbers.`,
-    `Pass --first-line ${others[0]?.line} to skip it, or --first-line ${first.line} to import it.`,
+    `Pass --first-line ${others[0]?.line} to skip it, --first-line ${first.line} to import it, or --header-line ${first.line} if it names the columns.`,
   );
 }
 

@@ -35,7 +35,7 @@ function isJson(sample: string, path: string | null, { format, delimiter }: File
   return /^\s*(\{\s*["}]|\[\s*[{[\]])/.test(sample) || /\.(jsonl?|ndjson)$/i.test(path ?? '');
 }
 
-/** Detects a file's encoding and format. `columns` names the columns of a CSV file without a header. */
+/** Detects a file's encoding and format. The table's `columns` help to find a CSV header, or stand in for it. */
 export async function openRecords(
   input: Input,
   flags: FileFlags,
@@ -48,7 +48,7 @@ export async function openRecords(
   if (isJson(sample, input.path, flags)) {
     return { source: jsonSource(text, flags.format !== undefined), description: `JSON in ${encoding}` };
   }
-  const layout = await detectLayout(sample, flags.format === 'tsv' ? { delimiter: '\t', ...flags } : flags);
+  const layout = await detectLayout(sample, flags.format === 'tsv' ? { delimiter: '\t', ...flags } : flags, columns);
   const { delimiter, header, width } = layout;
   if (width > fileColumnsMax) {
     throw fail('TooManyColumns', `The file has ${width} columns; at most ${fileColumnsMax} can be read.`);

@@ -1,0 +1,162 @@
+import { type CliFailure, fail } from '../failure.ts';
+import { isNullWord } from '../values/read-value.ts';
+import type { CsvLine } from './csv-lines.ts';
+
+export const filled = ({ values }: CsvLine): number => values.filter((value) => value !== '').length;
+
+/** Whether a value is a number or a numeric date. */
+export const looksLikeData = (value: string): boolean => /^[-+−(]?[.,]?\d[\d\s.,:/TZ+)-]*$/.test(value);
+
+/** A detail such as `Exported:,today`, or the start of a code fence. */
+const isLabel = ({ values: [first = '', second = ''] }: CsvLine): boolean =>
+  first.startsWith('```') || (first.endsWith(':') && !second.endsWith(':'));
+
+/** Years are common column names. */
+export const dataIn = ({ values }: CsvLine): string | undefined =>
+  values.find((value) => looksLikeData(value) && !/^(19|20)\d\d$/.test(value));
+
+/** Ignores case, spaces and punctuation. */
+const folded = (name: string): string => name.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');
+
+/** Among lines that hold only text, words are all that tells a header from a title or a row. */
+const commonNames = `id key code name firstname lastname fullname surname username user title description type category
+  status value note notes comment email phone address street city state region country zip postcode company department
+  role customer product item sku price amount quantity qty date time age url
+  nr nummer vorname nachname bezeichnung artikel kunde straße ort stadt plz land preis menge betrag datum`.split(/\s+/);
+
+/** Values of a title that is as wide as the table. A longer line above an empty one is taken for the header. */
+const titleValuesMax = 3;
+
+const isLowerCaseName = (value: string): boolean => /^[a-z][a-z\d_]*$/.test(value);
+
+const twoHeaders = (upper: CsvLine, lower: CsvLine): CliFailure =>
+  fail(
+    'AmbiguousHeader',
+    `Line ${upper.line} could be a title or the header, so line ${lower.line} could be the header or a row.`,
+    `Pass --header-line ${upper.line} or --header-line ${lower.line}.`,
+  );
+
+/** Weighs the first lines of a file as its header. A line that may be a row is never taken without a sign. */
+class HeaderSearch {
+  /** The lines that are not empty. */
+  private readonly lines: readonly CsvLine[];
+  private readonly afterEmpty: ReadonlySet<CsvLine>;
+  private readonly width: number;
+  private readonly names: ReadonlySet<string>;
+
+  constructor(lines: readonly CsvLine[], commonWidth: number, columns: readonly string[]) {
+    const used = lines.map(({ values }) => values.findLastIndex((value) => value !== '') + 1);
+    this.lines = lines.filter((line) => filled(line) > 0);
+    this.afterEmpty = new Set(lines.filter((_, i) => used[i - 1] === 0));
+    this.width = Math.min(commonWidth, Math.max(...used));
+    this.names = new Set([...commonNames, ...columns].map(folded).filter((name) => name !== ''));
+  }
+
+  find(): CsvLine | undefined {
+    const first = this.lines.find((line) => !isLabel(line) && this.isWide(line));
+    if (first === undefined) return this.lines[0];
+    const skipped = this.skippedRival(first);
+    if (skipped !== undefined && this.choose(skipped, first) === skipped) return skipped;
+    return this.isComplete(first) ? this.afterFullTitle(first) : this.afterPartialLine(first);
+  }
+
+  /** A line above `first` that resembles a title or a detail, but could be the header. */
+  private skippedRival(first: CsvLine): CsvLine | undefined {
+    const above = this.lines.filter(({ line }) => line < first.line);
+    const isOnlyLabel = above.filter(isLabel).length === 1;
+    const wordy = above.filter((line) => dataIn(line) === undefined);
+    return (
+      wordy.find((line) => this.namesColumns(line)) ??
+      wordy.find((line) =>
+        isLabel(line)
+          ? isOnlyLabel && filled(line) > 1 && this.isWide(line)
+          : filled(line) > 1 || this.knownNames(line) > 0,
+      )
+    );
+  }
+
+  private choose(upper: CsvLine, lower: CsvLine): CsvLine {
+    const upperNames = this.namesColumns(upper);
+    // The caller reports a header that holds data.
+    if (dataIn(lower) !== undefined) return upperNames || this.isWide(upper) ? upper : lower;
+    const lowerNames = this.namesColumns(lower) || this.isAboveData(lower);
+    if (upperNames && !lowerNames) return upper;
+    if (!upperNames && (lowerNames || this.isSetApart(lower))) return lower;
+    if (this.isSetApart(lower) && this.isAboveData(lower)) return lower;
+    throw twoHeaders(upper, lower);
+  }
+
+  /** `first` fills every column, as the title of a narrow table also may. */
+  private afterFullTitle(first: CsvLine): CsvLine {
+    const next = this.below(first).find((line) => !isLabel(line) && this.isWide(line));
+    if (next === undefined || this.width < 2 || this.namesColumns(first) || dataIn(next) !== undefined) return first;
+    const isPhrase = first.values.some((value) => /\s/.test(value));
+    const isApart = this.width <= titleValuesMax && this.isSetApart(next);
+    const standsOut = isPhrase && (isApart || this.isOnlyLowerCase(next));
+    const namesColumns = this.namesColumns(next);
+    if (namesColumns && (standsOut || (isPhrase && this.isAboveData(next)))) return next;
+    if (namesColumns || standsOut) throw twoHeaders(first, next);
+    return first;
+  }
+
+  /** `first` leaves some columns without a name, as a title or the upper of two header lines does. */
+  private afterPartialLine(first: CsvLine): CsvLine {
+    const next = this.below(first).find((line) => this.isComplete(line));
+    if (next === undefined || dataIn(next) !== undefined) return first;
+    const isNextHeader = this.namesColumns(next) || this.isAboveData(next);
+    if (this.namesColumns(first) && !isNextHeader) return first;
+    const skipsRows = this.below(first).some((line) => line.line < next.line && !isLabel(line) && this.isWide(line));
+    if (this.isSetApart(next) && (isNextHeader || !skipsRows)) return next;
+    throw twoHeaders(first, next);
+  }
+
+  private below(upper: CsvLine): readonly CsvLine[] {
+    return this.lines.filter(({ line }) => line > upper.line);
+  }
+
+  /** Tools that write an index column leave its name empty. */
+  private isComplete({ values }: CsvLine): boolean {
+    return values.length >= this.width && values.slice(1, this.width).every((value) => value !== '');
+  }
+
+  private isWide(line: CsvLine): boolean {
+    return this.isComplete(line) || filled(line) * 2 > this.width;
+  }
+
+  private knownNames({ values }: CsvLine): number {
+    return values.filter((value) => this.names.has(folded(value))).length;
+  }
+
+  /** One known name is not enough: `Name:,Ada` is a detail, and `user` may be a value. */
+  private namesColumns(line: CsvLine): boolean {
+    const known = this.knownNames(line);
+    return known >= 2 && known * 2 >= filled(line);
+  }
+
+  /** Whether the line has a word above a column of numbers or dates. */
+  private isAboveData(line: CsvLine): boolean {
+    const rows = this.below(line);
+    return line.values.some((name, i) => {
+      const column = rows.map(({ values }) => values[i] ?? '').filter((value) => value !== '');
+      const isWord = /\p{L}/u.test(name) && !isNullWord(name);
+      return isWord && column.filter(looksLikeData).length * 2 > column.length;
+    });
+  }
+
+  /** Whether the line consists of lower-case names, and no value below it is one. */
+  private isOnlyLowerCase(line: CsvLine): boolean {
+    const rows = this.below(line);
+    const isNames = line.values.slice(0, this.width).every(isLowerCaseName);
+    return isNames && rows.length > 0 && !rows.some(({ values }) => values.some(isLowerCaseName));
+  }
+
+  /** Whether an empty line precedes it. That means nothing in a file with an empty line before every row. */
+  private isSetApart(line: CsvLine): boolean {
+    const rows = this.below(line);
+    return this.afterEmpty.has(line) && (rows.length === 0 || rows.some((row) => !this.afterEmpty.has(row)));
+  }
+}
+
+/** Skips titles and export details. Fails if two lines could be the header. `columns` are those of the table. */
+export const findHeader = (lines: readonly CsvLine[], width: number, columns: readonly string[]): CsvLine | undefined =>
+  new HeaderSearch(lines, width, columns).find();
