@@ -1,6 +1,7 @@
 import type { ColumnType } from '@kimberlite/kernel';
 import { isTotalsLabel } from './files/csv-source.ts';
 import { protectText } from './files/csv-text.ts';
+import { stringifyExact } from './files/json-numbers.ts';
 import type { ColumnTypes } from './table-schema.ts';
 import { plainNumber } from './values/numbers.ts';
 import { timestampText } from './values/timestamps.ts';
@@ -24,7 +25,7 @@ function textCell(text: string): string {
 
 function cell(value: unknown, type: ColumnType | undefined): string {
   if (value === null || value === undefined) return '';
-  if (type === 'json' || typeof value === 'object') return textCell(JSON.stringify(value));
+  if (type === 'json' || typeof value === 'object') return textCell(stringifyExact(value));
   if (type === 'timestamp') return protectText(timestampText(value as number | string));
   if (typeof value === 'string' && type !== 'int') return textCell(value);
   const text = String(value);

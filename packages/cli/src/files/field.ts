@@ -7,11 +7,26 @@ export class Bare {
   }
 }
 
+/** A JSON number that JavaScript would spell differently, such as `1.10`. A text column stores it as written. */
+export class Numeral {
+  readonly text: string;
+  readonly value: number;
+
+  constructor(text: string) {
+    this.text = text;
+    this.value = Number(text);
+  }
+
+  toJSON(): number {
+    return this.value;
+  }
+}
+
 /**
  * A value as a file gives it. A string is known to be text, as in JSON. A bigint is a JSON integer that a number cannot
  * hold. Undefined means that a JSON row omits the column.
  */
-export type Field = Bare | string | number | bigint | boolean | object | null | undefined;
+export type Field = Bare | Numeral | string | number | bigint | boolean | object | null | undefined;
 
 /** One row of a file. */
 export interface FileRecord {
@@ -35,12 +50,22 @@ export interface RecordSource {
 export const trimmedText = (field: Field): string | null =>
   field instanceof Bare ? field.text : typeof field === 'string' ? field.trim() : null;
 
+/** The field as a column other than text sees it. */
+export const withoutSpelling = (field: Field): Field => (field instanceof Numeral ? field.value : field);
+
+/** Whether a field that is not missing is a JSON object or array. */
+export const isNested = (field: Field): boolean =>
+  typeof field === 'object' && !(field instanceof Bare || field instanceof Numeral);
+
 /** Characters of a value that a message shows. */
 const quotedLengthMax = 60;
 
 /** Quotes a value for a message. */
 export function quoted(field: Field): string {
   const value = field instanceof Bare ? field.text : field;
-  const text = JSON.stringify(value ?? null, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part));
+  const text =
+    field instanceof Numeral
+      ? field.text
+      : JSON.stringify(value ?? null, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part));
   return text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}…` : text;
 }

@@ -1,11 +1,14 @@
 import { Tokenizer, TokenParser, TokenType } from '@streamparser/json';
 import { CliFailure, fail } from '../failure.ts';
+import { Numeral } from './field.ts';
+import { isLongInteger, keepSpellings } from './json-numbers.ts';
 import { recordBytesMax } from './limits.ts';
 
 /** A top-level JSON value, or an element of a top-level array. */
 export interface JsonItem {
   /** The line on which it starts. */
   readonly line: number;
+  /** A number directly inside it is a `Numeral` if its spelling would otherwise be lost. */
   readonly value: unknown;
 }
 
@@ -13,6 +16,9 @@ type Token = Parameters<Tokenizer['onToken']>[0];
 
 /** Keeps values exact: integers beyond 2^53, which `JSON.parse` would round, become bigints. */
 class ExactTokenizer extends Tokenizer {
+  /** The latest number as it was written. */
+  numberText = '';
+
   constructor() {
     super();
     // The library's own decoder drops U+FEFF from strings, and no option changes that.
@@ -21,9 +27,9 @@ class ExactTokenizer extends Tokenizer {
   }
 
   protected override parseNumber(text: string): number {
-    const value = Number(text);
+    this.numberText = text;
     // The library passes the result through without using it as a number.
-    return Number.isSafeInteger(value) || !/^-?\d+$/.test(text) ? value : (BigInt(text) as unknown as number);
+    return isLongInteger(text) ? (BigInt(text) as unknown as number) : Number(text);
   }
 }
 
@@ -90,7 +96,8 @@ class JsonReader {
     }
     const text = piece.trimEnd();
     try {
-      const value: unknown = JSON.parse(text.endsWith(',') ? text.slice(0, -1) : text);
+      const value = JSON.parse(text.endsWith(',') ? text.slice(0, -1) : text) as Record<string, unknown>;
+      keepSpellings(value, text);
       this.items.push({ line: this.line, value });
       this.length = 0;
       return true;
@@ -132,7 +139,9 @@ class JsonReader {
       }
       this.itemLine = this.line;
     }
-    this.parser.write(token);
+    const { numberText } = this.tokenizer;
+    const isRespelled = type === TokenType.NUMBER && this.depth === 1 && String(token.value) !== numberText;
+    this.parser.write(isRespelled ? { ...token, value: new Numeral(numberText) as unknown as number } : token);
     if (type === TokenType.RIGHT_BRACE || type === TokenType.RIGHT_BRACKET) this.depth -= 1;
     else if ((type === TokenType.LEFT_BRACE || type === TokenType.LEFT_BRACKET) && ++this.depth > depthMax) {
       throw fail('NotJson', `The JSON value on line ${this.itemLine} nests deeper than ${depthMax} levels.`);

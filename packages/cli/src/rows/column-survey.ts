@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import type { ColumnType } from '@kimberlite/kernel';
 import { isTotalsLabel } from '../files/csv-source.ts';
-import { Bare, type Field, quoted, trimmedText } from '../files/field.ts';
+import { type Field, isNested, quoted, trimmedText } from '../files/field.ts';
 import { plainNumber } from '../values/numbers.ts';
 import { Problem } from '../values/problem.ts';
 import { isMissing, isNullWord, notWhole, type Reading, type ValueFlags } from '../values/read-value.ts';
@@ -99,7 +99,7 @@ export class ColumnSurvey {
     this.first ??= { line, field };
     const text = trimmedText(field);
     if (this.isAscending) this.noteOrder(typeof field === 'number' ? String(field) : text);
-    if (typeof field === 'object' && !(field instanceof Bare)) this.hasNested = true;
+    if (isNested(field)) this.hasNested = true;
     const isNull = text !== null && isNullWord(text);
     if (isNull) {
       this.nullWords += 1;

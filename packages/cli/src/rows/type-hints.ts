@@ -1,4 +1,4 @@
-import { Bare, quoted, trimmedText } from '../files/field.ts';
+import { Bare, quoted, trimmedText, withoutSpelling } from '../files/field.ts';
 import { type DecimalMark, plainNumber } from '../values/numbers.ts';
 import type { Sample } from './value-failure.ts';
 
@@ -26,6 +26,6 @@ const timeNumber = /^([1-5]\d{4}|1\d{9}(\d{3}){0,2})([.,]\d+)?$/;
 
 /** For a number column whose name and first value suggest a time. */
 export function timeHint(header: string, { field }: Sample): readonly string[] {
-  const isLikely = timeName.test(header) && timeNumber.test(trimmedText(field) ?? String(field));
+  const isLikely = timeName.test(header) && timeNumber.test(trimmedText(field) ?? String(withoutSpelling(field)));
   return isLikely ? ['is a number; to store times, make it a timestamp with --types and pass --epoch-unit'] : [];
 }

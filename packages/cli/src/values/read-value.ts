@@ -1,6 +1,7 @@
 import { isWellFormed, nestingMax, unreachable } from '@kimberlite/base';
 import { type ColumnType, type JsonValue, rowBytesMax, type Value } from '@kimberlite/kernel';
-import { Bare, type Field, trimmedText } from '../files/field.ts';
+import { Bare, type Field, isNested, Numeral, trimmedText, withoutSpelling } from '../files/field.ts';
+import { parseExact } from '../files/json-numbers.ts';
 import { type DecimalMark, plainNumber, wholeNumberOf } from './numbers.ts';
 import { Problem } from './problem.ts';
 import { type DateOrder, readTimestamp, type TimeFlags } from './timestamps.ts';
@@ -54,6 +55,7 @@ export function isNullIn(type: ColumnType, field: Field): boolean {
 
 /** A number in JavaScript's notation, or null if the field is not a number. */
 export function numberText(field: Field, mark: DecimalMark): string | null {
+  if (field instanceof Numeral) return String(field.value);
   if (typeof field === 'number' || typeof field === 'bigint') return String(field);
   const text = trimmedText(field);
   return text === null ? null : plainNumber(text, mark);
@@ -69,7 +71,8 @@ function readInt(field: Field, mark: DecimalMark): Value | Problem {
   return text === null ? notNumber : (wholeNumberOf(text) ?? notWhole);
 }
 
-const scalarText = (field: Field): string => trimmedText(field) ?? (typeof field === 'object' ? '' : String(field));
+const scalarText = (field: Field): string =>
+  trimmedText(field) ?? (isNested(field) ? '' : String(withoutSpelling(field)));
 
 function readBool(field: Field): Value | Problem {
   const text = scalarText(field);
@@ -78,8 +81,8 @@ function readBool(field: Field): Value | Problem {
 }
 
 function readText(field: Field): Value | Problem {
-  if (typeof field === 'object' && !(field instanceof Bare)) return notText;
-  const text = field instanceof Bare ? field.text : String(field);
+  if (isNested(field)) return notText;
+  const text = field instanceof Bare || field instanceof Numeral ? field.text : String(field);
   if (text.length * 3 > rowBytesMax && Buffer.byteLength(text) > rowBytesMax) return tooLarge;
   return isWellFormed(text) ? text : notUnicode;
 }
@@ -104,9 +107,9 @@ function storable(value: unknown, depth: number): JsonValue | undefined {
 }
 
 function readJson(field: Field, isCsv: boolean): Value | Problem {
-  let value: unknown = field;
+  let value: unknown = withoutSpelling(field);
   try {
-    if (isCsv) value = JSON.parse(trimmedText(field) ?? '');
+    if (isCsv) value = parseExact(trimmedText(field) ?? '');
   } catch {
     return notJson;
   }
