@@ -151,6 +151,20 @@ describe('a file of commands', () => {
     expect(await rows()).toHaveLength(4);
   });
 
+  it('is reported in commands, and in lines with --json', async () => {
+    await createTable({ id: 'int', born: 'timestamp', v: 'text' });
+    const two = [upsert(1, '2024-01-01'), upsert(2, '2024-01-01')];
+    const indented = JSON.stringify(two, null, 1);
+    for (const text of [indented, JSON.stringify(two), two.map((each) => JSON.stringify(each)).join('\n\n')]) {
+      expect((await importText(text)).err).toBe('2 commands imported\n');
+    }
+    expect((await importText(JSON.stringify(two[0]))).err).toBe('1 command imported\n');
+    expect(JSON.parse((await importText(indented, '--json')).out)).toEqual({ ok: true, lines: 22, alreadyThere: 0 });
+    const file = (born: string) => `${JSON.stringify(two)}\n\n${JSON.stringify(upsert(3, born))}`;
+    await importText(file('never'));
+    expect((await importText(file('2024-01-01'), '--resume')).err).toBe('3 commands imported\n');
+  });
+
   it('may spell timestamps in other ways, but not leave out their zone', async () => {
     await createTable({ id: 'int', born: 'timestamp', v: 'text' });
     const texts = ['2024-01-01 10:00:00+00', '2024-01-01T11:00:00'];

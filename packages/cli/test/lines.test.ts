@@ -158,7 +158,7 @@ describe('export and import', () => {
     expect(perRaw).toMatchObject({ rows: [{ raw: null }, { raw: 'AAEC/w==', rows: 1_666, highest: 2_498 }] });
 
     const again = await on('import', 'all.jsonl');
-    expect(again.err).toContain('2505 lines imported; 5 already existed');
+    expect(again.err).toContain('2505 commands imported; 5 already existed');
   });
 
   it('carry what a tenant may have and keep, also where it has more or writes faster than it may', async () => {
@@ -207,7 +207,7 @@ describe('export and import', () => {
     expect((await on('import', 'some.jsonl')).err).toContain('Line 5');
     // Which tenants those were is known behind the interruption too.
     write({ type: 'CreateTenant', tenantId: 3, name: 'third' });
-    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('7 lines imported; 1 already existed');
+    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('7 commands imported; 1 already existed');
     const select = ['tenantId', 'quotaRows', 'retainSeconds'];
     const { out } = await on('query', JSON.stringify({ tenantId: 0, table: '$tenants', select }), '--json');
     expect(JSON.parse(out)).toMatchObject({
@@ -318,7 +318,7 @@ describe('export and import', () => {
     expect(JSON.parse(failed.out)).toMatchObject({ ok: false, error: { code: 'TypeMismatch', line: 3 } });
     writeFileSync(join(directory, 'some.jsonl'), [row(1), '', row(2), row(4)].join('\n'));
     const before = hash();
-    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('4 lines imported');
+    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('3 commands imported');
     expect(hash()).not.toBe(before);
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('No interrupted import');
     expect((await on('import', 'nowhere.jsonl')).err).toContain('nowhere.jsonl does not exist');
@@ -336,7 +336,7 @@ describe('export and import', () => {
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('Line 4');
     // That one is taken out: the others move up.
     write(1, 2, 3, 5, 6, 7);
-    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('6 lines imported');
+    expect((await on('import', 'some.jsonl', '--resume')).err).toContain('6 commands imported');
     const { out } = await on(
       'query',
       '{"tenantId":1,"table":"values","where":{"id":{"gt":0}},"select":["id"]}',
@@ -351,7 +351,7 @@ describe('export and import', () => {
     const texts = ['a\u2028b', 'c\u2029\u0085d', 'Köln'];
     const lines = texts.map((text) => JSON.stringify({ type: 'Insert', tenantId: 1, table: 'notes', row: { text } }));
     writeFileSync(join(directory, 'notes.jsonl'), `\ufeff${lines.join('\r\n')}\r\n`);
-    expect((await on('import', 'notes.jsonl')).err).toContain('3 lines imported');
+    expect((await on('import', 'notes.jsonl')).err).toContain('3 commands imported');
     const { out } = await on('query', '{"tenantId":1,"table":"notes"}', '--json');
     expect(JSON.parse(out)).toMatchObject({ rows: texts.toSorted().map((text) => ({ text })) });
     writeFileSync(join(directory, 'latin1.jsonl'), Buffer.from(lines.join('\n'), 'latin1'));
@@ -368,7 +368,7 @@ describe('export and import', () => {
     writeFileSync(join(directory, 'some.jsonl'), [row(1), row('two')].join('\n'));
     // In the way, also of a root user.
     for (const name of ['many', 'some']) mkdirSync(join(directory, `${name}.jsonl.progress.new`));
-    expect((await on('import', 'many.jsonl')).err).toContain('8200 lines imported');
+    expect((await on('import', 'many.jsonl')).err).toContain('8200 commands imported');
     const byHand = 'Correct it, and import the lines after line 1.';
     expect((await on('import', 'some.jsonl')).err).toMatch(new RegExp(`Line 2: .*${byHand}`, 's'));
     const stdin = `${row(1)}\n{`;

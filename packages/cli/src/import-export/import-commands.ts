@@ -11,7 +11,7 @@ import { asUtf8 } from '../files/transcode.ts';
 import { existingFile } from '../files/input.ts';
 import { isCommand, isObject } from '../files/json-source.ts';
 import { graceAfter, onInterrupt } from '../interrupt.ts';
-import { line } from '../terminal.ts';
+import { counted, line } from '../terminal.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
 import { type CommandLine, commandLines } from './command-lines.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
@@ -90,11 +90,11 @@ export async function importCommands(context: Context, name: string, flags: Flag
   const abort = new AbortController();
   const letGo = onInterrupt(() => abort.abort());
   const progressLine = createProgressLine(terminal);
-  const counted = new Import(source, (lines) => progressLine.update(() => `${lines} lines`));
+  const running = new Import(source, (lines) => progressLine.update(() => `${lines} lines`));
   try {
     await withClient(endpointsOf(context, flags), async (client) => {
-      await counted.run(client, flags, abort.signal);
-      for (const derived of counted.building) {
+      await running.run(client, flags, abort.signal);
+      for (const derived of running.building) {
         progressLine.update(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
         await untilBuilt(client, derived, { signal: abort.signal }).catch(allIn);
       }
@@ -102,15 +102,15 @@ export async function importCommands(context: Context, name: string, flags: Flag
     source.finish();
   } catch (error) {
     // A file of rows that was given without --table leaves nothing to resume.
-    if (counted.hasCommands) counted.keep();
+    if (running.hasCommands) running.keep();
     throw error;
   } finally {
     letGo();
     progressLine.end();
   }
-  const { done: lines, there } = counted;
+  const { done: lines, commands, there } = running;
   if (flags.json === true) return printJson(context, { ok: true, lines, alreadyThere: there });
-  line(terminal.err, `${lines} lines imported${there === 0 ? '' : `; ${there} already existed`}`);
+  line(terminal.err, `${counted(commands, 'command')} imported${there === 0 ? '' : `; ${there} already existed`}`);
 }
 
 /** A line, or one command of a line that holds an array. */
@@ -144,6 +144,14 @@ function itemsOf(line: number, bytes: Uint8Array, value: unknown): readonly Item
     bytes: Buffer.from(JSON.stringify(command)),
     command,
   }));
+}
+
+/** The number of commands on a line. Only an array needs parsing. */
+function commandCount(bytes: Uint8Array): number {
+  if (bytes[0] === '{'.charCodeAt(0)) return 1;
+  const value = parseJson(textOf(bytes) ?? '');
+  if (!value.ok) return 0;
+  return Array.isArray(value.value) ? value.value.length : 1;
 }
 
 /** Submits a command that creates something. A name that is taken by something incompatible is a failure of its own. */
@@ -197,6 +205,8 @@ function allIn(error: unknown): never {
 class Import {
   done: number;
   there = 0;
+  /** Commands read so far, including those that an earlier run applied. */
+  commands = 0;
   /** Whether the file has shown that it holds commands. */
   hasCommands: boolean;
   readonly building: Derived[];
@@ -224,6 +234,7 @@ class Import {
     const timestamps = new CommandTimestamps({ query: (query) => client.query(query, options) }, flags);
     try {
       for await (const { number, bytes } of this.source.lines()) {
+        this.commands += commandCount(bytes);
         if (number <= this.source.from.lines) continue;
         // A progress file from an earlier release names an array by its whole line.
         const isSent = this.ahead.length > 0 && this.ahead.includes(hashOf(bytes));
