@@ -64,7 +64,7 @@ export const bulkWorkMax = 200_000;
  * Work counted for a command, for a row that is examined and sorted, for a written row, for each of its
  * indexes and projections, and for each of its bytes.
  */
-export const bulkWork = { command: 128, sorted: 2, row: 8, derived: 2, byte: 1 / 128 } as const;
+export const bulkWork = { command: 128, sorted: 2, row: 8, derived: 2, byte: 1 / 128, decodedByte: 1 / 16 } as const;
 /** Maximum bytes of the rows that one command, or one request, returns: half a reply. */
 export const returnedBytesMax = queryReplyBytesMax;
 /** The same for all requests of one op. Bounds the replies that one op encodes and stores. */

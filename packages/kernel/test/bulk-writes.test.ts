@@ -7,10 +7,8 @@ import {
   budgetUseBytes,
   bulkRowsMax,
   changesOf,
-  idempotencyWindowMin,
   keepsSize,
   type Outcome,
-  outcomeReserveBytes,
   type Row,
   stateHash,
 } from '../src/index.ts';
@@ -149,14 +147,32 @@ test('an op shares a limit on work, which rejected transactions use too, and sin
   const scan = { type: 'DeleteWhere', table: 't', where: { n: 1 } };
   const missing = { type: 'Delete', table: 't', key: { id: -1 } };
   const increment = { type: 'Increment', key: { id: 1 }, add: { n: 2 }, returning: true };
-  expect(inOneOp(table, [{ commands: [...times(19, scan), missing] }, scan, scan, increment])).toEqual([
+  const claim = { type: 'UpdateWhere', where: {}, set: { n: 3 }, limit: 1 };
+  expect(inOneOp(table, [{ commands: [...times(19, scan), missing] }, scan, scan, increment, claim])).toEqual([
     'RowNotFound',
     'ok',
     'batch',
     'ok',
+    'ok',
   ]);
   expect(inOneOp(table, [scan])).toEqual(['ok']);
   expect(table.rejection({ commands: times(21, scan) })).toMatchObject({ retryable: false, at: 'commands[20]' });
+});
+
+test('guards that decode a value use the limit on work, also if they fail', () => {
+  const table = new OneTable({ n: 'int?', doc: 'json' }, [{ id: 0, doc: { text: 'x'.repeat(200_000) } }]);
+  const guarded = (where: object) => times(40, { type: 'Increment', key: { id: 0 }, add: { n: 1 }, where });
+  expect(inOneOp(table, guarded({ 'doc.state': 'closed' })).slice(-9)).toEqual([
+    'PreconditionFailed',
+    ...times(8, 'batch'),
+  ]);
+  expect(inOneOp(table, guarded({ id: 0 }))).toEqual(times(40, 'ok'));
+});
+
+test('matches are changed even if the search for a further one reaches the limit', () => {
+  const table = new OneTable({ n: 'int?' }, [{ id: -1, n: 1 }]);
+  for (const i of range(6)) table.result({ type: 'InsertMany', rows: ids(10_000, i * 10_000) });
+  expect(table.result({ type: 'DeleteWhere', where: { n: 1 }, limit: 1 })).toEqual({ count: 1, more: true });
 });
 
 test('a request and an op each share a limit on returned rows, which repeated commands use too', () => {
@@ -169,17 +185,17 @@ test('a request and an op each share a limit on returned rows, which repeated co
   expect(table.rows({ ...at, select: ['n'] })).toEqual([{ n: 7 }]);
 });
 
-test('remembered rows beyond 128 MiB give way to a full budget', () => {
+test('remembered rows give way to a full budget', () => {
   const table = new OneTable(
     { n: 'int?', data: 'bytes' },
     ids(4).map((key) => ({ ...key, data: new Uint8Array(250_000) })),
   );
   const write = { type: 'UpdateWhere', where: {}, add: { n: 1 }, returning: true };
-  const budgetBytes = idempotencyWindowMin * outcomeReserveBytes + 3_000_000;
+  const budgetBytes = 5_000_000;
   table.run({ type: 'SetBudget', budgetBytes });
-  for (const i of range(140)) table.result({ ...write, idempotencyId: `${i}` });
+  for (const i of range(14)) table.result({ ...write, idempotencyId: `${i}` });
   expect(budgetUseBytes(table.state)).toBeLessThanOrEqual(budgetBytes);
-  expect(table.run(onTable({ ...write, idempotencyId: '139' }))).toHaveProperty('isReplay', true);
+  expect(table.run(onTable({ ...write, idempotencyId: '13' }))).toHaveProperty('isReplay', true);
 });
 
 test('each row counts towards the rate quota and advances a build', () => {

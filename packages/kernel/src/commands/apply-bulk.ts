@@ -19,6 +19,9 @@ import { spend, workProblem } from './write-limits.ts';
 
 type Failure = KernelError | undefined;
 
+/** Rows of a command that may use the op's reserve of work, such as a job claim. */
+const smallRowsMax = 100;
+
 function spendOnRows(draft: Draft, table: TableState, rows: number, bytes: number): void {
   const rowWork = bulkWork.row + bulkWork.derived * (table.indexes.length + table.projections.length);
   spend(draft, rows * rowWork + Math.ceil(bytes * bulkWork.byte));
@@ -53,13 +56,23 @@ function findMatches(
   draft: Draft,
   table: TableState,
   command: UpdateWhere | DeleteWhere,
+  extraRows: 0 | 1 = 1,
 ): Result<Matches, KernelError> {
   const { tenantId, where, orderBy, limit = bulkRowsMax } = command;
-  const asked = { tenantId, table: table.name, where, select: keyNames(table), limit: limit + 1, explain: true };
+  const asked = {
+    tenantId,
+    table: table.name,
+    where,
+    select: keyNames(table),
+    limit: limit + extraRows,
+    explain: true,
+  };
   const answer = query(draft, orderBy === undefined ? asked : { orderBy, ...asked });
   if (!answer.ok) {
-    if (answer.error.code === 'QueryTooExpensive') spend(draft, rowsExaminedMax);
-    return err(answer.error);
+    if (answer.error.code !== 'QueryTooExpensive') return err(answer.error);
+    spend(draft, rowsExaminedMax);
+    // The extra row only decides `more`, so the search for it must not fail the command.
+    return extraRows === 1 && command.limit !== undefined ? findMatches(draft, table, command, 0) : err(answer.error);
   }
   const { rows, cursor, plan } = answer.value;
   assert(plan !== undefined, 'an explained answer has a plan');
@@ -107,7 +120,8 @@ const endsEarly = (returned: ReturnedRows | null, count: number): boolean => ret
 export function applyBulkCommand(draft: Draft, command: BulkCommand): Failure {
   const found = draft.table(command.tenantId, command.table);
   if (found === undefined) return draft.missingTable(command.tenantId, command.table);
-  const problem = workProblem(draft);
+  const rows = command.type === 'InsertMany' ? command.rows.length : (command.limit ?? bulkRowsMax);
+  const problem = workProblem(draft, rows <= smallRowsMax ? 'small' : 'large');
   if (problem !== undefined) return problem;
   spend(draft, bulkWork.command);
   // Every row is then written to this same object.

@@ -5,11 +5,11 @@ import { includes } from '../derived/background-build.ts';
 import { entryProblem, indexEntryKey, indexPartsKey, rowKey } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
-import { keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
+import { bulkWork, keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
 import { addEntry } from '../pages/entry-map.ts';
 import type { Where } from '../query/query-types.ts';
 import { Matcher } from '../query/matcher.ts';
-import { compileWhere } from '../query/where-operators.ts';
+import { compileWhere, decodesCells } from '../query/where-operators.ts';
 import * as reject from '../rejections/reject.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
@@ -24,6 +24,7 @@ import { assign, checkAssignments } from './assignments.ts';
 import { buildKey, buildRow, shownKey } from './build-row.ts';
 import { lacksId, noteId, withGenerated } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
+import { spend, workProblem } from './write-limits.ts';
 
 // The commands for one row. Each finds its table and builds the new row. `writeRow` and `removeRow` then check
 // everything else before they change anything. They change the table's rows last, because that invalidates the old row's view.
@@ -230,7 +231,14 @@ export function checkedKey(table: TableState, fields: Fields): string | KernelEr
 export function whereFailure(draft: Draft, table: TableState, key: Fields, row: RowView, where: Where): Failure {
   const predicate = compileWhere(table, where, draft.version);
   if (!predicate.ok) return predicate.error;
-  if (new Matcher(predicate.value, table).matches(row)) return undefined;
+  // Only protocol version 2 has conditions that read a whole value.
+  const isCostly = decodesCells(predicate.value);
+  const problem = isCostly ? workProblem(draft, 'small') : undefined;
+  if (problem !== undefined) return problem;
+  const matcher = new Matcher(predicate.value, table);
+  const isMet = matcher.matches(row);
+  if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
+  if (isMet) return undefined;
   return reject.columnsDiffer(table, shownKey(table, key), Object.keys(where), row.version);
 }
 

@@ -38,11 +38,11 @@ export function spend(draft: Draft, work: number, returnedBytes = 0): void {
   draft.spent = { ...spentIn(draft, draft.op), writes };
 }
 
-/** Why a command for several rows cannot start. */
-export function workProblem(draft: Draft): KernelError | undefined {
+/** Why a command for several rows, or a costly guard, cannot start. Small ones have a reserve that large ones cannot use. */
+export function workProblem(draft: Draft, size: 'small' | 'large' = 'large'): KernelError | undefined {
   const { opWork, commandWork } = spentNow(draft);
   if (commandWork > bulkWorkMax) return transactionTooExpensive();
-  return opWork - commandWork > bulkWorkMax ? batchLimitReached('work') : undefined;
+  return opWork - commandWork > (size === 'small' ? 2 : 1) * bulkWorkMax ? batchLimitReached('work') : undefined;
 }
 
 /** Counts bytes of returned rows, or returns why they do not fit. A write is refused rather than its result cut from the reply. */

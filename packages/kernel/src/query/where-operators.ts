@@ -67,6 +67,9 @@ const not = (part: Predicate): Predicate => ({ kind: 'not', parts: [part] });
 export const placesIn = (predicate: Predicate): readonly number[] =>
   'place' in predicate ? [predicate.place] : predicate.parts.flatMap(placesIn);
 
+export const decodesCells = (predicate: Predicate): boolean =>
+  'place' in predicate ? predicate.kind === 'decoded' : predicate.parts.some(decodesCells);
+
 /** Undefined if the column's type does not take the value. Every column can be compared with null. */
 const cellOf = ({ type }: Column, value: Value): Cell | undefined => (value === null ? null : toCell(type, value));
 

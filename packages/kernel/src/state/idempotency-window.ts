@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import type { Edit } from '../collections/ordered-map.ts';
-import { idempotencyWindowMin, outcomeReserveBytes } from '../limits.ts';
+import { idempotencyWindowMin } from '../limits.ts';
 import { ByteMap } from '../pages/byte-map.ts';
 import {
   byteStringAt,
@@ -23,6 +23,8 @@ export interface IdempotencyWindow {
   /** Derived: each id's key in `outcomes`. An ordered map, so that no choice of ids can make lookups slow. */
   ids: ByteMap<string>;
   usedBytes: number;
+  /** Derived: the part of `usedBytes` by which single outcomes exceed `guaranteedOutcomeBytes`. */
+  excessBytes: number;
   /** A cache: no outcome is older than this. It saves a search while none can have expired. */
   oldestUs: number;
   readonly digest: Digest;
@@ -40,18 +42,23 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
     outcomes,
     ids: ByteMap.empty(readPositionKey),
     usedBytes: 0,
+    excessBytes: 0,
     oldestUs: 0,
     digest: new Digest(),
   };
 }
 
-/** Only outcomes with returned rows can exceed this. Without it, one tenant's outcomes could fill the cluster's budget. */
-const guaranteedBytesMax = idempotencyWindowMin * outcomeReserveBytes;
+/** Returned rows make an outcome much larger. They count against no quota, so they must give way to other tenants' rows. */
+const guaranteedOutcomeBytes = 1_024;
+
+/** Protocol version 1 stores no compact success, and guarantees every outcome. */
+const excessOf = ({ isCompactSuccess, bytes }: OutcomeView): number =>
+  isCompactSuccess ? Math.max(0, bytes - guaranteedOutcomeBytes) : 0;
 
 /** The share of a window's bytes that its first `idempotencyWindowMin` ids account for. The rest can be reclaimed. */
-export function guaranteedBytes({ outcomes: { size }, usedBytes }: IdempotencyWindow): number {
-  const bytes = size <= idempotencyWindowMin ? usedBytes : Math.floor((usedBytes / size) * idempotencyWindowMin);
-  return Math.min(bytes, guaranteedBytesMax);
+export function guaranteedBytes({ outcomes: { size }, usedBytes, excessBytes }: IdempotencyWindow): number {
+  const bytes = usedBytes - excessBytes;
+  return size <= idempotencyWindowMin ? bytes : Math.floor((bytes / size) * idempotencyWindowMin);
 }
 
 /** The outcome with this id, however old. */
@@ -83,6 +90,7 @@ export function addOutcome(window: IdempotencyWindow, outcome: OutcomeView, idKe
   idRecord.setUint32(keyEnd, positionKey.length);
   writeByteString(idRecord, keyEnd + valueLengthBytes, positionKey);
   window.usedBytes += outcome.bytes;
+  window.excessBytes += excessOf(outcome);
   window.digest.add(hash.read(memory.data, outcome.to));
   window.ids = window.ids.put(idKey, idRecord, 0, edit);
   window.outcomes = window.outcomes.put(positionKey, memory.data, outcome.at, edit);
@@ -91,6 +99,7 @@ export function addOutcome(window: IdempotencyWindow, outcome: OutcomeView, idKe
 
 export function removeOutcome(window: IdempotencyWindow, outcome: OutcomeView, edit: Edit): void {
   window.usedBytes -= outcome.bytes;
+  window.excessBytes -= excessOf(outcome);
   window.digest.subtract(hash.read(outcome.memory.data, outcome.to));
   window.ids = window.ids.delete(outcome.idKey, edit);
   window.outcomes = window.outcomes.delete(outcome.positionKey, edit);

@@ -66,6 +66,7 @@ export const copyWindow = (window: IdempotencyWindow, edit: Edit): IdempotencyWi
   outcomes: window.outcomes,
   ids: window.ids,
   usedBytes: window.usedBytes,
+  excessBytes: window.excessBytes,
   oldestUs: window.oldestUs,
   digest: window.digest.copy(),
 });
