@@ -49,6 +49,8 @@ export interface Admission {
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
   /** Whether the body is in a form that replicas may not apply under the protocol version in force. */
   readonly isPremature?: (body: Uint8Array, versionInForce: number) => boolean;
+  /** Whether the body has a command that is valid only under a later protocol version. */
+  readonly needsUpgrade?: (body: Uint8Array, versionInForce: number) => boolean;
 }
 
 /** The process-level fields of a replica's status. */

@@ -110,7 +110,7 @@ test('what was to be told of a state that proves wrong is refused or left out, a
 });
 
 test('a compact request is refused, for a retry, until protocol version 2 is in force', () => {
-  const versions = { inForce: 1 };
+  const versions = { inForce: 1, range: { oldest: 1, newest: 2 }, said: new Map() };
   const booted = { versions, durable: { logView: 0 }, group: { epoch: 0, voters: [0] } };
   const { intake, tell, sent, posted } = intakeWithThree({}, booted);
   const packed = encodeCompactCommand({ type: 'Delete', tenantId: 1, table: 't', key: { id: 1 } });

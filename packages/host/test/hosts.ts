@@ -23,6 +23,8 @@ interface HostsOptions {
   readonly count?: number;
   /** The replicas that speak only protocol version 1. */
   readonly old?: readonly number[];
+  /** The replicas that no message reaches or leaves. */
+  readonly absent?: readonly number[];
   readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
 }
 
@@ -125,7 +127,7 @@ export class Hosts {
     });
   }
 
-  private ports(replica: number, { old = [], heap }: HostsOptions): Ports {
+  private ports(replica: number, { old = [], absent = [], heap }: HostsOptions): Ports {
     const timers = new Map<string, () => void>();
     return {
       ...(heap && { heap: heap(replica, (work) => this.after(20, work)) }),
@@ -135,7 +137,7 @@ export class Hosts {
         send: (to, frame) => {
           const message = codec.decodePeerMessage(frame);
           assert(message.ok, 'a peer frame can be decoded');
-          if (this.drops(replica, to, message.value.type)) return;
+          if (absent.includes(replica) || absent.includes(to) || this.drops(replica, to, message.value.type)) return;
           this.after(1, () => this.all[to]?.receivePeer(replicaId(replica), frame));
         },
       },

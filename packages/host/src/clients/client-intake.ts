@@ -33,6 +33,7 @@ import type { HostOptions } from '../host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { LongQueries } from './long-queries.ts';
+import { PrematureRequests } from './premature-requests.ts';
 import { Watches } from './watches.ts';
 
 const requestOf = (client: ClientId, request: Omit<ClientRequest, 'client'>): ClientRequest => {
@@ -91,6 +92,7 @@ export class ClientIntake<State> {
     },
     post: (event) => this.own.post(event),
   });
+  private readonly premature: PrematureRequests<State>;
   private turnPending = false;
   private arrived: Arrival[] = [];
   private asked: ClientQuery[] = [];
@@ -101,6 +103,7 @@ export class ClientIntake<State> {
     this.options = host;
     this.access = options.access;
     this.ports = host.ports;
+    this.premature = new PrematureRequests(host.stateMachine);
     this.connections = new Connections(host.answerBytesMax);
     this.watches = new Watches({
       hasher: host.hasher,
@@ -254,7 +257,7 @@ export class ClientIntake<State> {
 
   private isPremature({ body }: Omit<ClientRequest, 'client'>): boolean {
     const { replica } = this;
-    return replica !== undefined && this.options.stateMachine.isPremature?.(body, replica.versions.inForce) === true;
+    return replica !== undefined && this.premature.includes(body, replica);
   }
 
   private checkRequest(request: Omit<ClientRequest, 'client'>): string | null {

@@ -60,7 +60,7 @@ import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeVersion1Outcomes } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
-import { explainedReply } from './premature-commands.ts';
+import { explainedReply, needsUpgrade } from './premature-commands.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 
@@ -266,6 +266,8 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, AdmissionError>;
   /** Whether a request with this body has to wait for a later protocol version than the one in force. */
   readonly isPremature: (body: Uint8Array, versionInForce: number) => boolean;
+  /** Whether the body has a command that is valid only under a later protocol version. */
+  readonly needsUpgrade?: (body: Uint8Array, versionInForce: number) => boolean;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }
@@ -293,6 +295,7 @@ export function createKernelStateMachine({
       return ok(undefined);
     },
     isPremature: (body, versionInForce) => isCompact(body) && !isInForce('compact-requests', versionInForce),
+    needsUpgrade,
     apply: (state, request) =>
       applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
     restoreReply,

@@ -4,8 +4,11 @@ import {
   type ClientCommand,
   type KernelError,
   type Outcome,
+  validate,
+  validateInVersion,
   withVersion1Wording,
 } from '@kimberlite/kernel';
+import { decodeCommands } from '../client/commands.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
 
 // While protocol version 1 is in force, every replica rejects a newer command and stores the error of a release that does
@@ -20,6 +23,11 @@ function newerFeature(command: ClientCommand, path: string): string {
   if (path === 'retainBytes') return `retainBytes above ${changeBytesMax}`;
   if (path !== 'type') return path === 'idempotencyWindow' ? path : `${path || 'the command'} uses a feature that`;
   return command.type === 'Transaction' ? 'this type of command' : command.type;
+}
+
+export function needsUpgrade(body: Uint8Array, versionInForce: number): boolean {
+  const commands = decodeCommands(body);
+  return commands.ok && commands.value.some((each) => !validateInVersion(each, versionInForce).ok && validate(each).ok);
 }
 
 /** The reply to admitted commands, some of which failed the validation of version 1. */

@@ -1,0 +1,26 @@
+import type { Replica } from '@kimberlite/vsr';
+import type { HostOptions } from '../host-options.ts';
+
+/** How long a command waits for the members of a new cluster to meet and upgrade. After that it gets a rejection that explains. */
+const upgradeWaitUs = 10_000_000;
+
+/** Finds the requests that the client must send again, because they need a protocol version that is not in force yet. */
+export class PrematureRequests<State> {
+  private readonly machine: HostOptions<State>['stateMachine'];
+  /** Set by the first request that has to wait. */
+  private untilUs: number | undefined;
+
+  constructor(machine: HostOptions<State>['stateMachine']) {
+    this.machine = machine;
+  }
+
+  includes(body: Uint8Array, { versions: { inForce, range, said }, now }: Replica<State>): boolean {
+    if (this.machine.isPremature?.(body, inForce) === true) return true;
+    if (inForce >= range.newest || now >= (this.untilUs ?? Number.POSITIVE_INFINITY)) return false;
+    // No upgrade is near while a member runs an older release.
+    for (const { newest } of said.values()) if (newest <= inForce) return false;
+    if (this.machine.needsUpgrade?.(body, inForce) !== true) return false;
+    this.untilUs ??= now + upgradeWaitUs;
+    return true;
+  }
+}
