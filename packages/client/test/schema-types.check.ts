@@ -244,3 +244,14 @@ export async function releasedPrograms<R extends object>(table: Table<R>, row: R
   // @ts-expect-error: a misspelled option
   await connect({ endpoints: [], ints: 'bigint', timeout: 1 });
 }
+
+export function releasedTestDoubles(write: () => Promise<WriteResult>) {
+  const table: Pick<Table<{ id: number }>, 'insert' | 'update' | 'upsert' | 'delete'> = {
+    insert: write,
+    update: write,
+    upsert: write,
+    delete: write,
+  };
+  const owner: Pick<Tenant, 'transaction'> = { transaction: async () => ({ ...(await write()), results: [] }) };
+  return { table, owner };
+}

@@ -75,7 +75,7 @@ describe('a table with a type', () => {
 
   it('takes a second type for rows to insert, and unions', () => {
     const wards = clinic.table<{ id: number; beds: number }, { id: number; beds?: number }>('wards');
-    expectTypeOf(wards.insert).parameter(0).toEqualTypeOf<{ id: number; beds?: number }>();
+    expectTypeOf<Parameters<typeof wards.insert>[0]>().toEqualTypeOf<{ id: number; beds?: number }>();
     type Event = { id: number; kind: 'a'; x: number } | { id: number; kind: 'b'; y: string };
     expectTypeOf<{ id: 1; kind: 'b'; y: 'z' }>().toExtend<RowInput<Event>>();
   });

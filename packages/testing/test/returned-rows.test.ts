@@ -20,7 +20,7 @@ test('concurrent writes that each return little do not share a request that retu
   expect((await Promise.all(updates)).map(({ result }) => result.rows.length)).toEqual([39, 39, 39]);
 });
 
-test.each([1, 5])(
+test.each([1, 3])(
   'large inserts from %i client(s) all succeed, although one op has no capacity for them',
   async (clients) => {
     const db = await startDatabase();
@@ -32,7 +32,11 @@ test.each([1, 5])(
     const tables = others.map((client) => client.tenant(1).table('t'));
     for (const table of tables) await table.upsert({ id: -1 });
     const rows = (batch: number) => Array.from({ length: 10_000 }, (_, i) => ({ id: batch * 10_000 + i }));
-    await Promise.all([0, 1, 2, 3, 4].map((batch) => tables[batch % clients].insertMany(rows(batch))));
-    expect((await tables[0].query({ aggregates: { n: 'count' } })).rows).toEqual([{ n: 50_001 }]);
+    await Promise.all([0, 1, 2, 3, 4, 5].map((batch) => tables[batch % clients].insertMany(rows(batch))));
+    const update = (batch: number) => tables[0].deleteWhere({ id: { gte: batch * 10_000, lt: (batch + 1) * 10_000 } });
+    expect((await Promise.all([0, 1, 2, 3, 4].map(update))).map(({ count }) => count)).toEqual(
+      new Array(5).fill(10_000),
+    );
+    expect((await tables[0].query({ aggregates: { n: 'count' } })).rows).toEqual([{ n: 10_001 }]);
   },
 );

@@ -20,6 +20,9 @@ const expiresAtMin = 100_000_000_000_000;
 function mistakeIn(given: Members, guard: 'ifVersion' | 'version'): string | null {
   if (isUnsaid(given, guard))
     return `${guard}: is undefined, so no version would be checked; select $version when you read the row, or omit ${guard}`;
+  if (given['type'] === 'Increment' && 'where' in given && given['where'] === undefined) {
+    return 'where: is undefined, so nothing would be checked; pass {} to match any row';
+  }
   const { expiresAt } = given;
   if (typeof expiresAt !== 'number' || expiresAt >= expiresAtMin) return null;
   return `expiresAt: must be in microseconds since 1970, and ${expiresAt} is too small; use date.getTime() * 1000, or ttlMs for a duration`;

@@ -55,6 +55,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     this.mapping = mapping;
   }
 
+  // The second overload of each released write keeps a function that returns a plain `WriteResult` assignable to it.
+  // With overloads, the compiler compares such a function for `Names = any`, which returns no row.
+
   /**
    * Inserts a row. An omitted column takes its default, or null if it is nullable.
    * @throws `DuplicateKey` if a row has that primary key.
@@ -64,7 +67,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   insert<const Names extends ReturningInput = never>(
     row: New | Dated<New>,
     options?: WriteOptions & InsertSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  insert(row: New | Dated<New>, options?: WriteOptions & InsertSettings<never>): Promise<WriteResult>;
+  insert(row: New | Dated<New>, options?: WriteOptions & InsertSettings<ReturningInput>): Promise<WriteResult> {
     return this.writeRow({ type: 'Insert', tenantId: this.tenantId, table: this.name, row }, options);
   }
 
@@ -88,7 +93,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     key: Fields<R>,
     set: Fields<R>,
     options?: WriteOptions & RowSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  update(key: Fields<R>, set: Fields<R>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
+  update(key: Fields<R>, set: Fields<R>, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
     return this.writeRow({ type: 'Update', tenantId: this.tenantId, table: this.name, key, set }, options);
   }
 
@@ -144,7 +151,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   upsert<const Names extends ReturningInput = never>(
     row: New | Dated<New>,
     options?: WriteOptions & RowSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  upsert(row: New | Dated<New>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
+  upsert(row: New | Dated<New>, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
     return this.writeRow({ type: 'Upsert', tenantId: this.tenantId, table: this.name, row }, options);
   }
 
@@ -155,7 +164,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   delete<const Names extends ReturningInput = never>(
     key: Fields<R>,
     options?: WriteOptions & DeleteSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  delete(key: Fields<R>, options?: WriteOptions & DeleteSettings<never>): Promise<WriteResult>;
+  delete(key: Fields<R>, options?: WriteOptions & DeleteSettings<ReturningInput>): Promise<WriteResult> {
     return this.writeRow({ type: 'Delete', tenantId: this.tenantId, table: this.name, key }, options);
   }
 

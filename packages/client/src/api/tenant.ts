@@ -171,8 +171,10 @@ export class Tenant {
   transaction<const T = void>(
     build: (tx: TransactionBuilder) => T,
     options?: WriteOptions,
-  ): Promise<TransactionResult & WithReturned<T>> {
-    return runTransaction(this.database, this.tenantId, build, options) as Promise<TransactionResult & WithReturned<T>>;
+  ): Promise<TransactionResult & WithReturned<T>>;
+  transaction(build: (tx: TransactionBuilder) => void, options?: WriteOptions): Promise<TransactionResult>;
+  transaction(build: (tx: TransactionBuilder) => unknown, options?: WriteOptions): Promise<TransactionResult> {
+    return runTransaction(this.database, this.tenantId, build, options);
   }
 
   /**

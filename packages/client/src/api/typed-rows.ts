@@ -45,7 +45,11 @@ type Selected<R, Name> = {
 };
 
 /** The row that `returning` asks for; `never` without it. */
-export type Returned<R, Names> = Names extends readonly string[] ? Found<R, { readonly select: Names }> : R;
+export type Returned<R, Names> = 0 extends 1 & Names
+  ? never
+  : Names extends readonly string[]
+    ? Found<R, { readonly select: Names }>
+    : R;
 
 /** Keeps an untyped argument, such as parsed JSON, from selecting an overload that needs to know its type. */
 export type Known<T> = T & (0 extends 1 & T ? never : unknown);

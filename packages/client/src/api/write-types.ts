@@ -114,11 +114,13 @@ export interface Pending<T> {
 }
 
 /** Adds `returned` to a transaction's result if the callback returned pending results: one, a list or an object. */
-export type WithReturned<T> = [T] extends [Pending<infer Result>]
-  ? { readonly returned: Result }
-  : [T] extends [readonly Pending<unknown>[] | Readonly<Record<string, Pending<unknown>>>]
-    ? { readonly returned: { readonly [K in keyof T]: T[K] extends Pending<infer Result> ? Result : never } }
-    : unknown;
+export type WithReturned<T> = 0 extends 1 & T
+  ? unknown
+  : [T] extends [Pending<infer Result>]
+    ? { readonly returned: Result }
+    : [T] extends [readonly Pending<unknown>[] | Readonly<Record<string, Pending<unknown>>>]
+      ? { readonly returned: { readonly [K in keyof T]: T[K] extends Pending<infer Result> ? Result : never } }
+      : unknown;
 
 /** What a write in a transaction returns: the handle, which also stands for the write's row if there is one. */
 export type Chained<Handle, R, Otherwise = Handle> = [R] extends [never]

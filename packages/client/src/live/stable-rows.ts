@@ -1,6 +1,8 @@
 /** Returns a string that is equal for equal values, including bigints, dates and bytes. */
 export const fingerprint = (value: unknown): string =>
-  JSON.stringify(value, (_name, member: unknown) => (typeof member === 'bigint' ? `${member}n` : member));
+  JSON.stringify(value, (_name, member: unknown) =>
+    typeof member === 'bigint' ? `${member}n` : member instanceof Uint8Array ? member.join() : member,
+  );
 
 /**
  * Keeps the identity of unchanged rows from one result to the next. Rows are matched by content, because a result need

@@ -1,5 +1,6 @@
 import { assert, commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import { batchOverheadBytes, compactItemBytesMax, isCompact } from '@kimberlite/wire/client';
+import { isLarge } from './crowded-out.ts';
 import type { Request } from './request.ts';
 import type { QueryInFlight } from './requests-in-flight.ts';
 import type { CallId, Level } from './session-types.ts';
@@ -70,6 +71,7 @@ export class CallQueue {
       replyShare += call.replyShare;
       if (replyShare > 1 && calls.length > 0) break;
       calls.push(call);
+      if (isLarge(call)) break;
     }
     assert(calls.length > 0, 'every command fits into a request of its own');
     return calls;

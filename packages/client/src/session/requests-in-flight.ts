@@ -1,5 +1,6 @@
 import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
 import type { Call } from './call-queue.ts';
+import { isLarge } from './crowded-out.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInFlightMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
 import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
@@ -33,6 +34,8 @@ export class RequestsInFlight {
   private barriers: readonly number[] = [];
   private bytes = 0;
   private replyShares = 0;
+  /** The latest request, unless a linearizable query has followed it. */
+  private lastIssued: RequestNumber = noRequest;
   /** Requests that were given up, their bytes, and those of the largest, of those that the present connection has said nothing after. */
   private givenUp = { requests: 0, bytes: 0, largest: 0 };
   /** The first of those. */
@@ -69,10 +72,23 @@ export class RequestsInFlight {
     return this.barriers.length > 0;
   }
 
+  isLastIssued({ number }: Request): boolean {
+    return number === this.lastIssued;
+  }
+
+  /** A large command is under way. Nothing that is ordered after it may be sent, so that it can be sent again. */
+  awaitsLarge(): boolean {
+    return (
+      this.replyShares > 0 &&
+      this.requests.get(this.lastIssued)?.calls.some((call) => isLarge(call) && !call.settled) === true
+    );
+  }
+
   addRequest(calls: readonly Call[]): Request {
     const request = makeRequest(requestNumber(this.nextNumber++), calls, this.hasher);
     this.requests.add(request.number, request);
     this.replyShares += request.replyShare;
+    this.lastIssued = request.number;
     this.bytes += request.body.length;
     return request;
   }
@@ -82,6 +98,7 @@ export class RequestsInFlight {
     // What came before and is settled needs no waiting for.
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.nextQuery++;
+    if (call.level.type === 'linearizable') this.lastIssued = noRequest;
     const query = { query: number, call, after, onWire: false, attempts: 0, sentMs: 0, arrivedMs: 0 };
     this.queries.add(number, query);
     // Those that are over are left out here too: a client that never writes asks nowhere else.

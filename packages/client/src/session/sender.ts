@@ -98,6 +98,7 @@ export class Sender {
     const { queue } = this.calls;
     for (let call = queue.peek(); call !== undefined; call = queue.peek()) {
       if (call.type === 'command' && this.flight.isHeldBack()) break;
+      if (call.level.type === 'linearizable' && this.flight.awaitsLarge()) break;
       const went = call.type === 'query' ? this.issueQuery(call, nowMs) : this.issueRequest(nowMs);
       if (!went) break;
     }

@@ -1,6 +1,7 @@
 import { type RequestNumber, type SessionNumber, speaks, unreachable } from '@kimberlite/base';
 import { decodeOutcomes, decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire/client';
 import type { Call } from './call-queue.ts';
+import { crowdedOutFrom } from './crowded-out.ts';
 import { failDenied, permissionDenied } from './denial.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type ClientErrorCode, failure } from './failure.ts';
@@ -366,8 +367,10 @@ class Session implements ClientSession {
       for (const call of request.calls) this.calls.fail(call, failure('ProtocolError', 'unknown', text));
       return;
     }
+    const end = this.flight.isLastIssued(request) ? crowdedOutFrom(outcomes.value) : calls.length;
+    if (end < calls.length) this.calls.requeue(calls.slice(end));
     calls.forEach((call, i) => {
-      const outcome = outcomes.value[i];
+      const outcome = i < end ? outcomes.value[i] : undefined;
       if (outcome?.ok === true) this.calls.settle(call, { type: 'outcome', outcome });
       else if (outcome !== undefined) this.calls.fail(call, rejection(outcome.error, outcome.position));
     });

@@ -3,7 +3,7 @@ import { createClientCodec } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import { StallDetector } from '../session/process-stall.ts';
-import { type ClientTiming, defaultTiming } from '../session/limits.ts';
+import type { ClientTiming } from '../session/limits.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { createClientSession } from '../session/session.ts';
 import type {
@@ -176,17 +176,7 @@ export class Driver {
   }
 
   command(packed: Uint8Array, { signal, timeoutMs }: CallOptions, replyShare = 0): Promise<CallResult> {
-    const call = this.nextCall++;
-    const sent = this.call({ type: 'command', call, packed, replyShare, timeoutMs }, signal);
-    if (replyShare === 0) return sent;
-    const untilMs = performance.now() + (timeoutMs ?? this.timing.callTimeoutMs ?? defaultTiming.callTimeoutMs);
-    return sent.then((result) => {
-      const leftMs = Math.floor(untilMs - performance.now());
-      // Other commands of its op used up a shared limit. Sending it again after a later call would change their order.
-      const isCrowdedOut = result.type === 'failure' && result.failure.details?.['scope'] === 'batch';
-      if (!isCrowdedOut || this.nextCall !== call + 1 || leftMs <= 0) return result;
-      return this.command(packed, { signal, timeoutMs: leftMs }, replyShare);
-    });
+    return this.call({ type: 'command', call: this.nextCall++, packed, replyShare, timeoutMs }, signal);
   }
 
   /** `isBarrier`: commands behind it wait for its answer. */

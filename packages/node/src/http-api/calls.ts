@@ -25,7 +25,7 @@ export function commandsOf(body: unknown, header: string | undefined): Result<re
   if (header === undefined) return ok(commands);
   // The header's specification quotes the key, and most clients do not.
   const key = header.replace(/^"(.*)"$/, '$1');
-  const idOf = (index: number): string => (Array.isArray(body) ? `${key}#${index}` : key);
+  const idOf = (index: number): string => (index === 0 ? key : `${key}#${index}`);
   const lengthMax = idempotencyIdBytesMax - `#${commandsMax - 1}`.length;
   if (!/^[ -~]+$/.test(key) || key.length > lengthMax) {
     return wrongUsage(`Idempotency-Key must have 1 to ${lengthMax} printable ASCII characters; use a UUID`);
