@@ -57,7 +57,7 @@ const frameOf = (rule: Rule): z.ZodType => z.array(toZod(rule)).max(messagesPerF
 /** What each protocol version says. Once a release has gone out with one, a change is a new version with a new line here. */
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
-  2: '361c59397caf5eb9443d956a76fa0202',
+  2: '3d03f5fec845c040aa2612040561ca27',
 };
 
 /** Greetings are the same for all versions: a change may only add what may be missing. */

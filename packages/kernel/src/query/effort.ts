@@ -17,9 +17,10 @@ export const lookupWork = 12;
 /** Bytes of text that count as one unit of work. */
 export const bytesPerWork = 16;
 
-/** Later writes that a read may undo in passing. With more, undoing them is work of its own. */
-const backlogWritesMax = 256;
-/** Later writes undone per slice: a few milliseconds. It is large so that a query can keep up with a busy table. */
+/**
+ * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is large so
+ * that a query can keep up with a busy table.
+ */
 const undoneWritesMax = 4_096;
 /** Planning below this much work is not reported as rows examined. */
 const freePlanningWork = 256;
@@ -60,8 +61,6 @@ export class Effort {
   startSlice(): boolean {
     this.sliceEnd = this.work + sliceWork;
     for (const map of this.maps.keys()) if (!this.prepare(map) && !this.isOverMemory) return false;
-    // Undoing must not use up every slice of a query on a busy table.
-    this.sliceEnd = this.work + sliceWork;
     return true;
   }
 
@@ -70,8 +69,8 @@ export class Effort {
     // The log reads the present. What earlier states cost differs between replicas.
     if (this.isInLog || !(map instanceof RecordMap)) return true;
     const { writes } = map.backlog;
-    const isReady = writes <= backlogWritesMax || map.catchUp(undoneWritesMax);
-    if (writes > backlogWritesMax) this.work += Math.min(writes, undoneWritesMax) * lookupWork;
+    const isReady = writes <= undoneWritesMax || map.catchUp(undoneWritesMax);
+    if (!isReady) this.work += undoneWritesMax * lookupWork;
     const { overlayBytes } = map.backlog;
     this.memoryBytes += overlayBytes - (this.maps.get(map) ?? 0);
     this.maps.set(map, overlayBytes);
