@@ -32,6 +32,7 @@ const notes = { tenantId: 1, table: 'notes' };
 const secret = { tenantId: 1, table: 'secret' };
 const key = { id: 1 };
 const upsert = (table) => ({ type: 'Upsert', table, row: key });
+const later = { timer: 'a', afterMs: 3_600_000, commands: [upsert('notes')] };
 const locks = { tenantId: 1, table: '_locks', columns: { name: 'text', holder: 'text' }, primaryKey: ['name'] };
 const totals = { ...notes, projection: 'totals', aggregates: { n: 'count' } };
 
@@ -46,6 +47,8 @@ const queries = [
   [{ tenantId: 1, table: '$tables', where: { table: 'notes' } }, ofTable(read)],
   [{ tenantId: 1, table: '$tables', where: { table: { ne: 'notes' } } }, ofTenant(read)],
   [{ tenantId: 1, table: '$tables', where: { or: [{ table: 'notes' }, { table: 'secret' }] } }, ofTenant(read)],
+  [{ tenantId: 1, table: '$tables', where: { table: '' } }, [...ofTable(read), ...callers(read, 'other table')]],
+  [{ tenantId: 1, table: '$timers' }, ofTenant(read)],
   [{ tenantId: 1, table: '$indexes' }, ofTenant(read)],
   [{ tenantId: 1, table: '$projections' }, ofTenant(read)],
   [{ tenantId: 1, table: '$projections', where: { projection: 'totals' } }, ofTable(read)],
@@ -84,6 +87,15 @@ const commands = [
   ['Transaction', { tenantId: 1, if: [{ table: 'notes', key }], commands: [upsert('notes')] }, ofTable(write)],
   ['Transaction', { tenantId: 1, if: [{ table: 'secret', key }], commands: [upsert('notes')] }, ofTenant(write)],
   ['Transaction', { tenantId: 1, commands: [upsert('notes'), upsert('secret')] }, ofTenant(write)],
+  ['Publish', { tenantId: 1, topic: 'notes', message: 1 }, ofTable(write)],
+  ['Publish', { tenantId: 1, topic: 'secret', message: 1 }, ofTenant(write)],
+  ['Send', { tenantId: 1, inbox: 'notes', message: 1 }, ofTenant(write)],
+  ['Schedule', { tenantId: 1, ...later }, ofTenant(write)],
+  ['Schedule', { tenantId: 1, ...later, everyMs: 1000 }, ofTenant(admin)],
+  ['Transaction', { tenantId: 1, commands: [{ type: 'Publish', topic: 'notes', message: 1 }] }, ofTable(write)],
+  ['Transaction', { tenantId: 1, commands: [{ type: 'Publish', topic: 'secret', message: 1 }] }, ofTenant(write)],
+  ['Transaction', { tenantId: 1, commands: [{ type: 'Schedule', ...later, everyMs: 1000 }] }, ofTenant(admin)],
+  ['Cancel', { tenantId: 1, timer: 'a' }, ofTenant(write)],
   ...queries.map(([query, allowed]) => ['Query', { query }, allowed]),
   ['DropProjection', { tenantId: 1, projection: 'totals' }, ofTable(admin)],
   ['DropIndex', { tenantId: 1, index: 'by_text' }, ofTenant(admin)],
@@ -93,12 +105,12 @@ const commands = [
   ['Compact', {}, ofCluster(admin)],
 ];
 
-const watch = (table) => ({
+const watch = (table, source) => ({
   type: 'watch',
   watch: 1,
   after: 0,
   credit: 1,
-  body: encodeChangeFilter({ ...notes, table }),
+  body: encodeChangeFilter({ ...notes, table, ...source }),
 });
 const status = { type: 'status' };
 /** A message without an answer is followed by `status`, which shows that the connection survived it. */
@@ -110,6 +122,11 @@ const messages = [
   ['queries', [question(1, notes), question(2, notes), question(3, notes)], ofTable(read)],
   ['watch', [watch('notes'), status], ofTable(read)],
   ['watch', [watch(null), status], ofTenant(read)],
+  ['watch', [watch(null, { topic: 'notes' }), status], ofTable(read)],
+  ['watch', [watch(null, { topic: 'secret' }), status], ofTenant(read)],
+  ['watch', [watch(null, { inbox: 'notes' }), status], ofTenant(read)],
+  ['watch', [watch(null, { inbox: 'table read' }), status], [...ofTenant(read), 'table read']],
+  ['watch', [watch(null, { inbox: 'other tenant read' }), status], ofTenant(read)],
   ['watch-more', [{ type: 'watch-more', watch: 1, credit: 1 }, status], valid],
   ['unwatch', [{ type: 'unwatch', watch: 1 }, status], valid],
   ['cancel-query', [{ type: 'cancel-query', query: 1 }, status], valid],

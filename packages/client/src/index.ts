@@ -20,6 +20,7 @@ export type {
 } from './api/call-types.ts';
 export type { BigintDatabase, BigintTenant } from './api/bigint-client.ts';
 export type { Counted, CreateOptions, DropOptions, Matched, Pending, SchemaResult } from './api/write-types.ts';
+export type { CancelResult, ScheduleResult, Timing } from './api/timer-types.ts';
 export { LiveQuery } from './live/live-query.ts';
 export type { LiveOptions, LiveResult, LiveSnapshot } from './live/live-types.ts';
 export {
@@ -37,7 +38,9 @@ export { Table } from './api/table.ts';
 export { Tenant } from './api/tenant.ts';
 export {
   type ChangeBatch,
+  type Message,
   type RowChange,
+  type Subscription,
   type TableWatchOptions,
   Watch,
   type WatchOptions,

@@ -1,4 +1,4 @@
-import type { Aggregates, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
+import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
 import type { Fields } from './values/packed-fields.ts';
 import type { Column, ColumnInput, Row } from './values/value.ts';
 
@@ -242,8 +242,55 @@ export interface DeleteWhere extends Matching {
 /** The commands that can change several rows. */
 export type BulkCommand = InsertMany | UpdateWhere | DeleteWhere;
 
-/** The commands that change rows. A transaction may hold any of them. */
+/** The commands that change rows. */
 export type WriteCommand<F = Row> = RowCommand<F> | Increment | BulkCommand;
+
+/** Appends a message to a topic. It is kept as long as the tenant's history. Needs protocol version 2. */
+export interface Publish extends Idempotent {
+  readonly type: 'Publish';
+  readonly tenantId: number;
+  /** 1 to 256 UTF-8 bytes. A topic needs no creation. */
+  readonly topic: string;
+  /** At most 256 KiB as JSON. */
+  readonly message: JsonValue;
+}
+
+/** Like Publish, for the client that reads this inbox. Needs protocol version 2. */
+export interface Send extends Idempotent {
+  readonly type: 'Send';
+  readonly tenantId: number;
+  /** 1 to 256 UTF-8 bytes. A token that is limited to tables can read only the inbox that is named after its subject. */
+  readonly inbox: string;
+  readonly message: JsonValue;
+}
+
+/** Stores a transaction to run later, in place of any timer of that name. Needs protocol version 2. */
+export interface Schedule extends Creating {
+  readonly type: 'Schedule';
+  readonly tenantId: number;
+  /** 1 to 256 UTF-8 bytes, unique within the tenant. */
+  readonly timer: string;
+  /** The first due time in microseconds since 1970. A time in the past is due at once. */
+  readonly at?: number;
+  /** The first due time in milliseconds from the op's timestamp. @default everyMs */
+  readonly afterMs?: number;
+  /** Repeats the timer at this interval until it is cancelled. */
+  readonly everyMs?: number;
+  /** Checked when the timer fires. */
+  readonly if: readonly Precondition[];
+  /** As in a Transaction, but without Schedule and `returning`. */
+  readonly commands: readonly TransactionPart[];
+}
+
+/** Removes a timer and its last outcome, if there is one. Needs protocol version 2. */
+export interface Cancel extends Idempotent {
+  readonly type: 'Cancel';
+  readonly tenantId: number;
+  readonly timer: string;
+}
+
+/** The commands that a transaction may hold. */
+export type TransactionPart<F = Row> = WriteCommand<F> | Publish | Send | Schedule | Cancel;
 
 /** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition {
@@ -268,7 +315,7 @@ export interface Transaction<F = Row> extends Idempotent {
   readonly tenantId: number;
   readonly if: readonly Precondition[];
   /** At least one command, all for this tenant and without their own idempotency ids. */
-  readonly commands: readonly WriteCommand<F>[];
+  readonly commands: readonly TransactionPart<F>[];
 }
 
 /** A read that goes through the log. Takes no idempotency id: it changes nothing. */
@@ -331,7 +378,7 @@ export type Command<F = Row> =
   | DropIndex
   | CreateProjection
   | DropProjection
-  | WriteCommand<F>
+  | TransactionPart<F>
   | Transaction<F>
   | QueryCommand
   | Checkpoint
@@ -343,7 +390,7 @@ export type Command<F = Row> =
 
 export type CommandType = Command['type'];
 
-/** Expires up to `expiredRowsMax` rows that are due at the op's timestamp. A late or repeated one is harmless. */
+/** Expires rows and runs timers that are due at the op's timestamp, up to a bound. A late or repeated one is harmless. */
 export interface TimerFired {
   readonly type: 'TimerFired';
 }
@@ -370,13 +417,27 @@ type WithNulls<C> = C extends Increment | UpdateWhere | DeleteWhere ? C & NullsO
 
 export type PreconditionInput = Precondition & NullsOption;
 
-type InTransaction<C> = C extends WriteCommand
+type InTransaction<C> = C extends TransactionPart
   ? Omit<WithNulls<C>, 'tenantId' | 'idempotencyId'> & { readonly tenantId?: number }
   : never;
 
 /** The input form of a command in a transaction. It inherits the transaction's tenant. */
 export type WriteCommandInput = InTransaction<WriteCommand>;
 export type RowCommandInput = InTransaction<RowCommand>;
+
+interface PartsInput {
+  readonly if?: readonly PreconditionInput[];
+  readonly commands: readonly TransactionPartInput[];
+}
+
+interface ScheduleInput extends Omit<Schedule, 'at' | 'if' | 'commands'>, PartsInput {
+  /** Microseconds since 1970, or an ISO 8601 time. */
+  readonly at?: number | string;
+}
+
+export type TransactionPartInput =
+  | InTransaction<Exclude<TransactionPart, Schedule>>
+  | (Omit<ScheduleInput, 'tenantId' | 'idempotencyId'> & { readonly tenantId?: number });
 
 /** Commands whose input form allows shorthand. */
 interface Loose {
@@ -390,10 +451,8 @@ interface Loose {
   readonly CreateProjection: Omit<CreateProjection, 'groupBy'> & NullsOption & { readonly groupBy?: readonly string[] };
   readonly SetRetention: Omit<SetRetention, 'retainBytes' | 'retainSeconds'> &
     Partial<Pick<SetRetention, 'retainBytes' | 'retainSeconds'>>;
-  readonly Transaction: Omit<Transaction, 'if' | 'commands'> & {
-    readonly if?: readonly PreconditionInput[];
-    readonly commands: readonly WriteCommandInput[];
-  };
+  readonly Transaction: Omit<Transaction, 'if' | 'commands'> & PartsInput;
+  readonly Schedule: ScheduleInput;
   readonly Query: QueryCommand | ({ readonly type: 'Query'; readonly idempotencyId?: never } & Query);
 }
 

@@ -54,27 +54,30 @@ export interface NotifyClient {
   readonly outcome: Outcome;
 }
 
-/** An unsolicited notice to one session, sent by the node that it is connected to. Skipped on replay. */
+/** A notice to one session, or a message to one inbox, sent by the node that the client is connected to. Skipped on replay. */
 export interface SendMessage {
   readonly type: 'SendMessage';
   /** The tenant that the notice is about. Clients of several tenants can share a session number. */
   readonly tenantId?: number;
+  /** 0 for a direct message. */
   readonly session: number;
+  /** The recipient of a direct message, who reads it from the change log and so can resume. */
+  readonly inbox?: string;
   readonly position: number;
   /** A machine-readable code. */
   readonly notice: Notice;
-  /** A human-readable description. */
+  /** A human-readable description, or a direct message as JSON. */
   readonly message: string;
 }
 
-export type Notice = 'QuotaNearlyUsed';
+export type Notice = 'QuotaNearlyUsed' | 'DirectMessage';
 
-/** The changes of one tenant, by tenant id. */
+/** The changes and messages of one tenant, by tenant id. */
 export type Topic = `changes/${number}`;
 
 /**
- * Wakes a topic's subscribers on each node for an event that has no WriteToLog. Skipped on replay, because subscribers
- * resume from their own position.
+ * Wakes a topic's subscribers on each node for an event that has no WriteToLog, such as a published message. Skipped on
+ * replay, because subscribers resume from their own position.
  */
 export interface BroadcastMessage {
   readonly type: 'BroadcastMessage';

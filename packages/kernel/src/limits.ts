@@ -71,6 +71,24 @@ export const returnedBytesMax = queryReplyBytesMax;
 export const opReturnedBytesMax = 4_194_304;
 /** Maximum rows expired by one command. Bounds how long it blocks the event loop. */
 export const expiredRowsMax = 512;
+/** UTF-8 bytes of the name of a topic, an inbox or a timer. */
+export const labelBytesMax = 256;
+/** Maximum bytes of a message as JSON: as much as a row. */
+export const messageBytesMax = 262_144;
+/** Maximum bytes of a scheduled transaction in packed form. It fits a row together with the timer's other columns. */
+export const scheduledBytesMax = 256_000;
+/** The shortest interval of a repeating timer, in milliseconds. Each run takes a commit. */
+export const everyMsMin = 10;
+/** Work (see `bulkWorkMax`) counted for a timer, for each part of its transaction, and for each stored byte. */
+export const timerWork = { timer: 96, part: 32, byte: 1 / 16 } as const;
+/** Work, and bytes of changes, after which an op starts no further timer. They bound how long it blocks the event loop. */
+export const timersWorkMax = 20_000;
+export const timersChangeBytesMax = 2_097_152;
+/** How long `$timers` keeps a finished timer, in milliseconds: an hour after a success, a week after a failure. */
+export const doneTimerKeptMs = 3_600_000;
+export const failedTimerKeptMs = 604_800_000;
+/** The longest wait before a timer tries its tenant's rate quota again: a minute. */
+export const timerBackoffUsMax = 60_000_000;
 /** Maximum time to live, in milliseconds: 100 years. */
 export const ttlMsMax = 3_155_760_000_000;
 /** Outcomes remembered per tenant under protocol version 1, and for the cluster's own commands. A full budget leaves this many. */

@@ -40,6 +40,10 @@ export type CommandResult =
   | { readonly indexedRows: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
   /** CreateProjection: the groups so far. `$projections` shows the progress of a build. */
   | { readonly groups: number; readonly state: 'ready' | 'building'; readonly skipped?: false }
+  /** Schedule: when the timer is next due, in microseconds since 1970, and whether `ifNotExists` kept a pending one. */
+  | { readonly dueAt: number; readonly skipped: boolean }
+  /** Cancel: whether the timer was pending. */
+  | { readonly cancelled: boolean }
   /** Checkpoint, Compact: accepted; the state machine schedules, the node does it. */
   | { readonly scheduled: true };
 

@@ -160,6 +160,26 @@ const precondition = fc.oneof(
   { weight: 3, arbitrary: fc.record({ table, key, exists: fc.boolean() }) },
   { weight: 1, arbitrary: fc.record({ table, key, version: fc.integer({ min: 0, max: 60 }) }) },
 );
+const label = fc.constantFrom('a', 'b');
+const message = fc.constantFrom<unknown>(null, 'é', { list: [1.5] });
+const immediate = fc.oneof(
+  of('Publish', { tenantId, topic: label, message }),
+  of('Send', { tenantId, inbox: label, message }),
+  of('Cancel', { tenantId, timer: label }),
+);
+const scheduledPart = fc
+  .oneof(data, immediate)
+  .map((part) => ({ ...(withoutId(part) as object), returning: undefined }));
+const delivery = fc.oneof(
+  immediate,
+  of('Schedule', {
+    tenantId,
+    timer: label,
+    afterMs: fc.constantFrom(0, 0, 1),
+    everyMs: fc.constantFrom(undefined, 10),
+    commands: fc.array(scheduledPart, { minLength: 1, maxLength: 2 }),
+  }),
+);
 /** Most have few parts, so that some go through. */
 const transaction = of('Transaction', {
   tenantId,
@@ -170,6 +190,7 @@ const transaction = of('Transaction', {
   commands: fc.array(
     fc.oneof(
       { weight: 30, arbitrary: data.map(withoutId) },
+      { weight: 4, arbitrary: delivery.map(withoutId) },
       { weight: 1, arbitrary: fc.constantFrom<unknown>({ type: 'DropTable', table: 'a' }, {}) },
     ),
     { minLength: 1, maxLength: 4 },
@@ -256,6 +277,7 @@ const rare = fc.oneof(
 export const rawCommand: fc.Arbitrary<unknown> = fc.oneof(
   { weight: 14, arbitrary: data },
   { weight: 6, arbitrary: transaction },
+  { weight: 2, arbitrary: delivery },
   { weight: 3, arbitrary: schema },
   { weight: 2, arbitrary: query.map((q) => ({ type: 'Query', query: q })) },
   { weight: 1, arbitrary: rare },

@@ -100,7 +100,16 @@ const counted = alter({ add: { n: { type: 'int', default: 1 } } });
 const overflowing = { add: { n: 2n ** 63n - 1n } };
 const crowd = many(rowsExaminedMax, (i) => insert({ id: i + 10, name: `n${i}` }));
 
-type NewerType = 'Increment' | BulkCommand['type'];
+const schedule = (part: CommandInput): CommandInput =>
+  ({ type: 'Schedule', tenantId: 1, timer: 'a', afterMs: 1, commands: [part] }) as CommandInput;
+const tooLong = 'x'.repeat(300_000);
+const ofMessages = (command: CommandInput): Provoked => ({
+  TenantNotFound: [{ ...command, tenantId: 9 } as CommandInput],
+  InvalidCommand: [{ ...command, message: tooLong } as CommandInput],
+  QuotaExceeded: [noRoom, { ...command, idempotencyId: 'once' } as CommandInput],
+});
+
+type NewerType = 'Increment' | 'Publish' | 'Send' | 'Schedule' | 'Cancel' | BulkCommand['type'];
 
 /** Those that protocol version 1 has too. */
 export const rejections: { readonly [Type in Exclude<CommandType, NewerType>]: Provoked } = {
@@ -218,5 +227,14 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
     TypeMismatch: [deleteWhere({ id: 'one' })],
     QueryTooExpensive: [...crowd, deleteWhere({ doc: 1 })],
   },
+  Publish: ofMessages({ type: 'Publish', tenantId: 1, topic: 'a', message: 1 }),
+  Send: ofMessages({ type: 'Send', tenantId: 1, inbox: 'a', message: 1 }),
+  Schedule: {
+    TenantNotFound: [{ type: 'DeleteTenant', tenantId: 1 }, schedule(remove())],
+    TableNotFound: [schedule(remove({ table: 'ghost' }))],
+    InvalidCommand: [schedule(insert({ name: tooLong }))],
+    QuotaExceeded: [noRoom, schedule(remove())],
+  },
+  Cancel: { TenantNotFound: [{ type: 'Cancel', tenantId: 9, timer: 'a' }] },
   Transaction: { ...rejections.Transaction, NumericOverflow: [counted, transaction(increment(overflowing))] },
 };

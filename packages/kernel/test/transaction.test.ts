@@ -169,7 +169,8 @@ test('whatever its commands, a transaction leaves nothing when it is rejected, a
           const changes = next.effects[0]?.filter(({ type }) => type === 'WriteToLog');
           const { results } = outcome.result as { results: readonly ({ count?: number } | null)[] };
           expect(results).toHaveLength(command.commands.length);
-          expect(changes).toHaveLength(results.reduce((rows, result) => rows + (result?.count ?? 1), 0));
+          const writes = results.filter((_, i) => 'table' in (command.commands[i] ?? {}));
+          expect(changes).toHaveLength(writes.reduce((rows, result) => rows + (result?.count ?? 1), 0));
         }
         if (command.type === 'Transaction' && !outcome.ok && command.idempotencyId === undefined) {
           rejected++;

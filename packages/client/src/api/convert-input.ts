@@ -95,12 +95,14 @@ function applyNulls(where: unknown, nulls: unknown): Where | undefined {
   return valid.value.where;
 }
 
-function convertMembers<T>(input: T, conversion: Conversion, isNested: boolean): T {
+function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   if (!isRecord(input)) return input;
   const { value, isSql, omitsUndefined } = conversion;
   const row = (fields: unknown): unknown =>
     mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));
-  const nested = (part: unknown): unknown => (isNested ? part : convertMembers(part, conversion, true));
+  // The deepest valid part is a write in a Schedule in a Transaction.
+  const nested = (part: unknown): unknown =>
+    depth > (input['type'] === 'Schedule' ? 1 : 0) ? part : convertMembers(part, conversion, depth + 1);
   return mapRecord(input, (member, name) => {
     switch (name) {
       case 'row':
@@ -123,7 +125,8 @@ function convertMembers<T>(input: T, conversion: Conversion, isNested: boolean):
       case 'expiresAt':
         return member instanceof Date ? toMicros(member, name) : member;
       case 'at':
-        return member instanceof Date ? { timestamp: toMicros(member, name) } : member;
+        if (!(member instanceof Date)) return member;
+        return input['type'] === 'Schedule' ? toMicros(member, name) : { timestamp: toMicros(member, name) };
       case 'if':
       case 'commands':
         return mapList(member, nested);
@@ -138,7 +141,7 @@ function convertMembers<T>(input: T, conversion: Conversion, isNested: boolean):
 /** Converts a command, a precondition, a query or a watch filter. Throws a {@link KimberliteError} for a bad value. */
 export function convertInput<T>(input: T, conversion: Conversion): T {
   try {
-    return convertMembers(input, conversion, false);
+    return convertMembers(input, conversion, 0);
   } catch (error) {
     if (error instanceof KimberliteError) throw error;
     // Only a getter or a proxy throws anything else, and validation reports it.

@@ -16,7 +16,7 @@ import { rejection } from '../session/rejection.ts';
 import type { CallResult } from '../session/session-types.ts';
 import { awaitTimestamp } from './await-timestamp.ts';
 import { type ClusterStatus, statusWith } from '../status/status.ts';
-import { type RowChange, Watch, type WatchOptions } from '../watch/watch.ts';
+import { type RowChange, type Subscription, Watch, type WatchOptions } from '../watch/watch.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
 import { type Conversion, convertInput, untyped, withNulls } from './convert-input.ts';
 import { internals } from './internals.ts';
@@ -42,7 +42,13 @@ export class Database {
     this.driver = driver;
     this.ints = ints;
     this.conversion = { ...untyped, isSql: nulls === 'sql' };
-    internals.set(this, { driver, ints, nulls, watch: (...args) => this.openWatch(...args) });
+    internals.set(this, {
+      driver,
+      ints,
+      nulls,
+      watch: (...args) => this.openWatch(...args),
+      subscribe: (...args) => this.subscribe(...args),
+    });
   }
 
   /**
@@ -122,19 +128,34 @@ export class Database {
     return this.openWatch(filter, options);
   }
 
-  private openWatch(filter: ChangeFilter, { from, signal }: WatchOptions, mapping?: RowMapping): Watch {
+  private follow<R, Item>(
+    filter: () => ChangeFilter,
+    { from, signal }: WatchOptions,
+    show: (change: WatchedChange) => Item,
+  ): Watch<R, Item> {
     const ask = (query: Query, isBarrier = false): Promise<QueryResult> =>
       this.ask(query, { signal, timeoutMs: isBarrier ? barrierMs : beginMs }, isBarrier, untyped);
+    // An invalid signal is an error of the first query.
+    return new Watch(beginWatch(this.driver, ask, filter, from), show, isSignal(signal) ? signal : undefined);
+  }
+
+  private subscribe<M>(filter: ChangeFilter, options: WatchOptions = {}): Subscription<M> {
+    return this.follow(
+      () => filter,
+      options,
+      ({ after, position, timestamp }) => ({ message: after?.['message'] as M, position, timestamp }),
+    );
+  }
+
+  private openWatch(filter: ChangeFilter, options: WatchOptions, mapping?: RowMapping): Watch {
     const converted = (): ChangeFilter => withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion));
-    const start = beginWatch(this.driver, ask, converted, from);
     const output = mapping?.output();
     const show = ({ types, before, after, ...change }: WatchedChange): RowChange => {
       const row = (given: Row | null): Row | null =>
         given && (output?.(given) ?? (this.ints === 'bigint' ? withBigints(given, types) : given));
       return { ...change, before: row(before), after: row(after) };
     };
-    // What is no signal is an error of that first query.
-    return new Watch(start, show, isSignal(signal) ? signal : undefined);
+    return this.follow(converted, options, show);
   }
 
   /**

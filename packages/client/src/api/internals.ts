@@ -1,6 +1,6 @@
 import type { ChangeFilter, Nulls } from '@kimberlite/kernel';
 import type { Driver } from '../transport/driver.ts';
-import type { Watch, WatchOptions } from '../watch/watch.ts';
+import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
 import type { Database } from './database.ts';
 import type { RowMapping } from './row-mapping.ts';
 
@@ -10,6 +10,7 @@ export interface Internals {
   readonly ints: 'auto' | 'bigint';
   readonly nulls: Nulls;
   readonly watch: (filter: ChangeFilter, options: WatchOptions, mapping: RowMapping) => Watch;
+  readonly subscribe: <M>(filter: ChangeFilter, options?: WatchOptions) => Subscription<M>;
 }
 
 export const internals = new WeakMap<Database, Internals>();

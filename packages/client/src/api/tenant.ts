@@ -1,20 +1,22 @@
-import type { Aggregates, ColumnInput, CommandInput, Row } from '@kimberlite/kernel';
+import type { Aggregates, ColumnInput, CommandInput, JsonValue, Row } from '@kimberlite/kernel';
 import type { ColumnDefinition, TableDefinition } from '../schema/define-table.ts';
 import { type MigrateOptions, type Migration, migrate, type Schema } from '../schema/migrate.ts';
 import type { TypedTable } from '../schema/typed-table.ts';
 import { type Derived, isBuilding, untilBuilt } from './await-build.ts';
 import { acquireLock, type Lock, type LockOptions } from './lock.ts';
 import { execSchemaCommand } from './schema-commands.ts';
-import { runTransaction, type TransactionBuilder } from './transaction.ts';
+import { type Internals, internals } from './internals.ts';
+import type { CancelResult, ScheduleResult, Timing } from './timer-types.ts';
+import { runTransaction, scheduleCommand, type TransactionBuilder } from './transaction.ts';
 import type { Known, RowInput, WhereInput } from './typed-rows.ts';
-import type { Watch, WatchOptions } from '../watch/watch.ts';
+import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
 import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from './call-types.ts';
 import type { Database } from './database.ts';
 import { Table } from './table.ts';
 import { targetOf } from './target.ts';
 import type { CreateOptions, DropOptions, SchemaResult, WithReturned } from './write-types.ts';
 
-/** A handle for one tenant's tables, transactions and locks, returned by {@link Database.tenant}. */
+/** A handle for one tenant's tables, transactions, messages, timers and locks, returned by {@link Database.tenant}. */
 export class Tenant {
   readonly tenantId: number;
   private readonly database: Database;
@@ -206,6 +208,78 @@ export class Tenant {
    */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this, name, options);
+  }
+
+  /**
+   * Publishes a JSON value of up to 256 KiB to a topic. It is kept as long as the tenant's history.
+   * @example
+   * await clinic.publish('ward:2', { admitted: 'Ada' });
+   */
+  publish(topic: string, message: unknown, options?: WriteOptions): Promise<WriteResult> {
+    return this.run({ type: 'Publish', topic, message }, options);
+  }
+
+  /**
+   * Yields each message of a topic once and in commit order, including across failovers. Iteration throws `Resync` if
+   * the subscriber falls behind the retained history.
+   * @typeParam M The type of the messages. It is not checked.
+   * @example
+   * for await (const { message } of clinic.subscribe('ward:2')) console.log(message);
+   */
+  subscribe<M = JsonValue>(topic: string, options?: WatchOptions): Subscription<M> {
+    return this.listen({ topic: topic ?? '' }, options);
+  }
+
+  /** Sends a JSON value to the client that reads this {@link inbox}. Success means committed, not received. */
+  send(inbox: string, message: unknown, options?: WriteOptions): Promise<WriteResult> {
+    return this.run({ type: 'Send', inbox, message }, options);
+  }
+
+  /**
+   * Yields the direct messages to an inbox, with the guarantees of {@link subscribe}. A token that is limited to tables
+   * can read only the inbox that is named after its subject.
+   */
+  inbox<M = JsonValue>(name: string, options?: WatchOptions): Subscription<M> {
+    return this.listen({ inbox: name ?? '' }, options);
+  }
+
+  /**
+   * Stores a transaction that the cluster runs once per due time and never early, whether or not a client is connected.
+   * It replaces any timer of that name. The system table `$timers` shows the outcome.
+   * @param build Runs now, and records what {@link transaction} would. It cannot schedule timers or use `returning`.
+   * @example
+   * await clinic.schedule('discharge:1', { afterMs: 60_000 }, (tx) => tx.table('patients').delete({ id: 1 }));
+   */
+  async schedule(
+    timer: string,
+    timing: Timing,
+    build: (tx: TransactionBuilder) => unknown,
+    options?: WriteOptions,
+  ): Promise<ScheduleResult> {
+    return this.run(
+      scheduleCommand((table) => targetOf(this.database, this.tenantId, table), timer, timing, build),
+      options,
+    );
+  }
+
+  /** Removes a timer and its last outcome. Once this has succeeded, the timer does not run again. */
+  cancel(timer: string, options?: WriteOptions): Promise<CancelResult> {
+    return this.run({ type: 'Cancel', timer }, options);
+  }
+
+  /** Executes a command for this tenant, and adds the members of its result to the reply. */
+  private async run<Done extends WriteResult>(command: object, options?: WriteOptions): Promise<Done> {
+    const done = await this.database.exec({ ...command, tenantId: this.tenantId } as CommandInput, options);
+    return { ...done, ...(done.result as object | undefined) } as WriteResult as Done;
+  }
+
+  /** Callers replace a missing name with an empty one, which is rejected. Without a name, this would watch all tables. */
+  private listen<M>(
+    source: { readonly topic?: string; readonly inbox?: string },
+    options?: WatchOptions,
+  ): Subscription<M> {
+    const { subscribe } = internals.get(this.database) as Internals;
+    return subscribe({ tenantId: this.tenantId, table: null, ...source }, options);
   }
 
   /** Also waits for a build that `ifNotExists` found in progress. */

@@ -8,6 +8,8 @@ import { mapRecord } from './convert-input.ts';
 import type { Database } from './database.ts';
 import { type Target, targetOf } from './target.ts';
 import type { Dated, Fields, Known, Returned, RowInput, WhereInput } from './typed-rows.ts';
+import { checkCommand } from './command-guards.ts';
+import type { Timing } from './timer-types.ts';
 import { checkGuard, commandOptions, type Draft, finishCommand, moveOptions } from './write-commands.ts';
 import { type Convert, convertResult } from './write-results.ts';
 import type {
@@ -37,8 +39,8 @@ export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
 interface Recording {
   readonly conditions: object[];
   readonly commands: object[];
-  /** The table of each command. */
-  readonly targets: Target[];
+  /** The table of each write, by the index of its command. */
+  readonly targets: Map<number, Target>;
   /** For each handle that stands for a result, the index of its command. */
   readonly pending: Map<unknown, number>;
   isClosed: boolean;
@@ -174,8 +176,8 @@ export class TransactionTable<R extends object = Row> {
       );
     }
     const command = finishCommand(whole, target.mapping);
-    recording.targets.push(target);
     const index = recording.commands.push(command) - 1;
+    recording.targets.set(index, target);
     if (command['returning'] === undefined && !bulkTypes.includes(draft.type)) return this as unknown as Handle;
     const handle = new TransactionTable(target, recording);
     recording.pending.set(handle, index);
@@ -214,6 +216,32 @@ export class TransactionBuilder {
     return new TransactionTable(this.targetOf(table), this.recording);
   }
 
+  /** Publishes a JSON value to a topic if the transaction commits. */
+  publish(topic: string, message: unknown): this {
+    return this.add({ type: 'Publish', topic, message });
+  }
+
+  /** Sends a JSON value to an inbox if the transaction commits. */
+  send(inbox: string, message: unknown): this {
+    return this.add({ type: 'Send', inbox, message });
+  }
+
+  /** Sets a timer if the transaction commits; see `Tenant.schedule`. A scheduled transaction cannot do this. */
+  schedule(timer: string, timing: Timing, build: (tx: TransactionBuilder) => unknown): this {
+    return this.add(scheduleCommand(this.targetOf, timer, timing, build));
+  }
+
+  /** Removes a timer, if it exists and the transaction commits. */
+  cancel(timer: string): this {
+    return this.add({ type: 'Cancel', timer });
+  }
+
+  private add(command: object): this {
+    assertOpen(this.recording);
+    this.recording.commands.push(command);
+    return this;
+  }
+
   /**
    * Returns the recorded command. The SDK calls this after the callback. Later additions throw, because they would not
    * be sent.
@@ -233,26 +261,57 @@ function resolvePending(built: unknown, { pending }: Recording, results: readonl
   return Array.isArray(built) ? built.map(resultOf) : mapRecord(built, resultOf);
 }
 
-/** Sends what `build` records. An async callback is refused, because only part of its writes would be sent. */
+type TargetOf = (table: string | TableDefinition) => Target;
+
+/** Runs a callback. An async one is refused, because only part of its writes would be sent. */
+function record(
+  targets: TargetOf,
+  build: (tx: TransactionBuilder) => unknown,
+): [Recording, built: unknown, TransactionBuilder] {
+  const recording: Recording = {
+    conditions: [],
+    commands: [],
+    targets: new Map(),
+    pending: new Map(),
+    isClosed: false,
+  };
+  const tx = new TransactionBuilder(recording, targets);
+  const built = build(tx);
+  recording.isClosed = true;
+  if (built instanceof Promise) {
+    built.catch(() => undefined);
+    const rule = 'the transaction callback must not be async; read first, then build the transaction synchronously';
+    throw new KimberliteError(invalidOption(rule));
+  }
+  return [recording, built, tx];
+}
+
+/** A Schedule command without its tenant. */
+export function scheduleCommand(
+  targets: TargetOf,
+  timer: string,
+  timing: Timing,
+  build: (tx: TransactionBuilder) => unknown,
+): object {
+  const [{ conditions, commands }] = record(targets, build);
+  const command = { ...timing, type: 'Schedule', timer, if: conditions, commands };
+  const mistake = checkCommand(command);
+  if (mistake !== null) throw new KimberliteError(mistake);
+  return command;
+}
+
+/** Sends what `build` records. */
 export async function runTransaction(
   database: Database,
   tenantId: number,
   build: (tx: TransactionBuilder) => unknown,
   options: WriteOptions | undefined,
 ): Promise<TransactionResult & { readonly returned?: unknown }> {
-  const recording: Recording = { conditions: [], commands: [], targets: [], pending: new Map(), isClosed: false };
-  const tx = new TransactionBuilder(recording, (table) => targetOf(database, tenantId, table));
-  const built = build(tx);
-  const command = tx.close(tenantId);
-  if (built instanceof Promise) {
-    built.catch(() => undefined);
-    const rule = 'the transaction callback must not be async; read first, then build the transaction synchronously';
-    throw new KimberliteError(invalidOption(rule));
-  }
-  const done = await database.exec(command, options);
+  const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
+  const done = await database.exec(tx.close(tenantId), options);
   const results = [...resultsOf(done.result)];
   const known = new Map<unknown, Convert>();
-  for (const [i, target] of recording.targets.entries()) {
+  for (const [i, target] of recording.targets) {
     const result = results[i];
     if (result != null) results[i] = await convertResult(target, result, options, known);
   }

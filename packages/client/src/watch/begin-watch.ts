@@ -25,9 +25,11 @@ export async function beginWatch(
   if (!valid.ok) throw new KimberliteError(rejection(valid.error));
   if (from !== undefined && !isNatural(from))
     throw new KimberliteError(invalidOption('from: must be a position (a non-negative integer)'));
-  const { tenantId, table, where } = valid.value;
+  const { tenantId, table, where, topic, inbox } = valid.value;
+  // Every token of the tenant may ask for the table with the empty name.
+  const first = (topic ?? inbox) === undefined ? { limit: 1 } : { where: { table: '' } };
   const [{ position }] = await Promise.all([
-    ask({ tenantId, table: table ?? '$tables', limit: 1 }, from === undefined),
+    ask({ tenantId, table: table ?? '$tables', ...first }, from === undefined),
     table === null ? null : refuseProjection(ask, tenantId, table),
   ]);
   if (table !== null && where !== undefined) await checkWhere(ask, { tenantId, table, where, limit: 1 });

@@ -1,4 +1,4 @@
-import type { Nulls, Row, Where } from '@kimberlite/kernel';
+import type { JsonValue, Nulls, Row, Where } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { WatchDriver, WatchListener } from './watch-driver.ts';
@@ -47,12 +47,24 @@ export interface RowChange<R = Row> {
 }
 
 /** All changes since the previous batch, up to a position. A transaction is never split across batches. */
-export interface ChangeBatch<R = Row> {
+export interface ChangeBatch<R = Row, Item = RowChange<R>> {
   /** The resume point: `watch({ from: position })` continues with the next change. */
   readonly position: number;
   /** The changes in commit order. Empty if the batch only reports progress. */
-  readonly changes: readonly RowChange<R>[];
+  readonly changes: readonly Item[];
 }
+
+/** A message from a topic or an inbox. */
+export interface Message<M = JsonValue> {
+  readonly message: M;
+  /** The position of the command. All messages of a transaction share it. */
+  readonly position: number;
+  /** The cluster's time for the message, in microseconds since 1970. */
+  readonly timestamp: number;
+}
+
+/** A {@link Watch} that yields messages. In its batches, they are the `changes`. */
+export type Subscription<M = JsonValue> = Watch<M, Message<M>>;
 
 /** What a watch needs to begin: known once the cluster has said where it stands. */
 export interface WatchStart {
@@ -70,9 +82,9 @@ type End = { readonly failure: CallFailure | null };
  * A slow consumer does not delay writers or other watches. If it falls behind the retained history, iteration throws a
  * {@link KimberliteError} with `Resync`: read the table again and watch from that result's position.
  */
-export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
-  private readonly show: (change: WatchedChange) => RowChange<R>;
-  private readonly ready: ChangeBatch<R>[] = [];
+export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> {
+  private readonly show: (change: WatchedChange) => Item;
+  private readonly ready: ChangeBatch<R, Item>[] = [];
   /** Of every loop that waits: there may be two over one watch. */
   private wakes: (() => void)[] = [];
   private end: End | null = null;
@@ -81,11 +93,7 @@ export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
   private readonly aborted = (): void =>
     this.finish({ failure: failure('Aborted', 'not-applied', 'The caller aborted the watch.') });
 
-  constructor(
-    start: Promise<WatchStart>,
-    show: (change: WatchedChange) => RowChange<R>,
-    signal: AbortSignal | undefined,
-  ) {
+  constructor(start: Promise<WatchStart>, show: (change: WatchedChange) => Item, signal: AbortSignal | undefined) {
     this.show = show;
     this.signal = signal;
     if (signal?.aborted === true) this.aborted();
@@ -104,12 +112,12 @@ export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
    *   saved = position;
    * }
    */
-  batches(): AsyncGenerator<ChangeBatch<R>, undefined> {
+  batches(): AsyncGenerator<ChangeBatch<R, Item>, undefined> {
     return this.leavable(this.takeBatches());
   }
 
   /** Yields one change at a time. */
-  [Symbol.asyncIterator](): AsyncGenerator<RowChange<R>, undefined> {
+  [Symbol.asyncIterator](): AsyncGenerator<Item, undefined> {
     return this.leavable(this.takeChanges());
   }
 
@@ -136,7 +144,7 @@ export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
     return changes;
   }
 
-  private async *takeBatches(): AsyncGenerator<ChangeBatch<R>, undefined> {
+  private async *takeBatches(): AsyncGenerator<ChangeBatch<R, Item>, undefined> {
     try {
       for (;;) {
         const batch = this.ready.shift();
@@ -155,7 +163,7 @@ export class Watch<R = Row> implements AsyncIterable<RowChange<R>> {
     }
   }
 
-  private async *takeChanges(): AsyncGenerator<RowChange<R>, undefined> {
+  private async *takeChanges(): AsyncGenerator<Item, undefined> {
     for await (const { changes } of this.takeBatches()) yield* changes;
     return undefined;
   }

@@ -4,6 +4,7 @@ import { type PackedReader, type PackedWriter, type Plain, tags } from '../codec
 import { keyBytesMax } from '../limits.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import { columnsHash, columnsPlain, rowSeed } from '../state/entry-digest.ts';
+import { messagesTable } from '../state/internal-tables.ts';
 import { RowRecord } from '../state/row-record.ts';
 import { isName } from '../validation/validate-value.ts';
 import { isRecord } from '../values/canonical-json.ts';
@@ -148,7 +149,8 @@ export class ChangeReader {
     if (!isRecord(value) || Object.keys(value).length !== 2) return undefined;
     const { table, columns } = value as Readonly<Record<string, Plain>>;
     const read = readColumns(columns);
-    if (!isName(table) || read === undefined) return undefined;
+    if (typeof table !== 'string' || !(table === messagesTable || isName(table)) || read === undefined)
+      return undefined;
     const shape = { table, columns: read, seed: rowSeed(this.log.tenantId, table) };
     const name = shapeName(shape);
     if (this.names.has(name)) return undefined;

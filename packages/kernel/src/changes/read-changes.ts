@@ -13,7 +13,9 @@ import { Matcher } from '../query/matcher.ts';
 import { compileWhere } from '../query/where-operators.ts';
 import type { Where } from '../query/query-types.ts';
 import { invalidCommand } from '../rejections/invalid-input.ts';
+import { messagesTable } from '../state/internal-tables.ts';
 import type { KernelState } from '../state/state.ts';
+import { checkLabel } from '../validation/validate-delivery.ts';
 import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
 import type { ChangeView } from './change-chunk.ts';
@@ -25,13 +27,17 @@ export interface ChangeFilter {
   readonly table: string | null;
   /** Matches a change if the row satisfies it before or after. Requires `table`. */
   readonly where?: Where;
+  /** Selects the messages of this topic instead of changes. Requires that `table` is null. */
+  readonly topic?: string;
+  /** The same for the direct messages to this inbox. */
+  readonly inbox?: string;
 }
 
 /** Validates a watch filter by the rules for queries. Accepts a value of any type. */
 export function validateChangeFilter(value: unknown): Result<ChangeFilter, KernelError> {
   const problem = (message: string): Result<never, KernelError> => err(invalidCommand('', message));
   if (!isRecord(value)) return problem('a watch must be an object with tenantId and table');
-  const { tenantId, table = null, where, ...others } = value;
+  const { tenantId, table = null, where, topic, inbox, ...others } = value;
   if (Object.keys(others).length > 0)
     return problem(
       `unknown watch field ${JSON.stringify(Object.keys(others)[0]?.slice(0, 64))}; expected tenantId, table or where`,
@@ -42,6 +48,13 @@ export function validateChangeFilter(value: unknown): Result<ChangeFilter, Kerne
   const query = validateQuery({ tenantId, table: table ?? 'any', ...(where === undefined ? {} : { where }) });
   if (!query.ok) return query;
   const filter = { tenantId: query.value.tenantId, table: table === null ? null : query.value.table };
+  if (topic !== undefined || inbox !== undefined) {
+    if (table !== null || (topic !== undefined && inbox !== undefined))
+      return problem('specify only one of table, topic and inbox');
+    const field = topic === undefined ? 'inbox' : 'topic';
+    const label = checkLabel(value[field], field);
+    return label.ok ? ok({ [field]: label.value, ...filter }) : label;
+  }
   return ok(query.value.where === undefined ? filter : { ...filter, where: query.value.where });
 }
 
@@ -87,7 +100,9 @@ export class ChangeReading {
   private readonly tests = new WeakMap<readonly Column[], ((row: StoredRow) => boolean) | null>();
 
   constructor(filter: ChangeFilter) {
-    this.filter = filter;
+    const { tenantId, topic, inbox } = filter;
+    const where = topic !== undefined ? { topic } : inbox !== undefined ? { inbox } : undefined;
+    this.filter = where === undefined ? filter : { tenantId, table: messagesTable, where };
   }
 
   /** Reads the next batch, with bounded work. */
@@ -157,7 +172,7 @@ export class ChangeReading {
 
   private isWanted(change: WriteToLog): boolean {
     const { table, where } = this.filter;
-    if (table !== null && change.table !== table) return false;
+    if (table === null ? change.table === messagesTable : change.table !== table) return false;
     if (where === undefined || change.change === 'drop') return true;
     const { before, after, columns } = change;
     const test = this.testOf(change.table, columns, where);

@@ -1,8 +1,10 @@
 import { assert } from '@kimberlite/base';
+import type { Effect } from '../effect.ts';
 import { changeBytesMax, changeBytesPerTenantDefault, trimmedChunksMax } from '../limits.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { changeLogPlain, digestEntity, part } from '../state/entry-digest.ts';
+import { timersTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
 import type { TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
@@ -50,8 +52,18 @@ export const tableDropped: RowChange = {
   afterHash: zeroDigest,
 };
 
-/** Stores and emits a change that the current command has made. */
-export function recordChange(draft: Draft, { tenantId, name, columns }: TableState, change: RowChange): void {
+/** Stores and emits a change that the current command has made. Timers have no history. */
+export function recordChange(draft: Draft, table: TableState, change: RowChange): void {
+  if (table.name !== timersTable) storeChange(draft, table, change, null);
+}
+
+/** Stores a change. It is announced by `effect`, or else by its own WriteToLog. */
+export function storeChange(
+  draft: Draft,
+  { tenantId, name, columns }: Pick<TableState, 'tenantId' | 'name' | 'columns'>,
+  change: RowChange,
+  effect: Effect | null,
+): void {
   const log = ownLog(draft, tenantId);
   const bytesBefore = historyBytes(log, draft.accounting);
   const isNewChunk = startsChunk(log, draft.position);
@@ -62,7 +74,7 @@ export function recordChange(draft: Draft, { tenantId, name, columns }: TableSta
   const { shapes, block, length } = log.open;
   if (draft.countChange(length - at))
     draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
-  else draft.emit(new ChangeView(tenantId, shapes, block, at));
+  else draft.emit(effect ?? new ChangeView(tenantId, shapes, block, at));
   if (isNewChunk) applyRetention(draft, log);
 }
 

@@ -6,9 +6,10 @@ import { readColumns } from './decode-columns.ts';
 import { readProjection } from './decode-projection.ts';
 import { isDropped } from '../values/columns.ts';
 import { noteProgress, readProgress } from '../derived/background-build.ts';
-import { Digest } from '../state/digest.ts';
+import { Digest, isSameHash } from '../state/digest.ts';
 import {
   changeLogPlain,
+  columnsHash,
   digestEntity,
   indexPlain,
   type Part,
@@ -17,6 +18,7 @@ import {
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
+import { timerColumns, timersTable } from '../state/internal-tables.ts';
 import { countWindow } from '../state/idempotency.ts';
 import { addOutcome, emptyWindow } from '../state/idempotency-window.ts';
 import { intOfKey, namedKey, tenantKey, utf8Key } from '../values/key.ts';
@@ -134,10 +136,12 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   const table = members(value, ['tenantId', 'name', 'columns', 'key', 'created', ...given]);
   if (table === undefined) return false;
   const { tenantId, name, created } = table;
-  if (!isWhole(tenantId) || !isName(name) || !isWhole(created)) return false;
+  if (!isWhole(tenantId) || !isWhole(created)) return false;
+  if (typeof name !== 'string' || !(name === timersTable || isName(name))) return false;
   const tenant = into.tenants.get(tenantKey(tenantId));
   const columns = readColumns(table['columns']);
   if (tenant === undefined || columns === undefined || key !== namedKey(tenantId, name)) return false;
+  if (name === timersTable && !isSameHash(columnsHash(columns), columnsHash(timerColumns))) return false;
   const keyPlaces = readPlaces(table['key'], columns.length);
   if (keyPlaces === undefined) return false;
   const keyNames = keyPlaces.map((place) => (columns[place] as Column).name);
@@ -147,7 +151,7 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   const read = makeTable({ tenantId, name, columns, keyPlaces, created, lastId }, emptyRows());
   read.edit = into.edit;
   into.tables = into.tables.set(key, read, into.edit);
-  tenant.tables += 1;
+  if (name !== timersTable) tenant.tables += 1;
   admit(into, part.table, key, tablePlain(read), tenantId);
   return true;
 }

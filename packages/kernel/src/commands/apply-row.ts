@@ -100,8 +100,8 @@ function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
   return oldHash;
 }
 
-/** Checks and stores the row in `record`, in place of `old`. */
-function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null): Failure {
+/** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the byte quota and the budget. */
+function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
   const row = record.seal(table.seed, key);
   const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
   if (entries !== noEntries && isError(entries)) return entries;
@@ -115,7 +115,7 @@ function writeRow(draft: Draft, table: TableState, key: string, old: RowView | n
   const rowGrowth = row.countedBytes(draft.accounting) - (old === null ? 0 : old.countedBytes(draft.accounting));
   const former = oldEntries(draft, table, key, old);
   const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
-  const full = draft.growthProblem(table.tenantId, growth + groupsGrowth);
+  const full = isExempt ? undefined : draft.growthProblem(table.tenantId, growth + groupsGrowth);
   if (full !== undefined) return full;
 
   const own = draft.ownTable(table);
@@ -211,6 +211,13 @@ export function updateRow(
 ): Failure {
   record.begin(draft.position, expiryOf(draft, expiring, old.expiresAt));
   return buildRow(record, table, set, old) ?? writeAndReturn(draft, table, key, old, returned);
+}
+
+/** Updates a row of the kernel's own, which must succeed even if the tenant or the cluster is full. */
+export function rewriteRow(draft: Draft, table: TableState, { key, old }: Existing, set: Row, expiresAt: number): void {
+  record.begin(draft.position, expiresAt);
+  const failure = buildRow(record, table, set, old) ?? writeRow(draft, table, key, old, true);
+  assert(failure === undefined, 'an internal row fits its table');
 }
 
 export function deleteRow(draft: Draft, table: TableState, { key, old }: Existing, returned: Returned): Failure {

@@ -11,7 +11,8 @@ import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import { forgetTimer } from '../state/expiry.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
-import { makeTable } from '../state/make-table.ts';
+import { timersTable } from '../state/internal-tables.ts';
+import { makeTable, type TableParts } from '../state/make-table.ts';
 import * as reject from '../rejections/reject.ts';
 import { makeTenant, type Rate, type TableState } from '../state/state.ts';
 import { countWindow } from '../state/idempotency.ts';
@@ -70,7 +71,7 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
   const key = tenantKey(tenantId);
   const doomed: TableState[] = [];
   for (const at = draft.tables.ascend(key); at.key?.startsWith(key) === true; at.next()) doomed.push(at.value);
-  assert(doomed.length <= tablesPerTenantMax, 'a tenant has a bounded number of tables');
+  assert(doomed.length <= tablesPerTenantMax + 1, 'a tenant has a bounded number of tables, and one of timers');
   for (const table of doomed) removeTable(draft, table);
   const window = draft.idempotency.get(key);
   if (window !== undefined) {
@@ -146,7 +147,16 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
   const columns = command.columns.map(({ lastId: _lastId, ...column }) => column);
   const keyPlaces = primaryKey.map((wanted) => columns.findIndex((column) => column.name === wanted));
   assert(!keyPlaces.includes(-1), 'validation saw every primary key column');
-  const table = makeTable({ tenantId, name, columns, keyPlaces, created: draft.position, lastId }, emptyRows());
+  const table = addTable(draft, { tenantId, name, columns, keyPlaces, lastId });
+  if ('code' in table) return table;
+  draft.ownTenant(tenantId).tables += 1;
+  return undefined;
+}
+
+/** Adds an empty table if its schema fits the quota and the budget. */
+export function addTable(draft: Draft, parts: Omit<TableParts, 'created'>): TableState | KernelError {
+  const { tenantId } = parts;
+  const table = makeTable({ created: draft.position, ...parts }, emptyRows());
   table.edit = draft.edit;
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   const full = draft.growthProblem(tenantId, bytes);
@@ -154,8 +164,7 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
   draft.tables = draft.tables.set(table.key, table, draft.edit);
   draft.digest.add(entity);
   draft.count(tenantId, bytes);
-  draft.ownTenant(tenantId).tables += 1;
-  return undefined;
+  return table;
 }
 
 export function applyDropTable(draft: Draft, command: DropTable): Failure {
@@ -180,6 +189,6 @@ function removeTable(draft: Draft, table: TableState): void {
   draft.forget();
   draft.count(table.tenantId, -bytes - table.rowBytes, -table.rows.size);
   const tenant = draft.ownTenant(table.tenantId);
-  tenant.tables -= 1;
+  if (table.name !== timersTable) tenant.tables -= 1;
   assert(tenant.tables >= 0 && tenant.rows >= 0 && tenant.usedBytes >= 0, 'tenant usage is never negative');
 }

@@ -1,6 +1,8 @@
 import { assert, unreachable } from '@kimberlite/base';
 import { alertOfBudget, alertOfUse, alertOfWork, isBudgetNearlyUsed, noteUse } from './quota-alerts.ts';
 import { applyAlterTable } from './alter-table.ts';
+import { applyMessage } from './apply-message.ts';
+import { applyCancel } from './apply-schedule.ts';
 import { applyRowCommand } from './apply-row.ts';
 import { applyCreateIndex, applyDropIndex, continueIndex } from './apply-index.ts';
 import { applyCreateProjection, applyDropProjection, continueProjection } from './apply-projection.ts';
@@ -92,7 +94,13 @@ function execute(draft: Draft, command: LoggedCommand): KernelError | undefined 
     case 'InsertMany':
     case 'UpdateWhere':
     case 'DeleteWhere':
+    case 'Schedule':
       return applyAtomically(draft, command);
+    case 'Publish':
+    case 'Send':
+      return applyMessage(draft, command);
+    case 'Cancel':
+      return applyCancel(draft, command);
     case 'Transaction':
       return applyTransaction(draft, command);
     case 'Query':

@@ -20,7 +20,8 @@ const second = (timestampUs: number): number => Math.floor(timestampUs / 1_000_0
 
 /** Of the command's tenant; null: nothing bounds it. Reads change nothing, and are bounded by what each may look at. */
 function rateOf(draft: Draft, command: LoggedCommand): Rate | null {
-  if (isInternal(command) || command.type === 'Query') return null;
+  // Timers can use up the quota, and the tenant must still be able to cancel them.
+  if (isInternal(command) || command.type === 'Query' || command.type === 'Cancel') return null;
   return draft.tenant(windowTenant(command))?.rate ?? null;
 }
 
@@ -30,9 +31,18 @@ const countedNow = (rate: Rate, timestampUs: number): number =>
 /** Why the command has to wait. One that begins within the quota may be a transaction that goes beyond it. */
 export function rateProblem(draft: Draft, command: LoggedCommand): KernelError | undefined {
   const rate = rateOf(draft, command);
-  if (rate === null || countedNow(rate, draft.timestamp) < rate.commandsPerSecond) return undefined;
-  const leftUs = (second(draft.timestamp) + 1) * 1_000_000 - draft.timestamp;
-  return rateExceeded(rate.commandsPerSecond, Math.ceil(leftUs / 1_000));
+  if (rate === null) return undefined;
+  const leftUs = waitUs(rate, draft.timestamp);
+  return leftUs === 0 ? undefined : rateExceeded(rate.commandsPerSecond, Math.ceil(leftUs / 1_000));
+}
+
+const waitUs = (rate: Rate, timestampUs: number): number =>
+  countedNow(rate, timestampUs) < rate.commandsPerSecond ? 0 : (second(timestampUs) + 1) * 1_000_000 - timestampUs;
+
+/** Microseconds until the tenant's rate quota admits a command; 0 if it does now. */
+export function rateWaitUs(draft: Draft, tenantId: number): number {
+  const rate = draft.tenant(tenantId)?.rate ?? null;
+  return rate === null ? 0 : waitUs(rate, draft.timestamp);
 }
 
 const entity = new Digest();

@@ -1,8 +1,10 @@
 import { assert } from '@kimberlite/base';
 import { applyBulkCommand } from './apply-bulk.ts';
+import { applyMessage } from './apply-message.ts';
+import { applyCancel, applySchedule } from './apply-schedule.ts';
 import { applyRowCommand, checkedKey, whereFailure } from './apply-row.ts';
 import { shownKey } from './build-row.ts';
-import type { BulkCommand, LoggedCommand, Precondition, Transaction, WriteCommand } from '../command.ts';
+import type { BulkCommand, LoggedCommand, Precondition, Schedule, Transaction, TransactionPart } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { transactionPartsMax } from '../limits.ts';
@@ -34,10 +36,27 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
 export const isBulk = (command: LoggedCommand): command is BulkCommand =>
   command.type === 'InsertMany' || command.type === 'UpdateWhere' || command.type === 'DeleteWhere';
 
-/** Applies a command for several rows outside a transaction. */
-export function applyAtomically(draft: Draft, command: BulkCommand): KernelError | undefined {
+/** Whether the command can be rejected after it has changed the draft. */
+const needsFork = (command: TransactionPart<Fields>): boolean => isBulk(command) || command.type === 'Schedule';
+
+function applyPart(draft: Draft, command: TransactionPart<Fields>): KernelError | undefined {
+  switch (command.type) {
+    case 'Publish':
+    case 'Send':
+      return applyMessage(draft, command);
+    case 'Schedule':
+      return applySchedule(draft, command);
+    case 'Cancel':
+      return applyCancel(draft, command);
+    default:
+      return isBulk(command) ? applyBulkCommand(draft, command) : applyRowCommand(draft, command);
+  }
+}
+
+/** Applies a command that needs a fork, outside a transaction. */
+export function applyAtomically(draft: Draft, command: BulkCommand | Schedule): KernelError | undefined {
   const fork = draft.fork();
-  const problem = applyBulkCommand(fork, command);
+  const problem = applyPart(fork, command);
   if (problem === undefined) draft.become(fork);
   else draft.drop(fork);
   return problem;
@@ -55,12 +74,12 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
     if (problem !== undefined) return reject.within(`if[${i}]`, problem);
   }
   // A rejected write to one row has changed nothing, so it needs no fork if it is alone.
-  const fork = commands.length === 1 && !commands.some(isBulk) ? draft : draft.fork();
+  const fork = commands.length === 1 && !commands.some(needsFork) ? draft : draft.fork();
   const results: (CommandResult | null)[] = [];
   for (let i = 0; i < commands.length; i++) {
-    const each = commands[i] as WriteCommand<Fields>;
+    const each = commands[i] as TransactionPart<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
-    const problem = isBulk(each) ? applyBulkCommand(fork, each) : applyRowCommand(fork, each);
+    const problem = applyPart(fork, each);
     if (problem !== undefined) {
       if (fork !== draft) draft.drop(fork);
       return reject.within(`commands[${i}]`, problem);

@@ -24,6 +24,12 @@ export function beforeRequest(state: KernelState): KernelState {
   return { ...state, spent: { ...spent, writes: { ...spent.writes, sessionBytes: 0 } } };
 }
 
+/** Starts the counts of a command and its reply anew, for each of the timers that share a position. */
+export function beginCommand(draft: Draft): void {
+  const writes = { ...spentNow(draft), sessionBytes: 0, commandWork: 0, commandBytes: 0 };
+  draft.spent = { ...spentIn(draft, draft.op), writes };
+}
+
 export function spend(draft: Draft, work: number, returnedBytes = 0): void {
   const before = spentNow(draft);
   const writes = {

@@ -1,5 +1,5 @@
 import type { ClientCommand, WriteCommand } from '../command.ts';
-import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax } from '../limits.ts';
+import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax, scheduledBytesMax } from '../limits.ts';
 import { needsRoomForOutcome } from '../state/idempotency.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
@@ -13,6 +13,8 @@ import { sampleRows } from './row-sample.ts';
 
 /** A cell's tag with its number or length. */
 const cellBytes = 9;
+/** A timer's row and expiry, without its name and transaction. */
+const timerBytes = 256;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;
 
@@ -53,6 +55,10 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
     }
     case 'UpdateWhere':
       return heapGrowthBytes(state, command) + writeBytes(state, command, sentBytes, matchesMax(state, command));
+    case 'Schedule':
+      return (
+        heapGrowthBytes(state, command) + timerBytes + Math.ceil(Math.min(scheduledBytesMax, sentBytes * cellBytes))
+      );
     case 'Transaction': {
       const share = sentBytes / command.commands.length;
       return command.commands.reduce((bytes, part) => bytes + budgetGrowthBytes(state, part, share), 0);

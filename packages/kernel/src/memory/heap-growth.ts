@@ -36,6 +36,10 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
       return command.rows.length * rowGrowthBytes(state, command);
     case 'UpdateWhere':
       return matchesMax(state, command) * rowGrowthBytes(state, command);
+    case 'Publish':
+    case 'Send':
+    case 'Schedule':
+      return writeBytes;
     case 'Transaction':
       return command.commands.reduce((bytes, part) => bytes + heapGrowthBytes(state, part), 0);
     case 'CreateProjection': {

@@ -6,7 +6,8 @@ import { canonicalJson } from '../values/canonical-json.ts';
 import { isDropped } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
 import { rowKey } from '../derived/index-entry.ts';
-import { tenantKey } from '../values/key.ts';
+import { timerColumns, timersTable } from '../state/internal-tables.ts';
+import { namedKey, tenantKey } from '../values/key.ts';
 import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import type { JsonValue, SessionInfo } from './query-types.ts';
@@ -29,7 +30,7 @@ export type Catalogue = Pick<
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
-const schemas: Readonly<Record<SystemTable, readonly Column[]>> = {
+const schemas: Readonly<Record<Exclude<SystemTable, '$timers'>, readonly Column[]>> = {
   $tenants: [
     column('tenantId', 'int'),
     column('name', 'text'),
@@ -238,6 +239,7 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
   const prefix = tenantKey(tenantId);
   for (const at = state.tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) {
     const table = at.value;
+    if (table.name === timersTable) continue;
     if (name === '$tables') {
       yield [[table.name], table.created, () => tableCells(state, table)];
       continue;
@@ -258,9 +260,18 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
   }
 }
 
+/** The stored timers without their last column, the packed transaction. */
+function visibleTimers({ tables }: Catalogue, tenantId: number): QueryTable {
+  const parts = { tenantId, name: timersTable, columns: timerColumns.slice(0, -1), keyPlaces: [0], created: 0 };
+  const stored = tables.get(namedKey(tenantId, timersTable));
+  const empty = fill(parts, []);
+  return stored === undefined ? empty : { ...stored, edit: null, places: empty.places };
+}
+
 /** One of the system tables as a table; tenant 0 stands for all tenants, in `$tenants` only. */
 export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): QueryTable {
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
+  if (name === timersTable) return visibleTimers(state, tenantId);
   const columns = name === '$tenants' && state.version !== 1 ? [...schemas[name], ...coverageColumns] : schemas[name];
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }

@@ -125,6 +125,11 @@ export class Draft {
     return this.edit.copiesPages;
   }
 
+  /** Bytes of the changes that the current op has stored. */
+  get storedChangeBytes(): number {
+    return this.opChangeBytes;
+  }
+
   private setOpChangeBytes(bytes: number): void {
     this.opChangeBytes = bytes;
     this.edit.copiesPages = bytes > opChangeBytesMax;
@@ -140,6 +145,14 @@ export class Draft {
   /** Whether the command being applied has had effects. */
   get emitted(): boolean {
     return this.firstEffect !== undefined;
+  }
+
+  /** Removes and returns the effects so far, so that the draft can be forked. The caller emits them again. */
+  holdEffects(): readonly Effect[] {
+    const { firstEffect: first, moreEffects: more = [] } = this;
+    this.firstEffect = undefined;
+    this.moreEffects = undefined;
+    return first === undefined ? more : [first, ...more];
   }
 
   /** The effects of the command just applied, closed by the notification of its client. */

@@ -61,6 +61,9 @@ export function needsRoomForOutcome(command: ClientCommand): boolean {
     case 'Increment':
     case 'InsertMany':
     case 'UpdateWhere':
+    case 'Publish':
+    case 'Send':
+    case 'Schedule':
     case 'CreateTenant':
     case 'CreateTable':
     case 'AlterTable':
@@ -71,6 +74,7 @@ export function needsRoomForOutcome(command: ClientCommand): boolean {
       return command.commands.some(needsRoomForOutcome);
     case 'Delete':
     case 'DeleteWhere':
+    case 'Cancel':
     case 'DeleteTenant':
     case 'DropTable':
     case 'DropIndex':

@@ -9,7 +9,15 @@ import { revocationProtocolVersion } from './validate-revocation.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 
-export const systemTables = ['$tenants', '$tables', '$indexes', '$projections', '$sessions', '$revocations'] as const;
+export const systemTables = [
+  '$tenants',
+  '$tables',
+  '$indexes',
+  '$projections',
+  '$sessions',
+  '$revocations',
+  '$timers',
+] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
 
@@ -91,7 +99,10 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   const members = checkMembers(value, '', version > 1 ? queryMembers : version1QueryMembers);
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
-  const isSystem = isSystemTable(table) && (table !== '$revocations' || version >= revocationProtocolVersion);
+  const isSystem =
+    isSystemTable(table) &&
+    (table !== '$revocations' || version >= revocationProtocolVersion) &&
+    (table !== '$timers' || version > 1);
   const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations');
   const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
   if (hasNoTenant && !anyTenant) return invalid('tenantId', ['clusterTableTenant', table]);

@@ -1,13 +1,14 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { Precondition, Transaction, WriteCommand } from '../command.ts';
+import type { Precondition, Schedule, Transaction, TransactionPart, WriteCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { conditionsMax, transactionPartsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import { type Allowance, checkWhere, whereProblem } from './validate-where.ts';
 import { checkWrite, writeMembers } from './validate-write.ts';
-import { addGiven, rowCommandMembers } from './validate-row-command.ts';
+import { checkDelivery, checkTiming, deliveryMembers } from './validate-delivery.ts';
+import { addGiven, type Given, rowCommandMembers } from './validate-row-command.ts';
 import {
   checkMembers,
   checkName,
@@ -18,10 +19,17 @@ import {
   type Unknowns,
 } from './validate-value.ts';
 
-function checkCommand(value: unknown, tenantId: number, version: number): Result<WriteCommand, KernelError> {
+const partMembers = { ...writeMembers, ...deliveryMembers };
+
+function checkCommand(
+  value: unknown,
+  tenantId: number,
+  version: number,
+  isScheduled: boolean,
+): Result<TransactionPart, KernelError> {
   if (!isRecord(value)) return invalid('', ['part', value]);
   const { type, tenantId: own = tenantId } = value;
-  const members: Readonly<Record<string, readonly string[]>> = version > 1 ? writeMembers : rowCommandMembers;
+  const members: Readonly<Record<string, readonly string[]>> = version > 1 ? partMembers : rowCommandMembers;
   const allowed = typeof type === 'string' && Object.hasOwn(members, type) ? members[type] : undefined;
   if (allowed === undefined) return invalid('type', ['partType', Object.keys(members).join(', '), type]);
   if (own !== tenantId) return invalid('tenantId', ['partTenant', tenantId]);
@@ -29,7 +37,16 @@ function checkCommand(value: unknown, tenantId: number, version: number): Result
     return invalid('idempotencyId', ['partIdempotencyId']);
   }
   const known = checkMembers(value, '', allowed);
-  return known.ok ? checkWrite(type as WriteCommand['type'], value, { tenantId }, version) : known;
+  if (!known.ok) return known;
+  if (isScheduled && (type === 'Schedule' || value['returning'] !== undefined)) {
+    return invalid(type === 'Schedule' ? 'type' : 'returning', [
+      'rule',
+      'a scheduled transaction cannot schedule timers or return rows; use everyMs to repeat it, and a watch to see its rows',
+    ]);
+  }
+  if (type === 'Schedule') return checkSchedule(value, { tenantId }, version);
+  if (type === 'Publish' || type === 'Send' || type === 'Cancel') return checkDelivery(type, value, { tenantId });
+  return checkWrite(type as WriteCommand['type'], value, { tenantId }, version);
 }
 
 const version1PreconditionMembers = ['table', 'key', 'exists', 'version', 'where'];
@@ -85,15 +102,18 @@ function checkParts<T>(
 
 export function checkTransaction(
   value: Unknowns,
-  given: { readonly idempotencyId?: string },
+  given: Given,
   version: number,
+  isScheduled = false,
 ): Result<Transaction, KernelError> {
-  const tenantId = checkTenantId(value['tenantId']);
+  const tenantId = checkTenantId(given.tenantId ?? value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const allowance = { left: conditionsMax, version };
   const conditions = checkParts(value['if'] ?? [], 'if', 0, (part) => checkPrecondition(part, allowance));
   if (!conditions.ok) return conditions;
-  const commands = checkParts(value['commands'], 'commands', 1, (part) => checkCommand(part, tenantId.value, version));
+  const commands = checkParts(value['commands'], 'commands', 1, (part) =>
+    checkCommand(part, tenantId.value, version, isScheduled),
+  );
   if (!commands.ok) return commands;
   const transaction: Transaction = {
     type: 'Transaction',
@@ -103,4 +123,11 @@ export function checkTransaction(
   };
   addGiven(transaction, undefined, given);
   return ok(transaction);
+}
+
+export function checkSchedule(value: Unknowns, given: Given, version: number): Result<Schedule, KernelError> {
+  const timing = checkTiming(value);
+  if (!timing.ok) return timing;
+  const transaction = checkTransaction(value, given, version, true);
+  return transaction.ok ? ok({ ...transaction.value, type: 'Schedule', ...timing.value }) : transaction;
 }

@@ -9,7 +9,8 @@ import { checkDefinition } from './validate-projection.ts';
 import { checkQuery, queryMembers, version1QueryMembers } from './validate-query.ts';
 import { checkRevokeTokens } from './validate-revocation.ts';
 import { checkTable, rowCommandMembers } from './validate-row-command.ts';
-import { checkTransaction } from './validate-transaction.ts';
+import { checkDelivery, deliveryMembers } from './validate-delivery.ts';
+import { checkSchedule, checkTransaction } from './validate-transaction.ts';
 import {
   checkIdempotencyId,
   checkMembers,
@@ -57,6 +58,7 @@ const version1Members = {
 const members: Readonly<Record<CommandType, readonly string[]>> = {
   ...version1Members,
   ...writeMembers,
+  ...deliveryMembers,
   CreateTenant: [...common, 'name', ...quotaNames, 'ifNotExists'],
   DeleteTenant: [...common, 'ifExists'],
   CreateTable: [...version1Members.CreateTable, 'ifNotExists'],
@@ -212,6 +214,12 @@ function checkTyped(type: CommandType, value: Unknowns, base: Base, version: num
       return checkWrite(type, value, base, version);
     case 'Transaction':
       return checkTransaction(value, base, version);
+    case 'Publish':
+    case 'Send':
+    case 'Cancel':
+      return checkDelivery(type, value, base);
+    case 'Schedule':
+      return checkSchedule(value, base, version);
     case 'Query':
       return checkQueryCommand(value, version);
     case 'Checkpoint':

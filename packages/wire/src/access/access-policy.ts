@@ -30,7 +30,7 @@ const allowed: Verdict = { allowed: true, audit: [] };
 const verdictOf = (message: string | null): Verdict => (message === null ? allowed : { allowed: false, message });
 
 const auditedFields =
-  /^(type|tenantId|table|index|projection|tokenId|subject|budgetBytes|quota.*|idempotencyWindow|retain.*)$/;
+  /^(type|tenantId|table|index|projection|timer|everyMs|tokenId|subject|budgetBytes|quota.*|idempotencyWindow|retain.*)$/;
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 

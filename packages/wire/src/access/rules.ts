@@ -33,6 +33,7 @@ type OnTable = Extract<ClientCommand, { readonly table: string }>;
 
 const clusterAdmin: Rule<ClientCommand> = (grant, { type }) => clusterDenial(grant, type, 'admin');
 const tenantAdmin: Rule<OnTenant> = (grant, { type, tenantId }) => need(grant, type, 'admin', tenantId, all);
+const tenantWriter: Rule<OnTenant> = (grant, { type, tenantId }) => need(grant, type, 'write', tenantId, all);
 const tableAdmin: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'admin', tenantId, table);
 const tableWriter: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'write', tenantId, table);
 
@@ -55,8 +56,19 @@ const commandRules: { readonly [Type in CommandType]: Rule<Extract<ClientCommand
   UpdateWhere: tableWriter,
   DeleteWhere: tableWriter,
   Transaction: (grant, { tenantId, if: preconditions, commands }) =>
-    firstDenial([...preconditions, ...commands], ({ table }) => need(grant, 'Transaction', 'write', tenantId, table)) ??
-    firstDenial(commands, (command) => commandDenial(grant, command)),
+    firstDenial([...preconditions, ...commands], (part) =>
+      'table' in part ? need(grant, 'Transaction', 'write', tenantId, part.table) : null,
+    ) ?? firstDenial(commands, (command) => commandDenial(grant, command)),
+  // A token's list of tables also names its topics.
+  Publish: (grant, { type, tenantId, topic }) => need(grant, type, 'write', tenantId, topic),
+  Send: tenantWriter,
+  // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
+  Schedule: (grant, command) =>
+    (command.everyMs === undefined
+      ? tenantWriter(grant, command)
+      : need(grant, 'a repeating timer', 'admin', command.tenantId, all)) ??
+    firstDenial(command.commands, (part) => commandDenial(grant, part)),
+  Cancel: tenantWriter,
   CreateTable: (grant, command) => (isLockTable(command) ? tableWriter : tableAdmin)(grant, command),
   AlterTable: tableAdmin,
   DropTable: tableAdmin,
@@ -97,6 +109,10 @@ export const needsAdmin = (command: ClientCommand): boolean => commandDenial(any
 const member = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[name] : undefined;
 
+/** Any token of the tenant passes, whichever tables it is limited to. */
+const tenantReaderDenial = ({ role, tenantId: own }: Grant, what: string, tenantId: unknown): string | null =>
+  need({ role, tenantId: own, tables: null }, what, 'read', tenantId, all);
+
 /** `query` is decoded but need not be valid. */
 export function queryDenial(grant: Grant, query: unknown): string | null {
   const tenantId = member(query, 'tenantId');
@@ -104,12 +120,15 @@ export function queryDenial(grant: Grant, query: unknown): string | null {
   if (typeof table !== 'string' || !table.startsWith('$')) return need(grant, 'the query', 'read', tenantId, table);
   switch (table) {
     case '$tenants':
+    case '$timers':
       return need(grant, table, 'read', tenantId, all);
     case '$tables':
     case '$indexes':
     case '$projections': {
       // A token for some tables may read their definitions, by asking for one of them by name.
       const condition = member(member(query, 'where'), table === '$projections' ? 'projection' : 'table');
+      // No table has an empty name, so that answer holds only the position, at which a subscription starts.
+      if (condition === '') return tenantReaderDenial(grant, table, tenantId);
       return need(grant, table, 'read', tenantId, member(condition, 'eq') ?? condition);
     }
     default:
@@ -118,8 +137,16 @@ export function queryDenial(grant: Grant, query: unknown): string | null {
 }
 
 /** `filter` is decoded but need not be valid. Without a table it watches all of them. */
-export const watchDenial = (grant: Grant, filter: unknown): string | null =>
-  need(grant, 'the watch', 'read', member(filter, 'tenantId'), member(filter, 'table'));
+export function watchDenial(grant: Grant, filter: unknown): string | null {
+  const [tenantId, table, topic, inbox] = ['tenantId', 'table', 'topic', 'inbox'].map((name) => member(filter, name));
+  if (table != null || (topic === undefined && inbox === undefined))
+    return need(grant, 'the watch', 'read', tenantId, table);
+  if (topic !== undefined) return need(grant, 'the subscription', 'read', tenantId, inbox === undefined ? topic : all);
+  const isOwn = typeof inbox === 'string' && inbox === member(grant, 'subject');
+  return isOwn
+    ? tenantReaderDenial(grant, 'the inbox', tenantId)
+    : need(grant, "an inbox other than the token's subject", 'read', tenantId, all);
+}
 
 /** A notice reports a tenant's use of its quota. */
 export const mayReceiveNotice = (grant: Grant, tenantId: number | undefined): boolean =>

@@ -116,7 +116,10 @@ export const changeFeed: ChangeFeed<KernelState> = {
         if (effect.tenantId !== changed) topics.add(topicOf(effect.tenantId));
         changed = effect.tenantId;
       } else if (effect.type === 'BroadcastMessage') topics.add(effect.topic);
-      else if (effect.type === 'SendMessage') notices.push(effect);
+      else if (effect.type === 'SendMessage') {
+        if (effect.inbox === undefined) notices.push(effect);
+        else topics.add(topicOf(effect.tenantId ?? 0));
+      }
     }
     return { topics, notices };
   },

@@ -19,6 +19,7 @@ const advice =
 
 /** What the command uses that version 1 lacks. `path` is the field at which version 1 rejects it. */
 function newerFeature(command: ClientCommand, path: string): string {
+  if (command.type === 'Query' && command.query.table === '$timers') return command.query.table;
   if (command.type === 'RevokeTokens' || (command.type === 'Query' && path === 'table')) return 'token revocation';
   if (path === 'retainBytes') return `retainBytes above ${changeBytesMax}`;
   if (path !== 'type') return path === 'idempotencyWindow' ? path : `${path || 'the command'} uses a feature that`;

@@ -1,0 +1,102 @@
+import { type Plain, pack } from '../codec/packed.ts';
+import type { Cancel, Schedule } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { scheduledBytesMax } from '../limits.ts';
+import { scheduledTooLarge } from '../rejections/reject-delivery.ts';
+import { tenantNotFound, within } from '../rejections/reject.ts';
+import type { Draft } from '../state/draft.ts';
+import { timerColumns, timersTable } from '../state/internal-tables.ts';
+import type { TableState } from '../state/state.ts';
+import { showRow } from '../values/cell.ts';
+import { keyPart } from '../values/key.ts';
+import { insertRow, removeRow } from './apply-row.ts';
+import { addTable } from './apply-schema.ts';
+
+type Failure = KernelError | undefined;
+
+/** A row of `$timers`. */
+export type TimerRow = {
+  readonly timer: string;
+  readonly state: 'pending' | 'done' | 'failed';
+  readonly dueAt: number | null;
+  readonly everyMs: number | null;
+  readonly scheduledAt: number;
+  readonly session: number;
+  readonly runs: number;
+  readonly failures: number;
+  readonly missed: number;
+  readonly transaction: Uint8Array | null;
+};
+
+const timerKey = (timer: string): string => keyPart('text', false, timer);
+
+export function readTimer(table: TableState | undefined, key: string): TimerRow | undefined {
+  const row = table?.rows.get(key);
+  return row && (showRow(timerColumns, row) as TimerRow);
+}
+
+/** Reports a misspelt table to the caller, who would not see it when the timer fires. */
+function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule): Failure {
+  for (const [list, parts] of [
+    ['if', conditions],
+    ['commands', commands],
+  ] as const) {
+    for (const [i, part] of parts.entries()) {
+      if (!('table' in part) || draft.table(tenantId, part.table) !== undefined) continue;
+      return within(`${list}[${i}]`, draft.missingTable(tenantId, part.table));
+    }
+  }
+  return undefined;
+}
+
+/** After a rejection, the caller must drop the draft, which may have gained the table. */
+export function applySchedule(draft: Draft, command: Schedule): Failure {
+  const { tenantId, timer, at, afterMs, everyMs = null } = command;
+  const { timestamp, session } = draft;
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  const found = draft.table(tenantId, timersTable);
+  const keptDueAt = command.ifNotExists === true ? readTimer(found, timerKey(timer))?.dueAt : null;
+  if (typeof keptDueAt === 'number') {
+    draft.result = { dueAt: keptDueAt, skipped: true };
+    return undefined;
+  }
+  const missing = tableProblem(draft, command);
+  if (missing !== undefined) return missing;
+  // Commands are plain data by definition, although their interfaces do not say so.
+  const transaction = pack({ if: command.if, commands: command.commands } as unknown as Plain);
+  if (transaction.length > scheduledBytesMax) return scheduledTooLarge(transaction.length, scheduledBytesMax);
+  const table = found ?? addTable(draft, { tenantId, name: timersTable, columns: timerColumns, keyPlaces: [0] });
+  if ('code' in table) return table;
+  const dueAt = at ?? timestamp + (afterMs ?? everyMs ?? 0) * 1000;
+  const row: TimerRow = {
+    timer,
+    state: 'pending',
+    dueAt,
+    everyMs,
+    scheduledAt: timestamp,
+    session,
+    runs: 0,
+    failures: 0,
+    missed: 0,
+    transaction,
+  };
+  const failure = insertRow(
+    draft,
+    table,
+    row,
+    { type: 'Upsert', tenantId, table: timersTable, row, expiresAt: dueAt },
+    null,
+  );
+  draft.result = failure === undefined ? { dueAt, skipped: false } : undefined;
+  return failure;
+}
+
+export function applyCancel(draft: Draft, { tenantId, timer }: Cancel): Failure {
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  const table = draft.table(tenantId, timersTable);
+  const key = timerKey(timer);
+  draft.result = { cancelled: readTimer(table, key)?.state === 'pending' };
+  const row = table?.rows.get(key);
+  if (table !== undefined && row !== undefined) removeRow(draft, table, key, row);
+  return undefined;
+}

@@ -1,0 +1,37 @@
+import type { Column, ColumnType } from '../values/value.ts';
+
+// Timers and messages are stored as rows and changes, so encoding, hashing, audits, accounting and erasure cover them.
+// No command can name these tables, because a valid name does not start with "$". Their columns are a stored format.
+
+const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
+
+/** A tenant's timers, created by its first Schedule. A row's expiry is the time at which the timer next needs attention. */
+export const timersTable = '$timers';
+
+export const timerColumns: readonly Column[] = [
+  column('timer', 'text'),
+  column('state', 'text'),
+  column('dueAt', 'timestamp', true),
+  column('everyMs', 'int', true),
+  column('scheduledAt', 'timestamp'),
+  column('session', 'int'),
+  column('runs', 'int'),
+  column('failures', 'int'),
+  column('missed', 'int'),
+  column('lastRunAt', 'timestamp', true),
+  column('lastPosition', 'int', true),
+  column('lastError', 'text', true),
+  column('lastErrorPart', 'text', true),
+  // Packed, and null once the timer has finished. Queries do not see it.
+  column('transaction', 'bytes', true),
+];
+
+/** Exists only in the change log, where each message is an insert. */
+export const messagesTable = '$messages';
+
+/** A message has either a topic or an inbox. */
+export const messageColumns: readonly Column[] = [
+  column('topic', 'text', true),
+  column('inbox', 'text', true),
+  column('message', 'json'),
+];
