@@ -74,6 +74,31 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/watch.ts')).addWatch,
       },
       {
+        name: 'publish',
+        summary: 'publish a message to a topic',
+        load: async () => (await import('./commands/messages.ts')).addPublish,
+      },
+      {
+        name: 'send',
+        summary: "send a message to a client's inbox",
+        load: async () => (await import('./commands/messages.ts')).addSend,
+      },
+      {
+        name: 'subscribe',
+        summary: 'print the messages of a topic or an inbox',
+        load: async () => (await import('./commands/messages.ts')).addSubscribe,
+      },
+      {
+        name: 'schedule',
+        summary: 'run a transaction later, once or repeatedly',
+        load: async () => (await import('./commands/timers.ts')).addSchedule,
+      },
+      {
+        name: 'cancel',
+        summary: 'remove a timer',
+        load: async () => (await import('./commands/timers.ts')).addCancel,
+      },
+      {
         name: 'tables',
         summary: 'list tables',
         load: async () => (await import('./commands/tables.ts')).addTables,

@@ -57,6 +57,7 @@ export const typesOf = ({ columns }: TableSchema): ColumnTypes =>
 const systemTimestamps: ReadonlyMap<string, readonly string[]> = new Map([
   ['$revocations', ['revokedAt', 'expiresAt']],
   ['$sessions', ['lastAt']],
+  ['$timers', ['dueAt', 'scheduledAt', 'lastRunAt']],
 ]);
 
 async function catalogueRow(reader: Reader, tenantId: number, kind: string, name: string): Promise<Row | undefined> {

@@ -77,7 +77,12 @@ function open(client: Database, { table, tenant, from, where }: Wanted): Watch {
 
 type LineOf = (change: RowChange) => string | Promise<string>;
 
-async function follow(terminal: Terminal, watch: Watch, lineOf: LineOf): Promise<void> {
+/** Prints a line for each item until Ctrl-C, or until the reader leaves. */
+export async function follow<R, Item>(
+  terminal: Terminal,
+  watch: Watch<R, Item>,
+  lineOf: (item: Item) => string | Promise<string>,
+): Promise<void> {
   const stop = (): void => watch.close();
   const letGo = onInterrupt(stop);
   // The reader has left, as `head` does.
