@@ -86,4 +86,20 @@ export const checkers: readonly Canary[] = [
     caughtBy: { kind: 'jobs' },
     world: withWorkload({ jobRate: 0.5 }),
   },
+  {
+    ...plain,
+    id: '44b.9',
+    name: 'a subscriber receives the messages of other topics',
+    patches: [kernel('topic !== undefined ? { topic } :', 'topic !== undefined ? { inbox: null } :')],
+    caughtBy: { kind: 'topics' },
+    world: withWorkload({ deliveryRate: 0.5 }),
+  },
+  {
+    ...plain,
+    id: '44b.10',
+    name: 'a repeating timer runs twice for one due time',
+    patches: [kernel('dueAt + (missed + 1) * everyUs', 'dueAt + (missed + Math.min(1, timer.runs)) * everyUs')],
+    caughtBy: { kind: 'timers' },
+    world: withWorkload({ deliveryRate: 0.5 }),
+  },
 ];

@@ -74,6 +74,8 @@ const damaging: ReadonlySet<FaultKind> = new Set(['rot', 'rot-header', 'rot-supe
 const leasesRate = 0.4;
 /** Runs in which clients also work on a job queue. */
 const jobsRate = 0.25;
+/** Runs in which clients also publish messages and set timers. */
+const deliveriesRate = 0.25;
 /** Runs with clients that follow all changes. */
 const watchersRate = 0.3;
 /** Runs that keep projections. */
@@ -120,7 +122,8 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
       : {};
   const scrubs = isFree && randomChance(random, seldomScrubbedRate) ? { scrubSeconds: seldomScrubSeconds } : {};
   const jobs = isFree && randomChance(random, jobsRate) ? { jobRate: 0.25 } : {};
-  const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores, ...jobs };
+  const deliveries = isFree && randomChance(random, deliveriesRate) ? { deliveryRate: 0.25 } : {};
+  const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries };
   // A plan that was cut down to fewer nodes still leaves a quorum unhurt.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

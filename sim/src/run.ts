@@ -19,6 +19,7 @@ import { Scheduler } from './environment/scheduler.ts';
 import { SdkClient } from './clients/sdk-client.ts';
 import { endpointOf } from './clients/session-links.ts';
 import { Watcher } from './clients/watcher.ts';
+import { awaitsTimer, followedTopic } from './workloads/deliveries.ts';
 import { simTenant, Workload } from './workloads/workload.ts';
 
 export interface RunStats {
@@ -133,11 +134,15 @@ class Run {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index, giveUpUs };
       return kind === 'sdk' ? new SdkClient(shared) : new PlainClient({ ...shared, machines, cluster: simCluster });
     });
-    this.watchers = Array.from({ length: plan.watchers ?? 0 }, (_, i) => {
+    const topics = [
+      ...Array<undefined>(plan.watchers ?? 0),
+      ...(plan.workload.deliveryRate === undefined ? [] : [followedTopic, followedTopic]),
+    ];
+    this.watchers = topics.map((topic, i) => {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index: plan.clients.length + i };
       const failed = (why: string): void =>
         cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
-      return new Watcher({ ...shared, told: (told) => cluster.tellWatched(told), failed });
+      return new Watcher({ ...shared, topic, told: (told) => cluster.tellWatched(told), failed });
     });
     this.workload = new Workload({
       scheduler,
@@ -298,7 +303,7 @@ class Run {
     for (const client of this.clients) client.stop();
     this.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
     // Those who held something are gone; their time is over long before the patience is.
-    const allExpired = (): boolean => this.well.every(({ state }) => state.timers.size === 0);
+    const allExpired = (): boolean => this.well.every(({ state }) => !awaitsTimer(state, simTenant));
     if (!this.within(patienceSeconds, allExpired)) return this.stuck('rows remain after their expiry time');
     if (!this.within(patienceSeconds, () => this.converged())) return this.stuck('the replicas do not converge');
     cluster.note('phase', 'converged');

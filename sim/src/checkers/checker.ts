@@ -44,6 +44,8 @@ const checkerNames = [
   'projections',
   'erasure',
   'jobs',
+  'topics',
+  'timers',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 

@@ -6,6 +6,7 @@ import { Commits } from './commits.ts';
 import { divergence } from './divergence.ts';
 import { effects } from './effects.ts';
 import { epochs } from './epochs.ts';
+import { timers, topics } from './deliveries.ts';
 import { erasure } from './erasure.ts';
 import { expiry } from './expiry.ts';
 import { Groups } from './groups.ts';
@@ -85,5 +86,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     watches(ledger, simTenant, fail),
     projections(world, simTenant, fail),
     jobs(ledger, fail),
+    topics(ledger, fail),
+    timers(ledger, fail),
   ];
 }

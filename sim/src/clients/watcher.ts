@@ -9,6 +9,7 @@ import { endpointOf, SessionLinks } from './session-links.ts';
 /** What a watcher was told at once: all changes up to `through` that it had not been told before. */
 export interface ToldChanges {
   readonly watcher: number;
+  readonly topic?: string | undefined;
   readonly through: number;
   readonly changes: readonly WatchedChange[];
 }
@@ -21,6 +22,8 @@ export interface WatcherOptions {
   readonly nodes: number;
   /** Behind those of the clients that call. */
   readonly index: number;
+  /** Subscribes to this topic instead of watching rows. */
+  readonly topic?: string | undefined;
   readonly told: (told: ToldChanges) => void;
   /** The watch has ended, which no watch of a run has a reason to. */
   readonly failed: (message: string) => void;
@@ -53,7 +56,9 @@ export class Watcher {
   }
 
   start(tenantId: number): void {
-    this.input({ type: 'watch', watch: 1, after: 0, body: encodeChangeFilter({ tenantId, table: null }) });
+    const { topic } = this.options;
+    const body = encodeChangeFilter({ tenantId, table: null, ...(topic !== undefined && { topic }) });
+    this.input({ type: 'watch', watch: 1, after: 0, body });
   }
 
   stop(): void {
@@ -62,7 +67,7 @@ export class Watcher {
   }
 
   private input(input: WatchInput): void {
-    const { scheduler, index, told, failed } = this.options;
+    const { scheduler, index, topic, told, failed } = this.options;
     for (const output of this.session.step(input, scheduler.nowUs / 1000)) {
       if (output.type === 'connect') this.tried.add(output.endpoint);
       if (output.type === 'watch-failed') failed(output.failure.message);
@@ -70,7 +75,7 @@ export class Watcher {
       else {
         this.through = output.through;
         this.tried.clear();
-        told({ watcher: index, through: output.through, changes: output.changes });
+        told({ watcher: index, topic, through: output.through, changes: output.changes });
         // Every other watcher is slow.
         scheduler.after(index % 2 === 0 ? 0 : slowUs, () => this.input({ type: 'taken', watch: 1 }));
       }

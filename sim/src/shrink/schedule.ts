@@ -56,6 +56,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   bursts: optional(flag),
   readerPauses: optional(number),
   jobRate: optional(number),
+  deliveryRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

@@ -2,6 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
 import { type Call, type CallEnd, History } from '../clients/history.ts';
+import { Deliveries } from './deliveries.ts';
 import { createAndErase } from './erasures.ts';
 import { Jobs } from './jobs.ts';
 import { Leases, leaseTable } from './leases.ts';
@@ -30,6 +31,8 @@ export interface WorkloadOptions {
   readonly transferRate?: number;
   /** Share of turns in which a client that writes works on a job queue instead; left out: none. */
   readonly jobRate?: number;
+  /** The same for messages and timers. The run then also has subscribers. */
+  readonly deliveryRate?: number;
   /** Leases that the clients fight over beside all that; left out: none. */
   readonly leases?: number;
   /** Projections are kept of one of the tables; left out: none. */
@@ -98,6 +101,7 @@ export class Workload {
   private readonly epochs: number[];
   private readonly transfers: Transfers;
   private readonly jobs: Jobs;
+  private readonly deliveries: Deliveries;
   private readonly setup: readonly CommandInput[];
   private readonly leases: Leases | null;
   private shared: Shared[] = [];
@@ -122,6 +126,7 @@ export class Workload {
     const { scheduler, fail } = options;
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
+    this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
     const { leases: count = 0, transferRate, projections = false } = this.options;
     this.leases = count === 0 ? null : new Leases({ scheduler, tenantId: simTenant, count });
     this.setup = [
@@ -211,7 +216,7 @@ export class Workload {
     const client = this.clients[index];
     if (client === undefined) return;
     const { random } = this;
-    const { transferRate, jobRate, choresRate = 0 } = this.options;
+    const { transferRate, jobRate, deliveryRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
         return createAndErase(client, ++this.lastTenant, () => this.goOn(index, epoch));
@@ -223,6 +228,9 @@ export class Workload {
     }
     if (jobRate !== undefined && !onlyReads(index) && randomChance(random, jobRate)) {
       return this.jobs.turn(client, `c${index}`, () => this.goOn(index, epoch));
+    }
+    if (deliveryRate !== undefined && !onlyReads(index) && randomChance(random, deliveryRate)) {
+      return this.deliveries.turn(client, () => this.goOn(index, epoch));
     }
     const table = randomPick(random, tables);
     const key = randomInt(random, 1, this.options.keys);

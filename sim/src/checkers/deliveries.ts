@@ -1,0 +1,93 @@
+import type { Effect, LoggedCommand, Schedule } from '@kimberlite/kernel';
+import { firstVersion } from '@kimberlite/vsr';
+import { followedTopic } from '../workloads/deliveries.ts';
+import type { Checker, Fail } from './checker.ts';
+import type { Ledger, LedgerEntry } from './ledger.ts';
+import { type Due, describe, followers } from './watches.ts';
+
+// Second readings of topics and timers, from the commands and their outcomes alone.
+
+/** The commands of a request that took effect, with transactions taken apart. */
+function* appliedParts({
+  commands,
+  outcomes,
+  position,
+}: LedgerEntry): Generator<readonly [LoggedCommand, position: number]> {
+  for (const [index, command] of (commands as readonly LoggedCommand[]).entries()) {
+    if (outcomes[index]?.ok !== true) continue;
+    for (const part of command.type === 'Transaction' ? command.commands : [command]) yield [part, position + index];
+  }
+}
+
+/** A subscriber receives each committed message of its topic once and in order, and nothing else. */
+export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
+  const due: Due[] = [];
+  ledger.onEntry((entry) => {
+    for (const [part, position] of appliedParts(entry)) {
+      if (part.type !== 'Publish') continue;
+      if (entry.request.version === firstVersion)
+        fail('topics', `protocol version 1 accepts a message at position ${position}`);
+      if (part.topic !== followedTopic) continue;
+      const after = { topic: part.topic, inbox: null, message: part.message };
+      due.push({ position, says: describe({ position, change: 'insert', after }) });
+    }
+  });
+  return followers('topics', followedTopic, due, fail);
+}
+
+interface Pending {
+  readonly command: Schedule;
+  readonly dueAt: number;
+}
+
+const byDueTime = (a: Pending, b: Pending): number => a.dueAt - b.dueAt || (a.command.timer < b.command.timer ? -1 : 1);
+
+/**
+ * A scheduled transaction runs at the first TimerFired at or after its due time, once, and at no other time. None is left
+ * when the cluster is idle.
+ */
+export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
+  const pending = new Map<string, Pending>();
+
+  /** Returns what the due transactions send. */
+  const fire = (timestamp: number): string[] => {
+    const sent: string[] = [];
+    for (const { command, dueAt } of [...pending.values()].sort(byDueTime)) {
+      if (dueAt > timestamp || !pending.delete(command.timer)) continue;
+      if (command.everyMs !== undefined) {
+        let next = dueAt;
+        while (next <= timestamp) next += command.everyMs * 1000;
+        pending.set(command.timer, { command, dueAt: next });
+      }
+      for (const part of command.commands) {
+        if (part.type === 'Cancel') pending.delete(part.timer);
+        if (part.type === 'Send') sent.push(`${part.inbox} #${part.message}`);
+      }
+    }
+    return sent;
+  };
+
+  ledger.onEntry((entry) => {
+    const { op, timestamp } = entry.request;
+    const expected: string[] = [];
+    for (const [part] of appliedParts(entry)) {
+      if (part.type === 'TimerFired') expected.push(...fire(timestamp));
+      if (part.type === 'Cancel') pending.delete(part.timer);
+      if (part.type !== 'Schedule') continue;
+      pending.set(part.timer, { command: part, dueAt: timestamp + (part.afterMs ?? part.everyMs ?? 0) * 1000 });
+    }
+    const ran = (entry.effects as readonly Effect[]).flatMap((effect) =>
+      effect.type === 'SendMessage' && effect.inbox !== undefined ? `${effect.inbox} #${effect.message}` : [],
+    );
+    if (ran.join() !== expected.join())
+      fail('timers', `op ${op} runs the timers [${ran.join()}]; expected [${expected.join()}]`);
+  });
+
+  return {
+    name: 'timers',
+    ended: ({ replicas }) => {
+      if (replicas.length === 0 || pending.size === 0) return;
+      fail('timers', `timer ${[...pending.keys()].join(', ')} has not run although the cluster is idle`);
+    },
+  };
+}

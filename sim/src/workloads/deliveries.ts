@@ -1,0 +1,71 @@
+import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
+import { type CommandInput, type KernelState, query, type TransactionPartInput } from '@kimberlite/kernel';
+import type { ClusterClient } from '../clients/cluster-client.ts';
+
+/** The topic that the run's subscribers read. */
+export const followedTopic = 'news';
+
+/** Short enough that every timer has finished when a calm cluster is expected to be idle. */
+const delayMsMax = 300;
+
+/** Whether a row has yet to expire or a timer to run. Finished timers stay for longer than a run lasts. */
+export function awaitsTimer(state: KernelState, tenantId: number): boolean {
+  const answer = query(state, { tenantId, table: '$timers' });
+  const rows = answer.ok ? answer.value.rows : [];
+  return state.timers.size > Math.min(1, rows.length) || rows.some((row) => row['state'] === 'pending');
+}
+
+/**
+ * Publishes messages and sets timers, for the `topics` and `timers` checkers. Each scheduled transaction sends its own serial
+ * number to the inbox that is named after its timer, which makes every run visible.
+ */
+export class Deliveries {
+  private readonly tenantId: number;
+  private readonly random: RandomState;
+  private serial = 0;
+
+  constructor(options: { readonly tenantId: number; readonly random: RandomState }) {
+    this.tenantId = options.tenantId;
+    this.random = options.random;
+  }
+
+  turn(client: ClusterClient, done: () => void): void {
+    client.submit(this.next(), done);
+  }
+
+  private next(): CommandInput {
+    const { tenantId, random } = this;
+    if (randomChance(random, 0.5)) return { ...this.part(), tenantId };
+    const commands = [this.part(), ...(randomChance(random, 0.3) ? this.repeating() : [this.part()])];
+    if (randomChance(random, 0.2)) commands.push({ type: 'Delete', table: 'missing', key: { id: 1 } });
+    return { type: 'Transaction', tenantId, commands };
+  }
+
+  private part(): TransactionPartInput {
+    const { random } = this;
+    const timer = `once-${randomInt(random, 1, 4)}`;
+    const message = ++this.serial;
+    return randomPick<TransactionPartInput>(random, [
+      { type: 'Publish', topic: followedTopic, message },
+      { type: 'Publish', topic: followedTopic, message },
+      { type: 'Publish', topic: 'other', message },
+      { type: 'Schedule', timer, afterMs: randomInt(random, 0, delayMsMax), commands: [this.report(timer)] },
+      { type: 'Schedule', timer, afterMs: randomInt(random, 0, 20), commands: [this.report(timer)] },
+      { type: 'Cancel', timer },
+    ]);
+  }
+
+  /** A repeating timer, and another that ends it. */
+  private repeating(): readonly TransactionPartInput[] {
+    const { random } = this;
+    const stop = [this.report('stop'), { type: 'Cancel', timer: 'repeat' } as const];
+    return [
+      { type: 'Schedule', timer: 'repeat', everyMs: randomInt(random, 10, 100), commands: [this.report('repeat')] },
+      { type: 'Schedule', timer: 'stop', afterMs: delayMsMax, commands: stop },
+    ];
+  }
+
+  private report(inbox: string): TransactionPartInput {
+    return { type: 'Send', inbox, message: ++this.serial };
+  }
+}
