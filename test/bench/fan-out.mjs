@@ -1,12 +1,16 @@
 // What it takes to tell one write to many watchers, each with a socket of its own.
 //
-//   node test/bench/fan-out.mjs [--watchers 1000] [--writes 100] [--idle-ms 5000] [--json]
+//   node test/bench/fan-out.mjs [--watchers 1000] [--writes 100] [--idle-ms 5000] [--topic] [--json]
 //
 // A row is inserted, and the next one when every watcher has heard of it. Latencies begin with the call of the insert: until it
 // is acknowledged, until each watcher has the change, until the last one has. All watchers live in this one process, so what they
 // cost is in the latencies; clientCpuMs says how much that is. Processor time is per write and without what the same processes
 // use while nothing is written. The same writes without watchers go first: their cost is that of a write alone.
+// With --topic, messages are published to subscribers instead. The last row is a bare ws server in a process of its own, which
+// sends the same message to as many sockets.
+import { fork } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,12 +23,15 @@ import { createCodec, encodeChangeFilter } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
 import { cpuSeconds, readArguments, shipped } from '../fuzz/processes.mjs';
 
-const options = readArguments({ watchers: 1000, writes: 100, idleMs: 5000, json: false });
+const options = readArguments({ watchers: 1000, writes: 100, idleMs: 5000, topic: false, json: false });
 /** Watchers that connect at the same time: a node greets them one after the other. */
 const connectingMax = 50;
 const tickMs = 1000;
 const patience = { timeoutMs: 240_000 };
 const codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
+
+const filter = options.topic ? { tenantId: 1, table: null, topic: 't' } : { tenantId: 1, table: 't' };
+const text = 'what everybody is to hear of';
 
 let nextId = 1;
 
@@ -60,7 +67,7 @@ class Follower {
     this.hearing = hearing;
     this.sockets = new Map();
     this.session = new WatchSession({ endpoints: cluster.endpoints, client, codec, random, cluster: null });
-    this.input({ type: 'watch', watch: 1, after, body: encodeChangeFilter({ tenantId: 1, table: 't' }) });
+    this.input({ type: 'watch', watch: 1, after, body: encodeChangeFilter(filter) });
     setInterval(() => this.input({ type: 'tick' }), tickMs);
   }
 
@@ -75,7 +82,7 @@ class Follower {
     if (type === 'disconnect') return this.sockets.get(connection)?.terminate();
     if (type === 'watch-failed') throw new Error(output.failure.message);
     this.isWatching = true;
-    for (const { after } of output.changes) this.hearing.heard(after.id);
+    for (const { after } of output.changes) this.hearing.heard((after.message ?? after).id);
     this.input({ type: 'taken', watch: 1 });
   }
 
@@ -100,7 +107,19 @@ try {
   const db = await open();
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('t', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
-  const rows = [await measure(db, 0), await measure(db, options.watchers)];
+  // Rejected until protocol version 2 is in force.
+  await waitFor(
+    'protocol version 2',
+    () =>
+      db
+        .tenant(1)
+        .cancel('none')
+        .catch(() => undefined),
+    patience,
+  );
+  const alone = await measure(db, 0);
+  const bare = await measureBare(options.watchers);
+  const rows = [alone, await measure(db, options.watchers), bare];
   if (options.json) process.stdout.write(`${JSON.stringify(rows)}\n`);
   else console.table(rows);
 } finally {
@@ -147,11 +166,45 @@ async function measure(db, watchers) {
   };
 }
 
+async function measureBare(watchers) {
+  const server = fork(new URL('bare-broadcast.mjs', import.meta.url));
+  const sockets = [];
+  try {
+    const [port] = await once(server, 'message');
+    const hearing = new Hearing(watchers);
+    while (sockets.length < watchers) {
+      const socket = new WebSocket(`ws://127.0.0.1:${port}`, { perMessageDeflate: false });
+      socket.on('message', (frame) => hearing.heard(JSON.parse(frame).id));
+      sockets.push(socket);
+      await once(socket, 'open');
+    }
+    const samples = [];
+    for (let id = -30; id < options.writes; id++) {
+      const all = hearing.begin(id, performance.now());
+      sockets[0].send(JSON.stringify({ id, text }));
+      const heardMs = await all;
+      if (id >= 0) samples.push(heardMs);
+    }
+    const heard = samples.flat();
+    const last = samples.map((sample) => Math.max(...sample));
+    return {
+      watchers: `${watchers}, bare ws`,
+      writes: options.writes,
+      heardP50Ms: at(heard, 0.5),
+      heardP99Ms: at(heard, 0.99),
+      lastP50Ms: at(last, 0.5),
+    };
+  } finally {
+    for (const socket of sockets) socket.terminate();
+    server.kill();
+  }
+}
+
 async function write(db, hearing) {
   const id = nextId++;
   const began = performance.now();
   const all = hearing.begin(id, began);
-  await db.tenant(1).table('t').insert({ id, text: 'what everybody is to hear of' });
+  await (options.topic ? db.tenant(1).publish('t', { id, text }) : db.tenant(1).table('t').insert({ id, text }));
   const acknowledgedMs = performance.now() - began;
   return { acknowledgedMs, heardMs: await all };
 }
