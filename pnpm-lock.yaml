@@ -76,6 +76,9 @@ importers:
       '@kimberlite/log':
         specifier: workspace:*
         version: link:../log
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../machine
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../node
@@ -106,6 +109,9 @@ importers:
       csv-parse:
         specifier: ^7.0.3
         version: 7.0.3
+      fast-check:
+        specifier: ^4.10.2
+        version: 4.10.2
       iconv-lite:
         specifier: ^0.7.3
         version: 0.7.3
@@ -127,6 +133,9 @@ importers:
       '@kimberlite/kernel':
         specifier: workspace:*
         version: link:../kernel
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../machine
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire
@@ -210,6 +219,24 @@ importers:
         specifier: workspace:*
         version: link:../base
 
+  packages/machine:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+
   packages/node:
     dependencies:
       '@kimberlite/auth':
@@ -230,6 +257,9 @@ importers:
       '@kimberlite/log':
         specifier: workspace:*
         version: link:../log
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../machine
       '@kimberlite/vsr':
         specifier: workspace:*
         version: link:../vsr
@@ -329,6 +359,9 @@ importers:
       '@kimberlite/log':
         specifier: workspace:*
         version: link:../packages/log
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../packages/machine
       '@kimberlite/vsr':
         specifier: workspace:*
         version: link:../packages/vsr
@@ -372,6 +405,9 @@ importers:
       '@kimberlite/log':
         specifier: workspace:*
         version: link:../packages/log
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../packages/machine
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../packages/node

@@ -7,6 +7,7 @@ publicHoistPattern:
   - '@kimberlite/auth'
   - '@kimberlite/cli'
   - '@kimberlite/client'
+  - '@kimberlite/machine'
   - '@kimberlite/testing'
 engineStrict: true
 autoInstallPeers: false

@@ -15,11 +15,16 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   log: { path: 'packages/log', may: ['base'], pure: true },
   wire: { path: 'packages/wire', may: ['base', 'kernel', 'vsr'], pure: true },
   host: { path: 'packages/host', may: ['base', 'vsr', 'log', 'wire'], pure: true },
+  machine: { path: 'packages/machine', may: ['base', 'kernel', 'vsr', 'wire'], pure: true },
   replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
   auth: { path: 'packages/auth', may: ['base'], pure: false },
-  client: { path: 'packages/client', may: ['base', 'kernel', 'wire'], pure: false },
-  sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'client'], pure: false },
-  node: { path: 'packages/node', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'auth', 'client'], pure: false },
+  client: { path: 'packages/client', may: ['base', 'kernel', 'wire', 'machine'], pure: false },
+  sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client'], pure: false },
+  node: {
+    path: 'packages/node',
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'auth', 'client'],
+    pure: false,
+  },
   testing: { path: 'packages/testing', may: ['base', 'client', 'node'], pure: false },
   dashboard: {
     path: 'packages/dashboard',
@@ -37,6 +42,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
       'log',
       'wire',
       'host',
+      'machine',
       'replay',
       'auth',
       'client',
@@ -53,6 +59,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
 const pureLibraries: Record<string, readonly string[]> = {
   kernel: ['sorted-btree'],
   wire: ['msgpackr', 'zod'],
+  machine: ['zod'],
 };
 
 interface Manifest {

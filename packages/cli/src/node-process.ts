@@ -36,9 +36,9 @@ export async function formatNode(config: NodeConfig): Promise<void> {
 }
 
 /** A node of another cluster, which goes on from there. */
-export async function formatFrom(config: NodeConfig, foundation: Foundation): Promise<void> {
+export async function formatFrom(config: NodeConfig, foundation: Foundation, machineName?: string): Promise<void> {
   try {
-    await formatRestored(config, foundation);
+    await formatRestored(config, foundation, machineName);
   } catch (error) {
     if (error instanceof StartError) throw fail('CannotRestore', error.message);
     throw error;

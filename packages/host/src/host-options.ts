@@ -34,6 +34,8 @@ export interface HostOptions<State> {
    */
   readonly answerBytesMax?: number;
   readonly ports: Ports;
+  /** Called when the log is open, before any op is applied or written. Throwing stops the host. */
+  readonly beforeBoot?: (log: { readonly isEmpty: boolean }) => void;
   /** Returns the known addresses of the members. */
   readonly members: () => readonly MemberAddress[];
   /** Whether the connection to each other member is open. Without it, only timeouts reveal a lost member. */

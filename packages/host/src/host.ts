@@ -299,6 +299,7 @@ export class Host<State> {
       const base = oldest === undefined ? {} : { base: { op: oldest.op, id: oldest.id } };
       recovered = opened.recover({ ...durable.value, ...base, suffix: wantedIds(durable.value) });
       this.headAtBoot = recovered.head;
+      this.options.beforeBoot?.({ isEmpty: recovered.head === 0 && recovered.headCertain && oldest === undefined });
       this.replica = createReplica({
         cluster,
         replica,

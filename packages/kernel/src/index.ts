@@ -7,6 +7,8 @@ export {
 } from './commands/apply.ts';
 export { beforeRequest } from './commands/write-limits.ts';
 export { Auditor, type AuditStep } from './state/memory-audit.ts';
+export { OrderedMap } from './collections/ordered-map.ts';
+export { Digest, hashSlackBytes } from './state/digest.ts';
 export { changesOf } from './changes/change-log.ts';
 export { beginRestore, finishRestore } from './restore/restore.ts';
 export { refounded } from './restore/restore-version-1.ts';

@@ -1,6 +1,5 @@
 import { checkpointIntervalOpsDefault, ownVersions, pipelineMax } from '@kimberlite/base';
 import type { Host, Journal } from '@kimberlite/host';
-import type { KernelState } from '@kimberlite/kernel';
 import type { PeerHello } from '@kimberlite/wire';
 import type { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -11,7 +10,8 @@ const noParent = '0'.repeat(32);
 
 export interface ClusterIdentityOptions {
   readonly config: NodeConfig;
-  readonly host: Host<KernelState>;
+  readonly host: Host<unknown>;
+  readonly machine: PeerHello['machine'];
   readonly wipedPeerCheck: WipedPeerCheck;
   readonly journal: Journal;
   /** Stops the node. */
@@ -21,14 +21,16 @@ export interface ClusterIdentityOptions {
 /** Tracks which cluster this node belongs to, checks the configuration against that, and presents it to peers. */
 export class ClusterIdentity {
   private readonly config: NodeConfig;
-  private readonly host: Host<KernelState>;
+  private readonly host: Host<unknown>;
+  private readonly machine: PeerHello['machine'];
   private readonly wipedPeerCheck: WipedPeerCheck;
   private readonly journal: Journal;
   private readonly fail: (error: Error) => void;
 
-  constructor({ config, host, wipedPeerCheck, journal, fail }: ClusterIdentityOptions) {
+  constructor({ config, host, machine, wipedPeerCheck, journal, fail }: ClusterIdentityOptions) {
     this.config = config;
     this.host = host;
+    this.machine = machine;
     this.wipedPeerCheck = wipedPeerCheck;
     this.journal = journal;
     this.fail = fail;
@@ -144,6 +146,7 @@ export class ClusterIdentity {
       slots: 0,
       checkpointInterval: this.checkpointInterval(),
       ...this.wipedPeerCheck.origin(),
+      ...(this.machine && { machine: this.machine }),
       ...urls,
     };
   }

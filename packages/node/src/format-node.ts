@@ -22,6 +22,7 @@ import {
 import type { NodeConfig } from './config/config.ts';
 import { createDirectory, type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { createMemoryDisk } from './storage/memory-disk.ts';
+import { writeMachineMarker } from './machine/machine-marker.ts';
 import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { StartError } from './start-error.ts';
 
@@ -88,12 +89,19 @@ function decodeMembership(hex: string): Membership {
  * Formats a data directory that starts from a checkpoint. The superblock names the checkpoint before it is written, so
  * an interrupted restore cannot start as an empty cluster.
  */
-export async function formatRestored(config: NodeConfig, { header, content, version }: Foundation): Promise<void> {
+export async function formatRestored(
+  config: NodeConfig,
+  { header, content, version }: Foundation,
+  machineName?: string,
+): Promise<void> {
   const ref = nameContent(header, content(), nodeHasher);
   const interval = config.checkpointInterval ?? checkpointIntervalOpsDefault;
   const durable = restoredDurableState(ref, interval);
   const versionInForce = version ?? durable.versionInForce;
-  await prepare(config, { ...durable, versionInForce }, (disk) => storeFoundation(config, disk, ref, content));
+  await prepare(config, { ...durable, versionInForce }, (disk) => {
+    if (machineName !== undefined) writeMachineMarker(config.dataDir, machineName);
+    return storeFoundation(config, disk, ref, content);
+  });
 }
 
 function storeFoundation(

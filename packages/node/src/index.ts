@@ -26,3 +26,5 @@ export { version } from './version.ts';
 export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from './security/certificates.ts';
 export { checkSecurityFiles } from './security/node-security.ts';
+export { type LoadedMachine, loadMachine } from './machine/load-machine.ts';
+export { requireMachine, writeMachineMarker } from './machine/machine-marker.ts';

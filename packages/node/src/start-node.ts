@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { type RandomState, seedRandom } from '@kimberlite/base';
 import { Host, type HostOptions, type Journal } from '@kimberlite/host';
-import type { KernelState } from '@kimberlite/kernel';
+import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
-import { createCodec, createKernelStateMachine, describeDivergence, type MemberAddress } from '@kimberlite/wire';
+import { createCodec, describeDivergence, type MemberAddress } from '@kimberlite/wire';
 import type { OriginCheck } from './network/origin-check.ts';
 import { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import { type Address, formatAddress } from './network/address.ts';
@@ -18,9 +18,12 @@ import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit
 import { formatInMemory } from './format-node.ts';
 import { HttpApi } from './http-api/http-api.ts';
 import { createLogger } from './logging/logger.ts';
+import { chooseStateMachine } from './machine/choose-state-machine.ts';
+import { loadMachine } from './machine/load-machine.ts';
+import { claimForMachine } from './machine/machine-marker.ts';
 import { NodeMetrics } from './admin/metrics.ts';
 import { PeerNetwork } from './network/peer/peer-network.ts';
-import { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
+import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { ProcessHeap } from './platform/process-heap.ts';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './admin/readiness.ts';
 import { createAppliedEffects } from './replica-effects.ts';
@@ -97,8 +100,9 @@ export interface RunningNode {
 export async function startNode(options: StartOptions): Promise<RunningNode> {
   const { config, inMemory = false } = options;
   const securityFiles = loadSecurityFiles(config);
+  const program = config.machine === undefined ? null : await loadMachine(config.machine);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
-  const node = new Node(options, directory, securityFiles);
+  const node = new Node(options, directory, securityFiles, program);
   try {
     await node.listen();
   } catch (error) {
@@ -129,7 +133,7 @@ class Node {
   private readonly clients: ClientNetwork;
   private readonly api: HttpApi;
   private readonly admin: AdminHttp;
-  private readonly host: Host<KernelState>;
+  private readonly host: Host<unknown>;
   private readonly failed: Promise<Error>;
   private readonly left: Promise<void>;
   private leave: () => void = () => {};
@@ -138,7 +142,7 @@ class Node {
   private fatal: Error | null = null;
   private stopping: Promise<void> | undefined;
 
-  constructor(options: StartOptions, directory: DataDirectory, securityFiles: SecurityFiles) {
+  constructor(options: StartOptions, directory: DataDirectory, securityFiles: SecurityFiles, program: Program | null) {
     const { config, pages, journal, inMemory = false, processMetrics = true } = options;
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
@@ -171,10 +175,18 @@ class Node {
       this.journal.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
       fail(error);
     };
-    const hostOptions = this.makeHostOptions(this.giveUp);
+    const hostOptions = this.makeHostOptions(program, inMemory);
     this.host = new Host(hostOptions);
     const { host, wipedPeerCheck } = this;
-    this.identity = new ClusterIdentity({ config, host, wipedPeerCheck, journal: this.journal, fail: this.giveUp });
+    const machine = program === null ? undefined : { name: program.machine.name, version: program.machine.version };
+    this.identity = new ClusterIdentity({
+      config,
+      host,
+      machine,
+      wipedPeerCheck,
+      journal: this.journal,
+      fail: this.giveUp,
+    });
     this.actions = new NodeActions(host, this.journal, () => this.identity.checkpointInterval());
     this.metrics.watchReplica(() => this.host.status());
     this.metrics.watchPeers(() => this.connections());
@@ -372,7 +384,7 @@ class Node {
     });
   }
 
-  private makeHostOptions(fatal: (error: Error) => void): HostOptions<KernelState> {
+  private makeHostOptions(program: Program | null, inMemory: boolean): HostOptions<unknown> {
     const { clusterId, replica, scrubSeconds, clientQueueBytes } = this.config;
     const effects = createAppliedEffects(this.journal, this.metrics);
     return {
@@ -382,7 +394,15 @@ class Node {
       hasher: nodeHasher,
       crc32: nodeCrc32,
       codec: this.codec,
-      stateMachine: createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes: this.heap.limitBytes }),
+      stateMachine: chooseStateMachine(program, {
+        heapLimitBytes: this.heap.limitBytes,
+        peerVersions: () =>
+          [...this.connections()].map(([peer, isUp]) => (isUp && this.peers.hellos()[peer]?.machine?.version) || null),
+        warn: (message) => this.journal.write('warn', message, { alert: 'MachineFailed' }),
+      }),
+      beforeBoot: ({ isEmpty }) => {
+        if (!inMemory) claimForMachine(this.directory.path, program?.machine.name ?? null, isEmpty);
+      },
       scrubSeconds,
       // Whoever asks for much at once is told to come back, long before it is closed for what it has not read.
       answerBytesMax: clientQueueBytes / 4,
@@ -405,7 +425,7 @@ class Node {
           },
         },
         removed: () => this.leave(),
-        fatal,
+        fatal: this.giveUp,
       },
       members: () => this.members(),
       connections: () => this.connections(),

@@ -1,13 +1,17 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+/** Entry points that are not named after their package. */
+const modules: Readonly<Record<string, string>> = { 'machine-client': 'client/machine' };
+
 /** By extension. `import` and `require` load the same module, so `instanceof KimberliteError` holds across both. */
 function filesOf(name: string): Readonly<Record<string, string>> {
-  const reexport = `export * from '@kimberlite/${name}';\n`;
+  const specifier = `@kimberlite/${modules[name] ?? name}`;
+  const reexport = `export * from '${specifier}';\n`;
   return {
     js: reexport,
     'd.ts': reexport,
-    cjs: `module.exports = require('@kimberlite/${name}');\n`,
+    cjs: `module.exports = require('${specifier}');\n`,
     'd.cts': `// @ts-ignore Node 20.19 can require an ES module, but "module": "node16" rejects it.\n${reexport}`,
   };
 }

@@ -7,7 +7,7 @@ import {
   type Prepare,
 } from '@kimberlite/base';
 import type { HeaderRecord, InspectOptions, LogReader } from '@kimberlite/log';
-import { createReplay, type DurableState, type Replay } from '@kimberlite/vsr';
+import { createReplay, type DurableState, type Replay, type StateMachine } from '@kimberlite/vsr';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import { stopAt, type Until } from './stop-at.ts';
 
@@ -81,7 +81,7 @@ const namedIn = (durable: DurableState): readonly CheckpointRef[] => [...durable
  * Replays from the oldest checkpoint, or op 1, up to `to`, with the replica's own execution code. Checks that the
  * replay reproduces each later checkpoint byte for byte.
  */
-export async function replayLog(options: {
+export async function replayLog<State>(options: {
   readonly inspect: InspectOptions;
   readonly reader: LogReader;
   readonly durable: DurableState;
@@ -90,15 +90,22 @@ export async function replayLog(options: {
   readonly until?: Until;
   /** A faster platform decoder. @default decodeUtf8 */
   readonly decodeText?: DecodeText;
+  /** A custom machine to replay with. @default the table kernel */
+  readonly stateMachine?: StateMachine<State>;
   readonly onProgress?: (op: number) => void;
 }): Promise<ReplayedLog> {
   const { inspect, reader, durable, to, until, decodeText, onProgress } = options;
   const { cluster } = reader.superblock;
   const { hasher } = inspect;
   const { checkpointInterval, foundedIn } = durable;
-  const machine = createKernelStateMachine(decodeText === undefined ? {} : { decodeText });
-  const stateMachine = until?.type === 'position' ? stopAt(machine, until.position) : machine;
-  const replay = createReplay({ cluster, hasher, stateMachine, checkpointInterval, foundedIn });
+  const replayOf = <S>(machine: StateMachine<S>): Replay => {
+    const stateMachine = until?.type === 'position' ? stopAt(machine, until.position) : machine;
+    return createReplay({ cluster, hasher, stateMachine, checkpointInterval, foundedIn });
+  };
+  const replay =
+    options.stateMachine === undefined
+      ? replayOf(createKernelStateMachine(decodeText === undefined ? {} : { decodeText }))
+      : replayOf(options.stateMachine);
   const checkpoints: CheckpointVerdict[] = [];
   let stopped: ReplayedLog['stopped'] = null;
   let begun = reader.superblock.trim.op <= 1;

@@ -32,6 +32,8 @@ export {
   readCommands,
 } from './client/commands.ts';
 export { encodeCompactCommand, encodeCompactGet } from './compact/encode-calls.ts';
+export { unpack } from './encoding/msgpack.ts';
+export { packStable } from './encoding/stable-msgpack.ts';
 export { parseJson, toBase64, toJson } from './encoding/json.ts';
 export { decodeOutcomes, encodeOutcomes } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';

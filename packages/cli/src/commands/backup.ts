@@ -1,9 +1,10 @@
 import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { createDirectory, HeldFiles } from '@kimberlite/node';
+import { createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { CliFailure, fail } from '../failure.ts';
+import { expectMachine, machineFrom, machineOption } from '../machine-option.ts';
 import { requireDirectory } from '../offline/directory.ts';
 import { eraseCopy } from '../offline/erase-copy.ts';
 import { repairCopy } from '../offline/repair-copy.ts';
@@ -31,8 +32,9 @@ export function addBackup(program: Command, context: Context): void {
     )
     .argument('<dir>', 'copy this data directory')
     .argument('<backup>', 'write the backup here; the path must not exist yet')
-    .action((from: string, to: string, options: { json?: boolean }) =>
-      backup(context, from, to, options.json === true),
+    .option(...machineOption)
+    .action(async (from: string, to: string, options: { json?: boolean; machine?: string }) =>
+      backup(context, from, to, options.json === true, await machineFrom(context, options.machine)),
     );
   examples(command, [
     ['back up a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
@@ -40,7 +42,13 @@ export function addBackup(program: Command, context: Context): void {
   ]);
 }
 
-async function backup(context: Context, fromPath: string, toPath: string, json: boolean): Promise<void> {
+async function backup(
+  context: Context,
+  fromPath: string,
+  toPath: string,
+  json: boolean,
+  machine: LoadedMachine | null,
+): Promise<void> {
   const from = resolve(context.directory, fromPath);
   const to = resolve(context.directory, toPath);
   requireDirectory(from);
@@ -54,13 +62,16 @@ async function backup(context: Context, fromPath: string, toPath: string, json: 
   if (existsSync(join(to, unfinishedSuperblock)))
     throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or choose another path.');
   if (existsSync(to)) throw fail('BackupExists', `${to} already exists.`, 'Choose another path.');
+  expectMachine(from, machine);
+  const check = (): Promise<Verified> => verify(context, to, undefined, machine);
   let copy: CheckedCopy | null = null;
   for (let attempt = 0; attempt < attemptsMax && problemOf(copy) !== null; attempt++) {
     rmSync(to, { recursive: true, force: true });
     try {
       await createDirectory(to);
-      copy = copyAll(from, to) ? await checkCopy(context, to) : null;
-      if (copy !== null && problemOf(copy) === null) copy = await withoutErasedData(context, to, copy);
+      if (machine !== null) writeMachineMarker(to, machine.machine.name);
+      copy = copyAll(from, to) ? await checkCopy(check, to) : null;
+      if (copy !== null && problemOf(copy) === null) copy = await withoutErasedData(check, to, copy);
     } catch (error) {
       rmSync(to, { recursive: true, force: true });
       throw error;
@@ -104,8 +115,11 @@ interface CheckedCopy extends Verified {
   readonly repaired: number;
 }
 
-async function checkCopy(context: Context, path: string): Promise<CheckedCopy> {
-  const found = await verify(context, path, undefined);
+/** Verifies the copy. */
+type Check = () => Promise<Verified>;
+
+async function checkCopy(check: Check, path: string): Promise<CheckedCopy> {
+  const found = await check();
   if (found.document.ok) return { repaired: 0, ...found };
   try {
     await repairCopy(path);
@@ -116,26 +130,21 @@ async function checkCopy(context: Context, path: string): Promise<CheckedCopy> {
   }
   // The repair has erased the omitted ops from the copy.
   const { problems, omittedOps } = found.document;
-  return checkAgain(context, path, problems.length, omittedOps);
+  return checkAgain(check, problems.length, omittedOps);
 }
 
-async function checkAgain(
-  context: Context,
-  path: string,
-  repaired: number,
-  omittedOps: readonly number[],
-): Promise<CheckedCopy> {
-  const found = await verify(context, path, undefined);
+async function checkAgain(check: Check, repaired: number, omittedOps: readonly number[]): Promise<CheckedCopy> {
+  const found = await check();
   return { ...found, repaired, document: { ...found.document, omittedOps } };
 }
 
-async function withoutErasedData(context: Context, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
+async function withoutErasedData(check: Check, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
   const { unerased, leftovers, repaired, document } = copy;
   for (const file of leftovers) rmSync(join(path, file));
   syncPath(path);
   if (unerased === null) return copy;
   await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
-  return checkAgain(context, path, repaired, document.omittedOps);
+  return checkAgain(check, repaired, document.omittedOps);
 }
 
 function problemOf(copy: CheckedCopy | null): string | null {

@@ -8,6 +8,7 @@ interface Flags {
   readonly nodes?: DevNodeCount;
   readonly dataDir: string;
   readonly basePort: number;
+  readonly machine?: string;
   readonly fresh?: boolean;
   readonly secure?: boolean;
   readonly restart: boolean;
@@ -26,6 +27,7 @@ export function addDev(program: Command, context: Context): void {
     .option('--nodes <1|3|5>', 'set the number of nodes in a new cluster (default: 3)', devNodeCount)
     .option('--data-dir <dir>', 'store the data in this directory', '.kimberlite')
     .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 7001)
+    .option('--machine <module>', 'run this state machine instead of tables; pass it on every start')
     .option('--fresh', "delete the dev cluster's data first; fails if the directory holds other files")
     .option(
       '--secure',
@@ -39,6 +41,7 @@ export function addDev(program: Command, context: Context): void {
         nodes: flags.nodes,
         directory: resolve(context.directory, flags.dataDir),
         basePort: flags.basePort,
+        machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
         fresh: flags.fresh === true,
         secure: flags.secure,
         restart: flags.restart,
@@ -49,6 +52,7 @@ export function addDev(program: Command, context: Context): void {
   examples(command, [
     ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],
     ['run one node, without replication', 'kimberlite dev --nodes 1'],
+    ['run your own state machine', 'kimberlite dev --machine ./auction.js'],
     ['require TLS and tokens, as in production', 'kimberlite dev --secure'],
     ['run a separate cluster of five nodes', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],
     [

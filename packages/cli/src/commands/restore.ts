@@ -3,6 +3,7 @@ import type { NodeConfig } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { fail } from '../failure.ts';
+import { machineFrom } from '../machine-option.ts';
 import { configFrom, formatFrom, type NodeFlags } from '../node-process.ts';
 import { withReplay } from '../offline/whole-replay.ts';
 import { line } from '../terminal.ts';
@@ -42,10 +43,11 @@ async function restore(context: Context, path: string, flags: NodeFlags & { json
   const { config } = configFrom(context, flags);
   const { dataDir, replica, clusterId } = config;
   const expect = (cluster: string): void => expectOther(config, cluster);
-  const options = { expect, terminal: context.terminal };
+  const machine = await machineFrom(context, config.machine);
+  const options = { expect, machine, terminal: context.terminal };
   const restored = await withReplay(resolve(context.directory, path), options, async (replay) => {
     const foundation = replay.foundation(clusterId, 'new');
-    await formatFrom(config, foundation);
+    await formatFrom(config, foundation, machine?.machine.name);
     return { op: replay.op(), position: foundation.position, stateHash: foundation.stateHash };
   });
   if (flags.json === true) return printJson(context, { ok: true, dataDir, clusterId, replica, ...restored });

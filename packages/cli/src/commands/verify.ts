@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
 import { replayLog } from '@kimberlite/replay';
 import { checkpointFile, type InspectOptions, type LogProblem, type VerifyReport, verifyLog } from '@kimberlite/log';
-import { isDirectoryLocked, nodeDecodeText } from '@kimberlite/node';
+import { isDirectoryLocked, type LoadedMachine, nodeDecodeText } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { createProgressLine } from '../import-export/progress-line.ts';
+import { expectMachine, explainWrongMachine, machineFrom, machineOption, replayWith } from '../machine-option.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
 import { openWholeLog } from '../offline/whole-log.ts';
 import { stableRead, superblockSequence } from '../offline/stable-read.ts';
@@ -52,8 +53,10 @@ export function addVerify(program: Command, context: Context): void {
       'replay only up to this op, to compare with an earlier state hash',
       wholeNumber('--op', 0, 2 ** 48),
     )
-    .action(async (path: string, options: { json?: boolean; op?: number }) => {
-      const { document } = await verify(context, resolve(context.directory, path), options.op);
+    .option(...machineOption)
+    .action(async (path: string, options: { json?: boolean; op?: number; machine?: string }) => {
+      const machine = await machineFrom(context, options.machine);
+      const { document } = await verify(context, resolve(context.directory, path), options.op, machine);
       if (options.json === true) printJson(context, document);
       else printVerdict(context.terminal, document);
       warnOfOmittedOps(context.terminal, document.omittedOps);
@@ -75,10 +78,15 @@ export interface Verified {
   readonly leftovers: readonly string[];
 }
 
-export function verify(context: Context, path: string, toOp: number | undefined): Promise<Verified> {
+export function verify(
+  context: Context,
+  path: string,
+  toOp: number | undefined,
+  machine: LoadedMachine | null,
+): Promise<Verified> {
   return stableRead({
     sequence: () => withDirectory(path, superblockSequence),
-    read: () => withDirectory(path, (inspect) => verifyOnce(context, inspect, path, toOp)),
+    read: () => withDirectory(path, (inspect) => verifyOnce(context, inspect, path, toOp, machine)),
     isIntact: ({ document }) => document.ok,
   });
 }
@@ -88,9 +96,12 @@ async function verifyOnce(
   inspect: InspectOptions,
   path: string,
   toOp: number | undefined,
+  machine: LoadedMachine | null,
 ): Promise<Verified> {
   const running = await isDirectoryLocked(path);
   const { reader, durable, head, certain } = await openWholeLog(inspect);
+  // A node marks its directory on its first start.
+  if (head > 0) expectMachine(path, machine);
   const report = await completed<VerifyReport>((done) => verifyLog({ ...inspect, running, chainTo: certain }, done));
   const progress = createProgressLine(context.terminal);
   const to = Math.min(toOp ?? head, head);
@@ -101,8 +112,10 @@ async function verifyOnce(
     durable,
     to,
     onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
-  });
-  progress.end();
+    ...replayWith(machine),
+  })
+    .catch(explainWrongMachine)
+    .finally(progress.end);
   // A checkpoint that the superblock does not name is a leftover: no start reads it, and a trim removes it.
   const leftovers = report.checkpoints.filter(({ op }) => !durable.checkpoints.some(({ header }) => header.op === op));
   const problems: Problem[] = report.problems.filter((problem) => !leftovers.some(({ file }) => file === problem.file));

@@ -241,6 +241,7 @@ export function nodeConfig(
   cluster: DevCluster,
   node: DevNode,
   all: readonly DevNode[],
+  machine?: string,
 ): Readonly<Record<string, unknown>> {
   return {
     clusterId: cluster.clusterId,
@@ -250,12 +251,13 @@ export function nodeConfig(
     peer: `127.0.0.1:${node.peer}`,
     admin: `127.0.0.1:${node.admin}`,
     replicas: all.map(({ peer }) => `127.0.0.1:${peer}`),
+    ...(machine !== undefined && { machine }),
     ...(cluster.secure === true && securityKeys(node.replica)),
   };
 }
 
-export function writeConfigs(cluster: DevCluster, nodes: readonly DevNode[]): void {
+export function writeConfigs(cluster: DevCluster, nodes: readonly DevNode[], machine?: string): void {
   for (const node of nodes) {
-    writeFileSync(node.configFile, `${JSON.stringify(nodeConfig(cluster, node, nodes), null, 2)}\n`);
+    writeFileSync(node.configFile, `${JSON.stringify(nodeConfig(cluster, node, nodes, machine), null, 2)}\n`);
   }
 }

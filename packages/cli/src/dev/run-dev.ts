@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
+import { expectMachine, machineFrom } from '../machine-option.ts';
 import { configOfFile, formatNode } from '../node-process.ts';
 import { fileNames } from '../security/credential-files.ts';
 import { exportLines } from '../security/shell-lines.ts';
@@ -32,6 +34,8 @@ export interface DevOptions {
   /** Absolute. */
   readonly directory: string;
   readonly basePort: number;
+  /** The absolute path of a machine's module. @default the table kernel */
+  readonly machine?: string | undefined;
   readonly fresh: boolean;
   /** @default as on the previous start */
   readonly secure?: boolean | undefined;
@@ -49,6 +53,7 @@ const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
 /** Runs until stopped. Resolves to the exit code: 0 after a clean stop. */
 export async function runDev(context: Context, options: DevOptions): Promise<0 | 1> {
   const { directory } = options;
+  const machine = await machineFrom(context, options.machine);
   const lock = takeLock(directory);
   try {
     if (options.fresh) {
@@ -59,6 +64,7 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
     const before = plan.type === 'start' ? plan.cluster : null;
     const count = before?.nodes ?? options.nodes ?? 3;
     const nodes = nodesOf(directory, options.basePort, count);
+    if (before !== null) expectMachine(join(directory, 'node-0'), machine);
     await requireFreePorts(nodes, lock.stale);
     const clusterId = before?.clusterId ?? randomBytes(16).toString('hex');
     const cluster: DevCluster = {
@@ -68,11 +74,11 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
       formatted: before !== null,
       ...planSecurity(directory, before, options.secure),
     };
-    if (before === null) await formatAll(context, directory, cluster, nodes);
+    if (before === null) await formatAll(context, directory, cluster, nodes, machine);
     writeCluster(directory, { ...cluster, formatted: true });
-    writeConfigs(cluster, nodes);
+    writeConfigs(cluster, nodes, options.machine);
     const credentials = cluster.secure === true ? await prepareCredentials(directory, cluster) : null;
-    return await supervise(context, options, nodes, credentials);
+    return await supervise(context, options, nodes, credentials, machine?.machine.name);
   } finally {
     lock.release();
   }
@@ -84,12 +90,16 @@ async function formatAll(
   directory: string,
   cluster: DevCluster,
   nodes: readonly DevNode[],
+  machine: LoadedMachine | null,
 ): Promise<void> {
   line(context.terminal.err, `Preparing ${nodesText(nodes.length)} in ${directory} …`);
   wipe(directory);
   writeCluster(directory, cluster);
   writeConfigs(cluster, nodes);
-  for (const node of nodes) await formatNode(configOfFile(node.configFile));
+  for (const node of nodes) {
+    await formatNode(configOfFile(node.configFile));
+    if (machine !== null) writeMachineMarker(node.dataDir, machine.machine.name);
+  }
 }
 
 async function supervise(
@@ -97,6 +107,7 @@ async function supervise(
   options: DevOptions,
   nodes: readonly DevNode[],
   credentials: DevCredentials | null,
+  machineName: string | undefined,
 ): Promise<0 | 1> {
   const { terminal } = context;
   const say = (text: string): void => line(terminal.err, terminal.colors.yellow(text));
@@ -150,7 +161,7 @@ async function supervise(
     supervisor.start();
     const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended, credentials });
     if (!options.verbose) levelMin = 40;
-    if (answers) printWelcome(context, options, nodes, credentials !== null);
+    if (answers) printWelcome(context, options, nodes, credentials !== null, machineName);
     else if (!ended) say('The cluster is not ready yet. Run `kimberlite status` to check each node.');
     return await end;
   } finally {
@@ -159,7 +170,13 @@ async function supervise(
 }
 
 /** Client endpoints alone are shown as ws://: what is printed can be copied into a program. */
-function printWelcome(context: Context, options: DevOptions, nodes: readonly DevNode[], isSecure: boolean): void {
+function printWelcome(
+  context: Context,
+  options: DevOptions,
+  nodes: readonly DevNode[],
+  isSecure: boolean,
+  machineName: string | undefined,
+): void {
   const { out, colors } = { out: context.terminal.out, colors: context.terminal.colors };
   const s = isSecure ? 's' : '';
   const endpoints = nodes.map((node) => `ws${s}://127.0.0.1:${node.client}`);
@@ -178,20 +195,27 @@ function printWelcome(context: Context, options: DevOptions, nodes: readonly Dev
   line(out);
   line(out, 'Connect from another terminal:');
   if (isSecure && !found) for (const text of exportLines(options.directory, endpoints)) line(out, text);
-  line(out, `  npx kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'${flag}`);
-  line(out, `  npx kimberlite query '{"tenantId":0,"table":"$tenants"}'${flag}`);
-  line(out, `  npx kimberlite repl${flag}      ${colors.dim('(type help)')}`);
+  if (machineName === undefined) {
+    line(out, `  npx kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'${flag}`);
+    line(out, `  npx kimberlite query '{"tenantId":0,"table":"$tenants"}'${flag}`);
+    line(out, `  npx kimberlite repl${flag}      ${colors.dim('(type help)')}`);
+  }
   line(out, `  npx kimberlite status${flag}`);
   line(out);
   line(out, 'or from a program:');
-  line(out, `  import { connect } from 'kimberlite/client';`);
+  const [connect, entry] = machineName === undefined ? ['connect', 'client'] : ['connectMachine', 'machine-client'];
+  line(out, `  import { ${connect} } from 'kimberlite/${entry}';`);
   if (isSecure) {
     const read = (name: string): string => `readFileSync(${JSON.stringify(join(options.directory, name))}, 'utf8')`;
     line(out, `  import { readFileSync } from 'node:fs';`);
     line(out, `  const ca = ${read(fileNames.ca)};`);
     line(out, `  const token = ${read(fileNames.adminToken)}.trim();`);
   }
-  line(out, `  const db = await connect({ endpoints: [${quoted}]${isSecure ? ', token, tls: { ca }' : ''} });`);
+  const machine = machineName === undefined ? '' : `machine: '${machineName}', `;
+  line(
+    out,
+    `  const db = await ${connect}({ ${machine}endpoints: [${quoted}]${isSecure ? ', token, tls: { ca }' : ''} });`,
+  );
   line(out);
   line(out, colors.dim(`Ctrl-C stops it; ${options.afterwards}.`));
 }

@@ -1,9 +1,10 @@
 import { replayLog, type ReplayedLog, type Until } from '@kimberlite/replay';
 import { fileName, type InspectOptions } from '@kimberlite/log';
-import { nodeDecodeText } from '@kimberlite/node';
+import { type LoadedMachine, nodeDecodeText } from '@kimberlite/node';
 import type { Replay } from '@kimberlite/vsr';
 import { fail } from '../failure.ts';
 import { createProgressLine } from '../import-export/progress-line.ts';
+import { expectMachine, explainWrongMachine, replayWith } from '../machine-option.ts';
 import type { Terminal } from '../terminal.ts';
 import { withDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
@@ -12,6 +13,8 @@ import { omittedOps, warnOfOmittedOps } from './omitted-ops.ts';
 
 interface ReplayOptions {
   readonly until?: Until | undefined;
+  /** @default the table kernel */
+  readonly machine?: LoadedMachine | null;
   readonly expect: (cluster: string) => void;
   /** Told how far it is. */
   readonly terminal: Terminal;
@@ -29,7 +32,7 @@ export async function withReplay<T>(
   const { until } = options;
   const replayed = await stableRead({
     sequence: () => withDirectory(path, superblockSequence),
-    read: () => withDirectory(path, (inspect) => replayWhole(inspect, options)),
+    read: () => withDirectory(path, (inspect) => replayWhole(inspect, path, options)),
     isIntact: () => true,
   });
   const { replay } = replayed;
@@ -43,8 +46,13 @@ export async function withReplay<T>(
   return work(replay);
 }
 
-async function replayWhole(inspect: InspectOptions, { until, expect, terminal }: ReplayOptions): Promise<ReplayedLog> {
+async function replayWhole(
+  inspect: InspectOptions,
+  path: string,
+  { until, machine = null, expect, terminal }: ReplayOptions,
+): Promise<ReplayedLog> {
   const { reader, durable, head, certain } = await openWholeLog(inspect);
+  expectMachine(path, machine);
   expect(reader.superblock.cluster);
   warnOfOmittedOps(terminal, omittedOps(reader));
   // Its lowest segment is there from the beginning. Without it this is a part of a copy, however well it replays.
@@ -65,7 +73,10 @@ async function replayWhole(inspect: InspectOptions, { until, expect, terminal }:
     to: head,
     onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
     ...(until === undefined ? {} : { until }),
-  }).finally(progress.end);
+    ...replayWith(machine),
+  })
+    .catch(explainWrongMachine)
+    .finally(progress.end);
   const { stopped, checkpoints } = replayed;
   // An op without a trace was never complete here, so this node has never acknowledged it.
   const isLost = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);

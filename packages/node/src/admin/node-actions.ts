@@ -1,5 +1,4 @@
 import { type Host, type Journal, type MembersChanged, type Replaced } from '@kimberlite/host';
-import type { KernelState } from '@kimberlite/kernel';
 import { encodeMembership, type MemberChange, type Membership, quorumsOfGroup } from '@kimberlite/vsr';
 import { parseAddress } from '../network/address.ts';
 import type { AdminActions, ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';
@@ -12,11 +11,11 @@ const hexOf = (membership: Membership): string => Buffer.from(encodeMembership(m
 
 /** Runs operator actions on this node's replica. */
 export class NodeActions implements AdminActions {
-  private readonly host: Host<KernelState>;
+  private readonly host: Host<unknown>;
   private readonly journal: Journal;
   private readonly checkpointInterval: () => number;
 
-  constructor(host: Host<KernelState>, journal: Journal, checkpointInterval: () => number) {
+  constructor(host: Host<unknown>, journal: Journal, checkpointInterval: () => number) {
     this.host = host;
     this.journal = journal;
     this.checkpointInterval = checkpointInterval;

@@ -25,6 +25,7 @@ export const configKeys = [
     kind: 'list',
     about: 'peer addresses "host:port" of all replicas, in the same order on all nodes',
   },
+  { key: 'machine', kind: 'text', about: 'module of a custom state machine to run instead of tables, on all nodes' },
   { key: 'client', kind: 'text', about: 'listen address for clients, "host:port" (default 127.0.0.1:7001 + replica)' },
   { key: 'peer', kind: 'text', about: 'listen address for other replicas (default: own entry in `replicas`)' },
   {
@@ -103,6 +104,7 @@ export type ConfigKeyName = (typeof configKeys)[number]['key'];
 /** Keys that hold a path. In a configuration file, a relative one is relative to that file. */
 export const pathKeys: readonly ConfigKeyName[] = [
   'dataDir',
+  'machine',
   'tlsCert',
   'tlsKey',
   'tlsCa',

@@ -135,6 +135,12 @@ const file = parsedText<string>((value, refuse) =>
     : resolve(value),
 );
 
+const modulePath = parsedText<string>((value, refuse) =>
+  /^$|^~\/|\0/.test(value)
+    ? refuse('is not a path', 'Give the path of a JavaScript module, without a leading ~.')
+    : resolve(value),
+);
+
 const dataDir = parsedText<string>((value, refuse) => {
   if (value === '' || value.includes('\0')) {
     return refuse('is not a path', 'Give the path of a directory that no other node uses.');
@@ -159,6 +165,7 @@ export const configSchema = z.strictObject({
   replica,
   dataDir,
   replicas: list(address, '"host:port" addresses'),
+  machine: modulePath.optional(),
   client: address.optional(),
   peer: address.optional(),
   admin: address.optional(),

@@ -11,13 +11,18 @@ import { authModeOf, type SecurityConfig } from './security-config.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
-/** A node's validated configuration, with defaults applied. No key affects the outcome of a command. */
+/** A node's validated configuration, with defaults applied. Only `machine` affects the outcome of a command. */
 export interface NodeConfig extends SecurityConfig {
   readonly clusterId: ClusterId;
   /** This node's index in `replicas`. */
   readonly replica: ReplicaId;
   /** The absolute path of the data directory. */
   readonly dataDir: string;
+  /**
+   * The absolute path of a module whose default export is the cluster's state machine.
+   * @default the table kernel
+   */
+  readonly machine?: string | undefined;
   /** Peer addresses by replica. */
   readonly replicas: readonly Address[];
   /**

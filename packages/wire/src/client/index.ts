@@ -18,3 +18,4 @@ export {
   joinCommands,
 } from './commands.ts';
 export { decodeOutcomes } from './outcomes.ts';
+export { pack } from '../encoding/msgpack.ts';

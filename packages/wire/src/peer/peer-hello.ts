@@ -30,6 +30,8 @@ export interface PeerHello {
   readonly began?: string | undefined;
   /** The id of the cluster's first committed op, which is unique to it. Absent if unknown or not yet committed. */
   readonly firstOp?: string | undefined;
+  /** The sender's custom state machine, and the newest version in its module. Absent for the table kernel. */
+  readonly machine?: { readonly name: string; readonly version: number } | undefined;
   /** The sender's client endpoint, `ws://host:port`, or null if it advertises none. */
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
@@ -60,6 +62,7 @@ export const peerHelloSchema: z.ZodType<PeerHello> = z.object({
   checkpointInterval: count,
   began: z.string().max(beganLengthMax).optional(),
   firstOp: z.string().max(beganLengthMax).optional(),
+  machine: z.object({ name: z.string().regex(/^[\w-]{1,32}$/), version: count }).optional(),
   endpoint: address,
   adminUrl: address,
 });

@@ -190,6 +190,12 @@ export function compareHellos({ side, own, expected, remembered }: Comparison, t
   if (version !== null) return no('wrong-version', version);
   if (their.cluster !== own.cluster)
     return no('wrong-cluster', `cluster ${their.cluster} does not match ${own.cluster}; check clusterId and replicas`);
+  if (their.machine?.name !== own.machine?.name) {
+    const [there, here] = [their, own].map(
+      ({ replica, machine }) => `${replica} runs ${machine ? `"${machine.name}"` : 'tables'}`,
+    );
+    return no('wrong-cluster', `replica ${there}, replica ${here}; fix --machine`);
+  }
   // Each machine restored with its own backup, or one only formatted: the majority would undo what the others have.
   if (their.began !== undefined && own.began !== undefined && their.began !== own.began)
     return no('wrong-cluster', `nodes began with ${their.began} and ${own.began}; restore all from one backup`);

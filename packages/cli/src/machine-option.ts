@@ -1,0 +1,39 @@
+import { resolve } from 'node:path';
+import { createCustomStateMachine, type CustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
+import { type LoadedMachine, loadMachine, requireMachine, StartError } from '@kimberlite/node';
+import type { Context } from './context.ts';
+import { fail } from './failure.ts';
+
+/** The flag and its help for commands that replay a data directory. */
+export const machineOption = ['--machine <module>', 'replay with this state machine, if the cluster runs one'] as const;
+
+/** Imports the module that `--machine` names. */
+export async function requireModule(context: Context, path: string): Promise<LoadedMachine> {
+  try {
+    return await loadMachine(resolve(context.directory, path));
+  } catch (error) {
+    throw error instanceof StartError ? fail('MachineInvalid', error.message) : error;
+  }
+}
+
+/** Null stands for the table kernel. */
+export const machineFrom = async (context: Context, path: string | undefined): Promise<LoadedMachine | null> =>
+  path === undefined ? null : requireModule(context, path);
+
+/** Fails unless the data directory belongs to this machine. */
+export function expectMachine(directory: string, machine: LoadedMachine | null): void {
+  try {
+    requireMachine(directory, machine?.machine.name ?? null);
+  } catch (error) {
+    throw error instanceof StartError ? fail('WrongMachine', error.message) : error;
+  }
+}
+
+/** The option that makes `replayLog` use this machine. */
+export const replayWith = (machine: LoadedMachine | null): { readonly stateMachine?: CustomStateMachine } =>
+  machine === null ? {} : { stateMachine: createCustomStateMachine(machine) };
+
+/** Rethrows an error of a replay, as a failure of the command if the module lacks a version that the data needs. */
+export function explainWrongMachine(error: unknown): never {
+  throw error instanceof WrongMachineError ? fail('WrongMachine', error.message) : error;
+}

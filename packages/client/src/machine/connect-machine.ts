@@ -1,0 +1,63 @@
+import { assert, decodeUtf8 } from '@kimberlite/base';
+import type { AnyMachine } from '@kimberlite/machine';
+import { internals } from '../api/internals.ts';
+import { answerOf } from '../api/read-results.ts';
+import { type ConnectOptions, connect } from '../connect.ts';
+import { randomClientId } from '../random-client-id.ts';
+import { failure, KimberliteError } from '../session/failure.ts';
+import type { Driver } from '../transport/driver.ts';
+import { describeQuery, MachineClient } from './machine-client.ts';
+
+/** Options for {@link connectMachine}. Apart from `machine`, they are those of `connect`. */
+export interface ConnectMachineOptions<M extends AnyMachine>
+  extends Omit<ConnectOptions, 'ints' | 'nulls' | 'onNotice'> {
+  /** The machine's name. Connecting fails if the cluster runs something else. */
+  readonly machine: M['name'];
+}
+
+/** The token's unverified `sub` claim, or null. */
+function subjectOf(token = ''): string | null {
+  try {
+    const payload = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
+    const { sub } = JSON.parse(decodeUtf8(Uint8Array.from(payload, (byte) => byte.charCodeAt(0))) ?? '');
+    return typeof sub === 'string' ? sub : null;
+  } catch {
+    return null;
+  }
+}
+
+/** What the cluster runs, as an error names it. The table kernel rejects the query as invalid. */
+async function whatRuns(driver: Driver, signal: AbortSignal | undefined): Promise<string> {
+  const result = await driver.query(describeQuery(), { type: 'local' }, { signal });
+  if (result.type === 'failure' && result.failure.code === 'InvalidCommand') return 'tables';
+  const { name } = JSON.parse(String(answerOf(result).answer.rows[0]?.['json'])) as { readonly name: string };
+  return `machine "${name}"`;
+}
+
+/**
+ * Connects to a cluster that runs an application's machine. Import only the machine's type, so that its code stays out of a
+ * browser bundle.
+ * @throws what `connect` throws, and {@link KimberliteError} with `ConnectFailed` if the cluster runs another machine.
+ * @example
+ * import type counter from './counter.js';
+ * const client = await connectMachine<typeof counter>({ machine: 'counter', endpoints: ['ws://127.0.0.1:7001'] });
+ * await client.call('add', { by: 2 });
+ */
+export async function connectMachine<M extends AnyMachine>(
+  options: ConnectMachineOptions<M>,
+): Promise<MachineClient<M>> {
+  if (typeof options?.machine !== 'string') throw new TypeError("connectMachine: machine must be the machine's name.");
+  const { machine, ...rest } = options;
+  const driver = internals.get(await connect(rest))?.driver;
+  assert(driver !== undefined, 'a database has a driver');
+  try {
+    const subject = subjectOf(driver.access.tokens.current()?.reveal().token);
+    const [found, wanted] = [await whatRuns(driver, options.signal), `machine "${machine}"`];
+    if (found === wanted) return new MachineClient(driver, subject ?? `anonymous:${randomClientId()}`);
+    const text = `The cluster runs ${found}, not ${wanted}. Check the endpoints, and the nodes' --machine.`;
+    throw new KimberliteError(failure('ConnectFailed', 'not-applied', text));
+  } catch (error) {
+    await driver.close();
+    throw error;
+  }
+}

@@ -1,0 +1,58 @@
+import type { AnyMachine, Broadcast, FieldsOf, SendMessage } from '@kimberlite/machine';
+
+// The types of a client, derived from the type of a machine's definition.
+
+type Returned<M extends AnyMachine> = ReturnType<M['apply']>;
+type Succeeded<M extends AnyMachine> = Exclude<Returned<M>, { readonly error: NonNullable<unknown> }>;
+type FieldIn<Out, Name> = Out extends unknown ? (Name extends keyof Out ? Out[Name] : undefined) : never;
+type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
+type EffectIn<Out> = ItemOf<FieldIn<Out, 'effects'>>;
+type MessageIn<Effect, Kind> = Effect extends Kind & { readonly message: infer Message } ? Message : never;
+type Queries<M extends AnyMachine> = NonNullable<M['queries']>;
+
+export type CommandName<M extends AnyMachine> = keyof M['commands'] & string;
+export type CommandInput<M extends AnyMachine, Name extends CommandName<M>> = FieldsOf<M['commands'][Name], 'input'>;
+
+/** The union of the results that `apply` returns. */
+export type ResultOf<M extends AnyMachine> = FieldIn<Succeeded<M>, 'result'>;
+/** The union of the errors that `apply` returns. */
+export type ErrorOf<M extends AnyMachine> = Extract<Returned<M>, { readonly error: NonNullable<unknown> }>['error'];
+/** The union of the messages that `apply` broadcasts. */
+export type BroadcastOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, Broadcast>;
+/** The union of the messages that `apply` sends to one caller. */
+export type DirectMessageOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, SendMessage>;
+
+export type QueryName<M extends AnyMachine> = keyof {
+  [Name in keyof Queries<M> as string extends Name ? never : Name]: unknown;
+} &
+  keyof Queries<M> &
+  string;
+export type QueryInput<M extends AnyMachine, Name extends QueryName<M>> = Parameters<Queries<M>[Name]>[1];
+export type QueryValue<M extends AnyMachine, Name extends QueryName<M>> = ReturnType<Queries<M>[Name]>;
+
+/** A place in the cluster's history. */
+export interface Moment {
+  readonly position: number;
+  /** Microseconds since 1970. */
+  readonly timestamp: number;
+}
+
+/** What `apply` returned for a command. */
+export type Called<Result, Error> = Moment &
+  ({ readonly ok: true; readonly result: Result } | { readonly ok: false; readonly error: Error });
+
+/** A query's value, and the last command that it reflects. */
+export interface Answered<Value> extends Moment {
+  readonly value: Value;
+}
+
+/** A message, and the command that sent it. */
+export interface Received<Message> extends Moment {
+  readonly message: Message;
+}
+
+/** Yields each message once and in commit order, including across failovers. Beyond the retained history it throws `Resync`. */
+export interface MachineSubscription<Message> extends AsyncIterable<Received<Message>> {
+  /** Ends the subscription. Leaving a `for await` loop does so too. */
+  close(): void;
+}

@@ -1,0 +1,88 @@
+import { isRecord } from '@kimberlite/kernel';
+import type { AnyMachine, CommandOf, CommandSchemas, Machine, Transition } from './definition.ts';
+
+const keys = ['name', 'version', 'initial', 'commands', 'access', 'apply', 'queries', 'codec', 'upgrade'];
+const accessLevels: readonly unknown[] = ['write', 'admin', 'timer'];
+
+/** Two names must fit into the 123-byte refusal of a peer. */
+export const machineNamePattern = /^[\w-]{1,32}$/;
+
+const hasFunctions = (value: unknown, ...names: string[]): boolean =>
+  typeof value === 'object' && value !== null && names.every((name) => typeof Reflect.get(value, name) === 'function');
+
+const isVersion = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) > 0;
+
+function problemOfCommands(commands: unknown, access: unknown = {}): string | null {
+  if (!isRecord(commands)) return 'commands must be an object of zod schemas, such as { add: z.object({}) }';
+  const invalid = Object.keys(commands).find((name) => !hasFunctions(commands[name], 'safeParse'));
+  if (invalid !== undefined) return `commands.${invalid} must be a zod schema, such as z.object({})`;
+  if (!isRecord(access)) return "access must be an object, such as { close: 'timer' }";
+  for (const [name, level] of Object.entries(access)) {
+    if (!Object.hasOwn(commands, name)) return `access.${name} is not one of the commands`;
+    if (!accessLevels.includes(level)) return `access.${name} must be 'write', 'admin' or 'timer'`;
+  }
+  return null;
+}
+
+function problemOfUpgrade(upgrade: unknown, name: string, version: number): string | null {
+  if (!isRecord(upgrade) || !hasFunctions(upgrade, 'migrate')) return 'upgrade must have from and a migrate function';
+  const { from, skips = [] } = upgrade;
+  if (!isRecord(from) || from['name'] !== name || !(Number(from['version']) < version)) {
+    return `upgrade.from must be a machine named "${name}" with a version below ${version}`;
+  }
+  if (!Array.isArray(skips) || !skips.every((each) => each > Number(from['version']) && each < version)) {
+    return 'upgrade.skips must list versions between that of upgrade.from and this one';
+  }
+  const problem = problemOfMachine(from);
+  return problem === null ? null : `upgrade.from: ${problem}`;
+}
+
+/** Why a value is not a valid machine, or null if it is one. */
+export function problemOfMachine(value: unknown): string | null {
+  if (!isRecord(value)) return 'a machine must be an object with name, version, initial, commands and apply';
+  const { name, version, commands, access, queries = {}, codec, upgrade } = value;
+  const unknown = Object.keys(value).find((key) => !keys.includes(key));
+  if (unknown !== undefined) return `${unknown} is not an option; valid options are ${keys.join(', ')}`;
+  if (typeof name !== 'string' || !machineNamePattern.test(name)) return 'name must be 1 to 32 letters, digits, _ or -';
+  if (!isVersion(version)) return 'version must be a positive integer';
+  if (!hasFunctions(value, 'initial')) return 'initial must be a function that returns the first state';
+  if (!hasFunctions(value, 'apply')) return 'apply must be a function';
+  if (!isRecord(queries) || !hasFunctions(queries, ...Object.keys(queries))) {
+    return 'queries must be an object of functions';
+  }
+  if (codec !== undefined && !hasFunctions(codec, 'encode', 'decode'))
+    return 'codec must have encode and decode functions';
+  return (
+    problemOfCommands(commands, access) ?? (upgrade === undefined ? null : problemOfUpgrade(upgrade, name, version))
+  );
+}
+
+/** The versions that a machine can run, oldest first. */
+export const versionsOf = (machine: AnyMachine): readonly AnyMachine[] =>
+  machine.upgrade === undefined ? [machine] : [...versionsOf(machine.upgrade.from), machine];
+
+/**
+ * Defines a replicated state machine. Make it the default export of a module, and run it with `kimberlite dev --machine`.
+ * @throws `TypeError` for an invalid definition.
+ * @example
+ * export default defineMachine({
+ *   name: 'counter',
+ *   version: 1,
+ *   initial: () => ({ count: 0 }),
+ *   commands: { add: z.object({ by: z.int() }) },
+ *   apply: ({ count }, { by }) => ({ state: { count: count + by }, result: count + by }),
+ *   queries: { count: ({ count }) => count },
+ * });
+ */
+export function defineMachine<
+  const Name extends string,
+  State,
+  Commands extends CommandSchemas,
+  const Out extends Transition<NoInfer<State>, CommandOf<NoInfer<Commands>, 'input'>>,
+  Reads,
+  OldState,
+>(machine: Machine<Name, State, Commands, Out, Reads, OldState>): Machine<Name, State, Commands, Out, Reads, OldState> {
+  const problem = problemOfMachine(machine);
+  if (problem !== null) throw new TypeError(`defineMachine: ${problem}.`);
+  return machine;
+}

@@ -1,0 +1,108 @@
+import type { MachineEffect, NamedCommand } from './effects.ts';
+
+/** A zod schema of an object. The type is structural, so the application may bring its own copy of zod. */
+export interface CommandSchema {
+  readonly '~standard': { readonly types?: { readonly input: object; readonly output: object } | undefined };
+  safeParse(input: unknown):
+    | { readonly success: true; readonly data: object }
+    | {
+        readonly success: false;
+        readonly error: {
+          readonly issues: readonly { readonly path: readonly PropertyKey[]; readonly message: string }[];
+        };
+      };
+}
+
+export type CommandSchemas = Readonly<Record<string, CommandSchema>>;
+
+/** The fields of a command, as sent (`input`) or after parsing (`output`). */
+export type FieldsOf<Schema extends CommandSchema, Side extends 'input' | 'output'> = NonNullable<
+  Schema['~standard']['types']
+>[Side];
+
+/** zod types an empty object with an index signature, which would forbid `type`. */
+type Known<Fields> = Fields extends Record<string, never> ? unknown : Fields;
+
+/** The union of a machine's commands, discriminated by `type`. */
+export type CommandOf<Commands extends CommandSchemas, Side extends 'input' | 'output' = 'output'> = {
+  [Name in keyof Commands & string]: { readonly type: Name } & Known<FieldsOf<Commands[Name], Side>>;
+}[keyof Commands & string];
+
+/** The client that sent a command. */
+export interface MachineCaller {
+  /** The subject of its token, or `anonymous:` and a random id. Nodes verify it if they require tokens. */
+  readonly id: string;
+}
+
+/** What `apply` knows besides the state and the command. It is the same on every replica. */
+export interface ApplyContext {
+  /** The cluster's time, in microseconds since 1970. It never decreases. */
+  readonly timestamp: number;
+  /** The command's position in the log, which is unique and increases. */
+  readonly position: number;
+  /** Null if a timer issued the command. */
+  readonly caller: MachineCaller | null;
+}
+
+/** What `apply` returns: the next state, or an error that changes nothing. */
+export type Transition<State, Command = NamedCommand> =
+  | {
+      readonly state: State;
+      readonly result?: unknown;
+      readonly effects?: readonly MachineEffect<Command>[] | undefined;
+      readonly error?: undefined;
+    }
+  | { readonly error: NonNullable<unknown>; readonly state?: undefined };
+
+/** Encodes a state that is not plain data. Equal states must give equal bytes. */
+export interface StateCodec<State> {
+  encode(state: State): Uint8Array;
+  decode(bytes: Uint8Array): State;
+}
+
+/** How a version follows the previous one. */
+export interface Upgrade<State, OldState> {
+  /** The previous version, unchanged. It applies every command before the upgrade, also on replay. */
+  readonly from: AnyMachine & { readonly initial: () => OldState };
+  migrate(state: OldState): State;
+  /** Versions after `from` whose migration failed in the log, and which never took effect. */
+  readonly skips?: readonly number[];
+}
+
+/** Who may issue a command: a token with the write role, a token with the admin role, or only a timer. */
+export type CommandAccess = 'write' | 'admin' | 'timer';
+
+export type Queries<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
+
+/** The argument and result of `defineMachine`. */
+export interface Machine<Name extends string, State, Commands extends CommandSchemas, Out, Reads, OldState = unknown> {
+  /** Identifies the machine for the life of its cluster: 1 to 32 letters, digits, `_` or `-`. */
+  readonly name: Name;
+  /** A positive integer. Raise it with every change to what `commands` or `apply` do. */
+  readonly version: number;
+  readonly initial: () => State;
+  /** The schema of each command's fields, by command name. */
+  readonly commands: Commands;
+  /** @default 'write' for every command */
+  readonly access?: { readonly [Command in keyof NoInfer<Commands>]?: CommandAccess };
+  /** A pure function. It must not change `state`, read a clock, use randomness or do I/O. */
+  readonly apply: (state: NoInfer<State>, command: CommandOf<Commands>, context: ApplyContext) => Out;
+  /** Read-only functions of the state. Their input is unvalidated JSON from a client. */
+  readonly queries?: Reads & Queries<NoInfer<State>>;
+  /** @default the state is plain data */
+  readonly codec?: StateCodec<NoInfer<State>>;
+  readonly upgrade?: Upgrade<NoInfer<State>, OldState>;
+}
+
+/** A machine of any state, commands and results. */
+export interface AnyMachine {
+  readonly name: string;
+  readonly version: number;
+  readonly initial: () => unknown;
+  readonly commands: CommandSchemas;
+  readonly access?: Readonly<Record<string, CommandAccess | undefined>>;
+  readonly apply: (state: never, command: never, context: ApplyContext) => unknown;
+  readonly queries?: Queries<never>;
+  readonly codec?: StateCodec<unknown>;
+  readonly upgrade?: Upgrade<unknown, unknown>;
+}

@@ -1,0 +1,60 @@
+import type { Grant } from '@kimberlite/base';
+import type { KernelState } from '@kimberlite/kernel';
+import { type AccessPolicy, type ClientMessage, clusterDenial } from '@kimberlite/wire';
+import { versionsOf } from '../define-machine.ts';
+import type { AnyMachine } from '../definition.ts';
+import type { MachineState } from './machine-state.ts';
+import { type Call, readAsk, readCalls, readSubscribe } from './requests.ts';
+
+type Verdict = ReturnType<AccessPolicy<MachineState>['authorize']>;
+
+const verdictOf = (message: string | null): Verdict =>
+  message === null ? { allowed: true, audit: [] } : { allowed: false, message };
+
+/** A token with a subject acts only as that subject. Any other token acts only under anonymous ids. */
+function identityDenial(grant: Grant, id: string): string | null {
+  const subject = 'subject' in grant ? grant.subject : null;
+  if (typeof subject === 'string' ? id === subject : id.startsWith('anonymous:')) return null;
+  return "the caller's id is not the subject of the token; connect a new client to change the subject";
+}
+
+/** A machine has no tenants or tables, so a token that is limited to some grants nothing. */
+export function machineAccessPolicy(
+  machine: AnyMachine,
+  kernel: AccessPolicy<KernelState>,
+): AccessPolicy<MachineState> {
+  // The version that will apply a command is not known at admission, so the strictest one decides.
+  const versions = versionsOf(machine);
+  const needsAdmin = ({ name }: Call): boolean => versions.some(({ access }) => access?.[name] === 'admin');
+  const callDenial = (grant: Grant, call: Call): string | null =>
+    (needsAdmin(call) ? clusterDenial(grant, call.name, 'admin') : clusterDenial(grant, 'the command', 'write')) ??
+    identityDenial(grant, call.caller);
+
+  const authorizeCalls = (grant: Grant, calls: readonly Call[]): Verdict => {
+    const denials = calls.map((call) => callDenial(grant, call));
+    const message = denials.find((denial) => denial !== null);
+    if (message === undefined)
+      return { allowed: true, audit: calls.filter(needsAdmin).map(({ name }) => ({ type: name })) };
+    return { allowed: false, message, commands: denials.flatMap((denial, index) => (denial === message ? index : [])) };
+  };
+
+  /** Null if the message is not for the machine. */
+  const authorize = (grant: Grant, message: ClientMessage): Verdict | null => {
+    if (message.type === 'request' && message.request.number > 0) {
+      const calls = readCalls(message.request.body);
+      return calls && authorizeCalls(grant, calls);
+    }
+    if (message.type === 'query')
+      return readAsk(message.query.body) && verdictOf(clusterDenial(grant, 'the query', 'read'));
+    const wanted = message.type === 'watch' ? readSubscribe(message.body) : null;
+    if (wanted === null) return null;
+    const denial = clusterDenial(grant, 'the subscription', 'read');
+    return verdictOf(denial ?? (wanted.type === 'Inbox' ? identityDenial(grant, wanted.name) : null));
+  };
+
+  return {
+    authorize: (grant, message) => authorize(grant, message) ?? kernel.authorize(grant, message),
+    isRevoked: (state, caller) => kernel.isRevoked(state.kernel, caller),
+    revocationsVersion: (state) => kernel.revocationsVersion(state.kernel),
+  };
+}

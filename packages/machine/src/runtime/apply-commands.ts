@@ -1,0 +1,195 @@
+import { utf8Length } from '@kimberlite/base';
+import type { KernelState } from '@kimberlite/kernel';
+import type { Applied, AppliedRequest } from '@kimberlite/vsr';
+import { packStable } from '@kimberlite/wire';
+import type { MachineCaller } from '../definition.ts';
+import type { Entries } from './entries.ts';
+import { intact } from './held-state.ts';
+import { type History, withMessage } from './history.ts';
+import { rejectionLengthMax, resultBytesMax, timersPerOpMax, timersSizeMax } from './limits.ts';
+import {
+  describeThrown,
+  type Installed,
+  type MachineAlert,
+  machineAlert,
+  type MachineState,
+  type Program,
+} from './machine-state.ts';
+import type { Call } from './requests.ts';
+import { type CheckedEffect, type CommandRun, parseInput, runCommand } from './run-command.ts';
+import { nextTimer, withoutTimer, withTimer } from './timers.ts';
+
+/** Tells the host that a channel has new messages. */
+export interface ChannelNews {
+  readonly type: 'BroadcastMessage';
+  readonly topic: string;
+}
+
+export type HostEffect = ChannelNews | MachineAlert;
+
+type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
+
+/** The session table stores only these texts. The details come from V8 and zod, so they may differ between replicas. */
+const storedMessages = {
+  invalid: 'The command does not match a schema of the machine, or only a timer may issue it.',
+  failed: "The machine failed on the command; see the primary's log.",
+  'reply-full': 'The results of the commands that were sent together exceed the reply limit; send this one again.',
+} as const;
+
+type Rejected = { readonly type: keyof typeof storedMessages; readonly problem: string };
+type Accepted = Exclude<CommandRun, { readonly type: 'invalid' }>;
+
+export function rejectionOf(type: Rejected['type'], text: string) {
+  // The pattern replaces lone surrogates, which have no UTF-8.
+  const message = text.slice(0, rejectionLengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');
+  return type === 'invalid'
+    ? ({ code: 'InvalidCommand', message, retryable: false, path: '' } as const)
+    : ({ code: 'StateTransitionFailed', message, retryable: type === 'reply-full', reason: type } as const);
+}
+
+export const movedTo = (kernel: KernelState, position: number, { op, timestamp }: When): KernelState => ({
+  ...kernel,
+  position,
+  op,
+  timestamp,
+});
+
+/** Applies the commands of one request. Each takes a position, even if it is rejected. */
+class Run {
+  position: number;
+  timers: Entries;
+  readonly effects: HostEffect[] = [];
+  private readonly program: Program;
+  private readonly before: MachineState;
+  private readonly when: When;
+  private installed: Installed;
+  private history: History;
+  private resultBytes = 0;
+
+  constructor(program: Program, state: MachineState, installed: Installed, when: When) {
+    this.program = program;
+    this.before = state;
+    this.when = when;
+    this.installed = installed;
+    this.position = state.kernel.position;
+    this.timers = state.timers;
+    this.history = state.history;
+  }
+
+  call({ name, input, caller }: Call): Accepted | Rejected {
+    this.position += 1;
+    let fields: unknown;
+    try {
+      fields = parseInput(input);
+    } catch (error) {
+      return { type: 'invalid', problem: describeThrown(error, 'message') };
+    }
+    const run = this.attempt(name, fields, { id: caller });
+    if (run.type !== 'applied' && run.type !== 'declined') return run;
+    const bytes = utf8Length(run.json ?? '');
+    if (this.resultBytes + bytes > resultBytesMax) return { type: 'reply-full', problem: storedMessages['reply-full'] };
+    this.resultBytes += bytes;
+    this.commit(run);
+    return run;
+  }
+
+  /** Fires the earliest timer if it is due. The timer is removed even if its command fails, so it cannot fail for ever. */
+  fire(): boolean {
+    const timer = nextTimer(this.timers);
+    if (timer === null || timer.atUs > this.when.timestamp) return false;
+    this.position += 1;
+    this.timers = withoutTimer(this.timers, timer.name);
+    const { type, ...fields } = JSON.parse(timer.command) as { readonly type: string };
+    const run = this.attempt(type, fields, null);
+    if (run.type === 'applied') this.commit(run);
+    else if (run.type === 'invalid') this.alert(`timer ${JSON.stringify(timer.name)} is invalid: ${run.problem}`);
+    return true;
+  }
+
+  finish(reply: Uint8Array, storedReply: Uint8Array): Applied<MachineState> {
+    const { before, installed, timers, history, effects } = this;
+    const kernel = movedTo(before.kernel, this.position, this.when);
+    const state = { kernel, installed, failedVersion: before.failedVersion, timers, history };
+    const applied = { state, reply, storedReply, effects };
+    return timers === before.timers ? applied : { dueChanged: true, ...applied };
+  }
+
+  private alert(text: string): void {
+    this.effects.push(machineAlert(`at position ${this.position}, ${text}`));
+  }
+
+  private attempt(name: string, input: unknown, caller: MachineCaller | null): Accepted | Rejected {
+    const { installed, position } = this;
+    const context = { timestamp: this.when.timestamp, position, caller };
+    try {
+      const run = this.program.guard(() => runCommand(installed, name, input, context));
+      if (this.timers.size > timersSizeMax && run.type === 'applied' && run.effects.some(isSetTimer)) {
+        throw new RangeError(`the pending timers exceed the limit of ${timersSizeMax} bytes; cancel some first`);
+      }
+      return run;
+    } catch (error) {
+      const { machine, held } = installed;
+      this.installed = { machine, held: intact(machine, held) };
+      this.alert(`the machine failed on ${name}, which changed nothing: ${describeThrown(error, 'stack')}`);
+      return { type: 'failed', problem: `the machine failed on ${name}: ${describeThrown(error, 'message')}` };
+    }
+  }
+
+  private commit(run: Accepted): void {
+    if (run.type === 'declined') return;
+    this.installed = { machine: this.installed.machine, held: run.held };
+    for (const effect of run.effects) {
+      if (effect.type === 'set-timer') this.timers = withTimer(this.timers, effect);
+      else if (effect.type === 'cancel-timer') this.timers = withoutTimer(this.timers, effect.name);
+      else {
+        this.history = withMessage(this.history, effect);
+        this.effects.push({ type: 'BroadcastMessage', topic: effect.channel });
+      }
+    }
+  }
+}
+
+const isSetTimer = ({ type }: CheckedEffect): boolean => type === 'set-timer';
+
+/** The reply has the table kernel's form. An error from `apply` travels as a result, because it is the machine's answer. */
+export function applyCalls(
+  program: Program,
+  state: MachineState,
+  installed: Installed,
+  calls: readonly Call[],
+  when: When,
+): Applied<MachineState> {
+  const run = new Run(program, state, installed, when);
+  const sent: unknown[] = [];
+  const stored: unknown[] = [];
+  let hasRejections = false;
+  for (const call of calls) {
+    const end = run.call(call);
+    if (end.type === 'applied' || end.type === 'declined') {
+      const result = end.type === 'applied' ? { json: end.json } : { error: end.json };
+      const outcome = [run.position, when.op, when.timestamp, false, result];
+      sent.push(outcome);
+      stored.push(outcome);
+    } else {
+      hasRejections = true;
+      sent.push([run.position, rejectionOf(end.type, end.problem)]);
+      stored.push([run.position, rejectionOf(end.type, storedMessages[end.type])]);
+    }
+  }
+  const reply = packStable(sent);
+  return run.finish(reply, hasRejections ? packStable(stored) : reply);
+}
+
+/** The reply to a command of the primary, which has no client. */
+export const noReply = new Uint8Array(0);
+
+export function fireTimers(
+  program: Program,
+  state: MachineState,
+  installed: Installed,
+  when: When,
+): Applied<MachineState> {
+  const run = new Run(program, state, installed, when);
+  for (let fired = 0; fired < timersPerOpMax; fired++) if (!run.fire()) break;
+  return run.finish(noReply, noReply);
+}

@@ -1,0 +1,139 @@
+import { type Checksum, err, ok, type Result } from '@kimberlite/base';
+import { isRecord, type KernelState } from '@kimberlite/kernel';
+import { type Applied, type AppliedRequest, type StateMachine, systemClient } from '@kimberlite/vsr';
+import {
+  type AccessPolicy,
+  type ChangeFeed,
+  createKernelStateMachine,
+  decodeCommands,
+  type KernelStateMachine,
+  packStable,
+} from '@kimberlite/wire';
+import { machineAccessPolicy } from './access.ts';
+import { answerAsk } from './answer-ask.ts';
+import { applyCalls, fireTimers, type HostEffect } from './apply-commands.ts';
+import { Entries } from './entries.ts';
+import { emptyHistory, inboxChannel, readMessages, topicChannel } from './history.ts';
+import { type MachineState, type Program, WrongMachineError } from './machine-state.ts';
+import { readAsk, readCalls, readSubscribe, readSystemCommand } from './requests.ts';
+import { encodeState, hashState, MachineDecoder } from './state-codec.ts';
+import { nextTimer } from './timers.ts';
+import { applySetMachine, createUpgrader, type Rollout } from './upgrades.ts';
+
+/** An application's machine behind the interfaces through which the host runs the table kernel. */
+export interface CustomStateMachine extends StateMachine<MachineState>, ChangeFeed<MachineState> {
+  readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
+  readonly access: AccessPolicy<MachineState>;
+}
+
+/** Only a primary uses these. The default describes a single replica. */
+export type CustomOptions = Partial<Rollout>;
+
+/** The table kernel's commands that do not involve tables. */
+const operatorCommands: readonly unknown[] = ['RevokeTokens', 'Checkpoint', 'Compact'];
+
+const fireTimersBody = packStable([{ type: 'FireTimers' }]);
+
+function isForOperators(body: Uint8Array): boolean {
+  const commands = decodeCommands(body);
+  return (
+    commands.ok && commands.value.every((command) => isRecord(command) && operatorCommands.includes(command['type']))
+  );
+}
+
+function applyToKernel(
+  tables: KernelStateMachine,
+  state: MachineState,
+  request: AppliedRequest,
+): Applied<MachineState> {
+  const applied = tables.apply(state.kernel, request);
+  const kernel = applied.state;
+  // A restored cluster issues new positions, so a subscriber of the old cluster must not resume here.
+  const history = state.kernel.restored?.isPending === true ? emptyHistory(kernel.position) : state.history;
+  return { ...applied, state: { ...state, kernel, history } };
+}
+
+function apply(
+  program: Program,
+  tables: KernelStateMachine,
+  state: MachineState,
+  request: AppliedRequest,
+): Applied<MachineState> {
+  const system = request.client === systemClient ? readSystemCommand(request.body) : null;
+  if (system?.type === 'SetMachine') return applySetMachine(program, state, system, request);
+  const { installed } = state;
+  if (installed === null) {
+    throw new WrongMachineError(`the data holds tables, not machine "${program.machine.name}"; remove --machine`);
+  }
+  if (system !== null) return fireTimers(program, state, installed, request);
+  const calls = readCalls(request.body);
+  return calls === null ? applyToKernel(tables, state, request) : applyCalls(program, state, installed, calls, request);
+}
+
+function changeFeed(advice: string): ChangeFeed<MachineState> {
+  return {
+    watch: (body) => {
+      const wanted = readSubscribe(body);
+      if (wanted === null) return err({ message: advice });
+      const topic = (wanted.type === 'Topic' ? topicChannel : inboxChannel)(wanted.name);
+      return ok({
+        topic,
+        heapBytes: topic.length,
+        next: ({ history, kernel }, from) => readMessages(history, topic, from, kernel.position),
+      });
+    },
+    messages: (effects) => {
+      const topics = new Set<string>();
+      for (const effect of effects as readonly HostEffect[])
+        if (effect.type === 'BroadcastMessage') topics.add(effect.topic);
+      return { topics, notices: [] };
+    },
+  };
+}
+
+/** `apply` and the decoder throw a `WrongMachineError` for data that needs another module, and never otherwise. */
+export function createCustomStateMachine(program: Program, options: CustomOptions = {}): CustomStateMachine {
+  const tables = createKernelStateMachine();
+  const upgradeOf = createUpgrader(program, { peerVersions: () => [], warn: () => {}, ...options });
+  const advice = `this cluster runs machine "${program.machine.name}" and has no tables; use connectMachine`;
+  const withKernel = (state: MachineState, kernel: KernelState = state.kernel): MachineState => ({ ...state, kernel });
+  const initial = (): MachineState => ({
+    kernel: tables.initial(),
+    installed: null,
+    failedVersion: 0,
+    timers: Entries.empty(),
+    history: emptyHistory(0),
+  });
+  return {
+    initial,
+    access: machineAccessPolicy(program.machine, tables.access),
+    admit: (body, checksum) => {
+      if (readCalls(body) !== null) return ok(undefined);
+      return isForOperators(body) ? tables.admit(body, checksum) : err({ message: advice });
+    },
+    apply: (state, request) => apply(program, tables, state, request),
+    restoreReply: (stored) => tables.restoreReply?.(stored) ?? stored,
+    query: (state, body, present) => {
+      const ask = readAsk(body);
+      if (ask !== null) return answerAsk(program, state, ask);
+      return tables.query(state.kernel, body, present && { ...present, state: present.state.kernel });
+    },
+    position: ({ kernel }) => kernel.position,
+    stateHash: (state) => hashState(state, tables.stateHash(state.kernel)),
+    sizeBytes: ({ installed, timers, history }) => (installed?.held.size ?? 0) + timers.size + history.entries.size,
+    encode: (state) => encodeState(state, tables.encode(state.kernel)),
+    decoder: () => new MachineDecoder(program, initial(), tables.decoder()),
+    due: ({ timers }) => {
+      const timer = nextTimer(timers);
+      return timer && { atUs: timer.atUs, body: fireTimersBody };
+    },
+    firstCommand: (state) => {
+      const finishRestore = tables.firstCommand?.(state.kernel) ?? null;
+      const upgrade = finishRestore === null ? upgradeOf(state) : null;
+      return upgrade === null ? finishRestore : () => upgrade;
+    },
+    refounded: (state, cluster) => withKernel(state, tables.refounded?.(state.kernel, cluster)),
+    branch: (state) => withKernel(state, tables.branch?.(state.kernel)),
+    ...changeFeed(advice),
+  };
+}

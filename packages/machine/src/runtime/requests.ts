@@ -1,0 +1,79 @@
+import { commandsPerRequestMax, isNatural, isWellFormed, requestBodyBytesMax } from '@kimberlite/base';
+import { isRecord } from '@kimberlite/kernel';
+import { unpack } from '@kimberlite/wire';
+import { nameLengthMax } from './limits.ts';
+
+// The bodies that a machine adds to those of the table kernel. All are MessagePack, with the application's values as JSON text.
+
+/** A client's command. A request is a list of calls, or a list of the table kernel's commands. */
+export interface Call {
+  readonly type: 'Call';
+  readonly name: string;
+  readonly input: string;
+  /** Claimed by the client, and checked against its token before it enters the log. */
+  readonly caller: string;
+}
+
+/** A client's query. Without a name, it asks for the machine's name and the version in force. */
+export interface Ask {
+  readonly type: 'Ask';
+  readonly name: string | null;
+  readonly input: string | null;
+}
+
+/** A subscription to a topic, or to the direct messages for the caller `name`. */
+export interface Subscribe {
+  readonly type: 'Topic' | 'Inbox';
+  readonly name: string;
+}
+
+/** A command that the primary proposes. `from` is the version to be replaced, or 0 in a new cluster. */
+export type SystemCommand =
+  | { readonly type: 'FireTimers' }
+  | { readonly type: 'SetMachine'; readonly name: string; readonly from: number; readonly version: number };
+
+export const isName = (value: unknown): value is string =>
+  typeof value === 'string' && value.length > 0 && value.length <= nameLengthMax && isWellFormed(value);
+
+function decoded(body: Uint8Array): unknown {
+  const value = body.length <= requestBodyBytesMax ? unpack(body) : null;
+  return value?.ok === true ? value.value : null;
+}
+
+const isCall = (value: unknown): value is Call =>
+  isRecord(value) &&
+  value['type'] === 'Call' &&
+  typeof value['name'] === 'string' &&
+  typeof value['input'] === 'string' &&
+  isName(value['caller']);
+
+/** Each of these readers returns null for any other body. */
+export function readCalls(body: Uint8Array): readonly Call[] | null {
+  const list = decoded(body);
+  return Array.isArray(list) && list.length <= commandsPerRequestMax && list.every(isCall) ? list : null;
+}
+
+export function readAsk(body: Uint8Array): Ask | null {
+  const value = decoded(body);
+  if (!isRecord(value)) return null;
+  const { type, name, input } = value;
+  const isText = (text: unknown): text is string | null => text === null || typeof text === 'string';
+  return type === 'Ask' && isText(name) && isText(input) ? { type, name, input } : null;
+}
+
+export function readSubscribe(body: Uint8Array): Subscribe | null {
+  const value = decoded(body);
+  if (!isRecord(value)) return null;
+  const { type, name } = value;
+  return (type === 'Topic' || type === 'Inbox') && isName(name) ? { type, name } : null;
+}
+
+export function readSystemCommand(body: Uint8Array): SystemCommand | null {
+  const list = decoded(body);
+  const value: unknown = Array.isArray(list) ? list[0] : null;
+  if (!isRecord(value)) return null;
+  const { type, name, from, version } = value;
+  if (type === 'FireTimers') return { type };
+  const isValid = type === 'SetMachine' && typeof name === 'string' && isNatural(from) && isNatural(version);
+  return isValid ? { type, name, from, version } : null;
+}

@@ -1,0 +1,19 @@
+import type { HostOptions } from '@kimberlite/host';
+import { type CustomOptions, createCustomStateMachine, type Program } from '@kimberlite/machine/runtime';
+import { createKernelStateMachine } from '@kimberlite/wire';
+import { nodeDecodeText } from '../platform/checksums.ts';
+
+/** The node never looks into the state: it only hands it back to the state machine that made it. */
+type OpaqueStateMachine = HostOptions<unknown>['stateMachine'];
+
+const opaque = <State>(machine: HostOptions<State>['stateMachine']): OpaqueStateMachine =>
+  machine as OpaqueStateMachine;
+
+/** The application's machine if there is one, and otherwise the table kernel. */
+export function chooseStateMachine(
+  program: Program | null,
+  { heapLimitBytes, ...custom }: CustomOptions & { readonly heapLimitBytes: number },
+): OpaqueStateMachine {
+  if (program !== null) return opaque(createCustomStateMachine(program, custom));
+  return opaque(createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes }));
+}

@@ -1,0 +1,47 @@
+import { statSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import type { AnyMachine } from '@kimberlite/machine';
+import { holdState, type Program, problemOfMachine, versionsOf } from '@kimberlite/machine/runtime';
+import { StartError } from '../start-error.ts';
+import { guard, installPurityGuard } from './purity-guard.ts';
+
+/** A machine's module, imported and checked. */
+export interface LoadedMachine extends Program {
+  /** All exports of the module. */
+  readonly exports: Readonly<Record<string, unknown>>;
+}
+
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+async function importModule(path: string): Promise<LoadedMachine['exports']> {
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
+    throw new StartError(`the machine ${path} is not a file; give the path of its JavaScript module`);
+  }
+  try {
+    return await import(pathToFileURL(path).href);
+  } catch (error) {
+    const fix = /\.[cm]?ts$/.test(path) ? '; compile it to JavaScript first' : '';
+    throw new StartError(`the machine ${path} cannot be imported: ${messageOf(error)}${fix}`);
+  }
+}
+
+/** Imports the operator's module, which runs with all rights of this process. Rejects with a `StartError` if it is unusable. */
+export async function loadMachine(path: string): Promise<LoadedMachine> {
+  installPurityGuard();
+  const exports = await importModule(path);
+  const problem = problemOfMachine(exports['default']);
+  if (problem !== null) {
+    throw new StartError(
+      `${path} does not export a machine: ${problem}; write \`export default defineMachine({ … })\``,
+    );
+  }
+  const machine = exports['default'] as AnyMachine;
+  for (const each of versionsOf(machine)) {
+    try {
+      guard(() => holdState(each, each.initial()));
+    } catch (error) {
+      throw new StartError(`initial fails in version ${each.version} of ${path}: ${messageOf(error)}`);
+    }
+  }
+  return { machine, guard, exports };
+}
