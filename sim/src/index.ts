@@ -72,3 +72,5 @@ export type { RunEvent } from './report/run-event.ts';
 export { type Candidate, isSameFailure, optionsOf, pinned, type Size, sizeOf } from './shrink/candidate.ts';
 export { formatSchedule, parseSchedule as parseRunSchedule, type Schedule, scheduleOf } from './shrink/schedule.ts';
 export { shrink, type ShrinkProgress, type Shrunk, shrinkRunsMax } from './shrink/shrink.ts';
+export type { Invariants } from './custom/machine-checks.ts';
+export { machineFaultKinds, type MachineRunResult, runMachineSeed } from './custom/run-machine.ts';

@@ -22,7 +22,13 @@ import {
   smallSessionTable,
   type StateMachine,
 } from '@kimberlite/vsr';
-import { type Codec, createCodec, createKernelStateMachine, type MemberAddress } from '@kimberlite/wire';
+import {
+  type Codec,
+  type KernelStateMachine,
+  createCodec,
+  createKernelStateMachine,
+  type MemberAddress,
+} from '@kimberlite/wire';
 import type { Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
 import { Observer } from '../checkers/observer.ts';
 import { ClientLinks } from '../clients/client-links.ts';
@@ -44,6 +50,9 @@ import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
 import type { ToldChanges } from '../clients/watcher.ts';
 
+export type SimulatedStateMachine = StateMachine<KernelState> &
+  Pick<KernelStateMachine, 'admit' | 'watch' | 'messages'>;
+
 export interface ClusterSetup {
   readonly seed: number;
   readonly nodes: number;
@@ -53,6 +62,8 @@ export interface ClusterSetup {
   readonly upgrades?: boolean;
   readonly options: RunOptions;
   readonly hasher?: Hasher;
+  /** Called for each boot. @default the table kernel */
+  readonly createStateMachine?: () => SimulatedStateMachine;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
 }
 
@@ -225,7 +236,7 @@ export class Cluster {
     const versions = this.releases.of(index);
     const shared = versions === this.codec.versions ? this.codec : createCodec({ hasher: this.hasher, versions });
     const codec = this.observer.watchCodec(shared, index, alive);
-    const machineOf = createKernelStateMachine();
+    const machineOf = this.setup.createStateMachine?.() ?? createKernelStateMachine();
     const planted = plants?.stateMachine?.(machineOf, index) ?? machineOf;
     const told = this.tellExecuted(planted, index, alive);
     const { admit, watch, messages } = machineOf;

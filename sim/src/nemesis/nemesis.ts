@@ -6,7 +6,6 @@ import { calmLink } from '../environment/network.ts';
 import type { RunPlan } from '../plan.ts';
 import { randomExponential, shuffled } from '../random.ts';
 import { restartUs } from '../environment/supervisor.ts';
-import type { Workload } from '../workloads/workload.ts';
 import { describeAction, type FaultAction } from './action.ts';
 import { applyAction } from './apply.ts';
 import { Atlas } from './damage-budget.ts';
@@ -15,7 +14,7 @@ import { DiskTraps } from './disk-traps.ts';
 import { FaultDraws } from './draw.ts';
 import { drawExcess } from './draw-disk.ts';
 import { type FaultKind, isAmbient } from './kinds.ts';
-import type { Excuse, FaultWorld } from './world.ts';
+import type { Excuse, FaultWorkload, FaultWorld } from './world.ts';
 
 /**
  * The one who breaks things: draws what to do from a stream of its own of the seed, or does what a list says. Both
@@ -49,7 +48,7 @@ export class Nemesis {
 
   constructor(options: {
     readonly cluster: Cluster;
-    readonly workload: Workload;
+    readonly workload: FaultWorkload;
     readonly plan: RunPlan;
     readonly script: readonly FaultAction[] | undefined;
   }) {

@@ -7,10 +7,15 @@ import type { FaultKind } from './kinds.ts';
 /** Whether an error with which a process ended is the fault of what was done to it. */
 export type Excuse = (error: Error) => boolean;
 
+/** The clients, as far as faults concern them. */
+export type FaultWorkload = Pick<Workload, 'hasClient' | 'crashClient'> & {
+  readonly history: { readonly acknowledged: number };
+};
+
 /** What faults are done to. */
 export interface FaultWorld {
   readonly cluster: Cluster;
-  readonly workload: Workload;
+  readonly workload: FaultWorkload;
   readonly atlas: Atlas;
   /** What lies in wait at that replica's disk; null when there is no such replica. */
   readonly traps: (replica: number) => DiskTraps | null;

@@ -13,11 +13,12 @@ import {
   type SimulationReport,
   simulate,
 } from '@kimberlite/sim';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { UsageFailure } from '../failure.ts';
 import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
 import { createWorkerRunner } from '../sim/runners.ts';
+import { simulateMachine } from '../sim/simulate-machine.ts';
 import { progressLine, summaryLines } from '../sim/summary.ts';
 import { line, type Terminal } from '../terminal.ts';
 import { addExplore } from './explore.ts';
@@ -33,6 +34,7 @@ interface Flags {
   readonly watchers?: number;
   readonly jobs?: number;
   readonly json?: boolean;
+  readonly machine?: string;
   readonly replay?: string;
   readonly out?: string;
   readonly shrink: number;
@@ -85,6 +87,12 @@ export function addSim(program: Command, context: Context): void {
       wholeNumber('--shrink', 0, 100_000),
       shrinkSecondsDefault,
     )
+    .addOption(
+      new Option(
+        '--machine <module>',
+        'simulate this state machine until a run fails (default: 20 runs, or 1 with --seed)',
+      ).conflicts(['watchers', 'jobs', 'replay', 'out']),
+    )
     .option('--replay <file>', 'replay the schedule file of a failed run')
     .option(
       '--out <dir>',
@@ -101,6 +109,7 @@ export function addSim(program: Command, context: Context): void {
       'kimberlite sim --runs 100 --nodes 5 --faults crash,partition',
     ],
     ['replay a shrunk run and write its report', 'kimberlite sim --replay seed-4711-stale-read.json --out .'],
+    ['test your own state machine', 'kimberlite sim --machine ./auction.js'],
     ['run for eight hours', 'kimberlite sim --minutes 480 --json'],
   ]);
   addSimCanaries(command, context);
@@ -108,6 +117,7 @@ export function addSim(program: Command, context: Context): void {
 }
 
 async function act(context: Context, flags: Flags): Promise<0 | 1> {
+  if (flags.machine !== undefined) return simulateMachine(context, flags.machine, flags);
   const { terminal } = context;
   const { nodes, faults, watchers, out } = flags;
   const execute = (of: number, options: RunOptions): RunResult => runSeed(of, options, nodeHasher);
