@@ -9,12 +9,13 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser } from '../support/browser.ts';
 import { repository } from '../support/dev-cluster.ts';
+import { testAuction } from './auction.ts';
 import type { Project } from './project.ts';
 
 /** Lends the examples the libraries that a user would install, because the project has no access to a registry. */
 function linkLibraries(examples: string): void {
   const owners = { react: 'test', 'react-dom': 'test', '@types/react': 'test', '@types/react-dom': 'test' };
-  for (const [name, owner] of Object.entries({ ...owners, '@types/node': '.' })) {
+  for (const [name, owner] of Object.entries({ ...owners, '@types/node': '.', 'fast-check': '.' })) {
     const link = join(examples, 'node_modules', name);
     mkdirSync(dirname(link), { recursive: true });
     symlinkSync(realpathSync(join(repository, owner, 'node_modules', name)), link);
@@ -150,6 +151,8 @@ export function testExamples(project: Project): void {
     const isExpected = (line: string): boolean => /WebSocket connection to .* failed|^request: .*\/app\.js$/.test(line);
     expect(tabs.flatMap(({ complaints }) => complaints).filter((line) => !isExpected(line))).toEqual([]);
   });
+
+  testAuction(project, { origin: () => origin, files });
 }
 
 async function addTodo(page: Page, title: string): Promise<void> {
