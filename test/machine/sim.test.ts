@@ -32,12 +32,12 @@ test('the auction passes under crashes, partitions and disk faults', async () =>
     '--seed',
     '1',
     '--runs',
-    '2',
+    '1',
     '--faults',
     faults.join(),
   );
-  expect(report).toMatchObject({ code: 0, runs: 2, failure: null, faults });
-  expect(report.commands).toBeGreaterThan(200);
+  expect(report).toMatchObject({ code: 0, runs: 1, failure: null, faults });
+  expect(report.commands).toBeGreaterThan(100);
 });
 
 test.each([

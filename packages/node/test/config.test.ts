@@ -47,6 +47,7 @@ describe('sources', () => {
       clientPortActions: ['allow', 'deny', 'allow'],
       replica: ['0', '1', '2'],
       dataDir: ['/a', '/b', '/c'],
+      machine: ['/a', '/b', '/c'],
       client: ['h:1111', 'h:1112', 'h:1113'],
       admin: ['h:2111', 'h:2112', 'h:2113'],
       peer: ['0.0.0.0:7011', '0.0.0.0:7011', '0.0.0.0:7011'],

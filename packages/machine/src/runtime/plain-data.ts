@@ -17,6 +17,9 @@ const sealed = new WeakMap<object, Sealed>();
 /** The size that a number, boolean or null counts for. */
 const scalarSize = 8;
 
+/** A root up to this size is not remembered. The next command replaces it, and a weak entry costs more than checking it again. */
+const forgottenRootSizeMax = 256;
+
 class NotPlain extends Error {
   readonly path: (string | number)[] = [];
 }
@@ -60,7 +63,8 @@ function sealObject(value: object, level: number): Sealed {
     }
   }
   const result = { size, depth: depth + 1, hash: null };
-  sealed.set(Object.freeze(value), result);
+  Object.freeze(value);
+  if (level > 0 || size > forgottenRootSizeMax) sealed.set(value, result);
   return result;
 }
 
@@ -99,9 +103,11 @@ export function digestBytes(bytes: Uint8Array): Digest {
 
 /** A text that identifies sealed data. It covers the order of keys, because `apply` can observe that. */
 export function fingerprint(value: unknown): string {
-  const known = typeof value === 'object' && value !== null ? sealed.get(value) : undefined;
-  if (known === undefined) return JSON.stringify(value);
-  const keys = Array.isArray(value) ? '' : JSON.stringify(Object.keys(value as object));
-  known.hash ??= `#${digestText(`${keys}:${Object.values(value as object).map(fingerprint)}`).hex()}`;
-  return known.hash;
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  const known = sealed.get(value);
+  if (known?.hash) return known.hash;
+  const keys = Array.isArray(value) ? '' : JSON.stringify(Object.keys(value));
+  const hash = `#${digestText(`${keys}:${Object.values(value).map(fingerprint)}`).hex()}`;
+  if (known !== undefined) known.hash = hash;
+  return hash;
 }
