@@ -44,9 +44,10 @@ function collect(subscription: MachineSubscription<unknown>): unknown[] {
 }
 
 const failureOf = async (args: readonly string[]): Promise<string> => {
-  const { code, out, err } = await cli(args);
-  expect(code).toBe(1);
-  return out + err;
+  const command = kimberlite(args);
+  onTestFinished(() => void command.child.kill('SIGTERM'));
+  expect((await command.ended).code).toBe(1);
+  return command.out + command.err;
 };
 
 test('a machine survives a failover and state sync, upgrades, and is restored from a backup', async () => {
@@ -132,13 +133,16 @@ test('the data of tables is refused to a machine, and stays usable', async () =>
   const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: pathOf('tables') });
   onTestFinished(() => cluster.close());
   cluster.startAll();
-  const before = await cluster.converged();
+  await cluster.converged();
+  const db = await connect({ endpoints: cluster.endpoints });
+  onTestFinished(() => db.close());
+  await db.createTenant({ tenantId: 1, name: 'kept' });
   await expect(open(cluster.endpoints)).rejects.toThrow('The cluster runs tables, not machine "counter"');
   await cluster.signal(0, 'SIGTERM');
   const config = cluster.members[0]?.config ?? '';
   expect(await failureOf(['start', '--config', config, '--machine', modules.v1])).toContain('holds tables');
   cluster.startAll();
-  expect((await cluster.converged()).hash).toBe(before.hash);
+  expect((await db.query({ tenantId: 0, table: '$tenants' })).rows).toMatchObject([{ name: 'kept' }]);
 });
 
 test('dev reports impure commands, and enforces tokens', async () => {
