@@ -23,6 +23,7 @@ import { applySetMachine, createUpgrader, type Rollout } from './upgrades.ts';
 /** An application's machine behind the interfaces through which the host runs the table kernel. */
 export interface CustomStateMachine extends StateMachine<MachineState>, ChangeFeed<MachineState> {
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
+  readonly needsUpgrade: (body: Uint8Array, versionInForce: number) => boolean;
   readonly access: AccessPolicy<MachineState>;
 }
 
@@ -111,6 +112,7 @@ export function createCustomStateMachine(program: Program, options: CustomOption
       if (readCalls(body) !== null) return ok(undefined);
       return isForOperators(body) ? tables.admit(body, checksum) : err({ message: advice });
     },
+    needsUpgrade: (body, version) => isForOperators(body) && tables.needsUpgrade?.(body, version) === true,
     apply: (state, request) => apply(program, tables, state, request),
     restoreReply: (stored) => tables.restoreReply?.(stored) ?? stored,
     query: (state, body, present) => {
