@@ -114,7 +114,9 @@ test('timers fire once, in order of deadline and never early, unless replaced or
   replica.call('run');
   const due = replica.machine.due?.(replica.state);
   expect(due?.atUs).toBe(replica.nowUs + 20_000);
+  const { hash } = replica;
   replica.apply('0'.repeat(32) as never, due?.body ?? new Uint8Array(0));
+  expect(replica.hash).toBe(hash);
   expect(replica.value).toEqual({ list: [] });
   replica.nowUs += 30_000;
   expect(replica.propose().propose().value).toEqual({ list: ['b 20', 'ü/a 30'] });
