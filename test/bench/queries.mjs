@@ -19,6 +19,7 @@ import { formatWithRows } from './filled-node.mjs';
 
 const options = readArguments({ rows: '200000,2000000', repeats: 9, json: false });
 const patientMs = 600_000;
+const settleMs = 10_000;
 const concurrentQueries = 20;
 
 // The same arithmetic in JavaScript and in SQL.
@@ -162,6 +163,8 @@ async function measure(rows) {
     const db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: patientMs, timeoutMs: patientMs });
     await db.tenant(1).table('t').upsert(table.rowOf(0));
     await cluster.converged(patientMs);
+    // Nodes that have just started compile code and check their files.
+    await sleep(settleMs);
     const times = {};
     for (const [name, pair] of Object.entries(queries))
       times[name] = await compare(db.tenant(1).table('t'), sqlite, pair);

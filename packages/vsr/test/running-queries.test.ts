@@ -48,12 +48,12 @@ test('a long query takes a few slices per step, is answered once, and sees no la
   const { node, ask, steps, answers } = replicaWithLongQueries();
   const session = register(node, 'c');
   ask(1, { needed: 20 });
-  expect(steps(1)).toHaveLength(3);
+  expect(steps(1)).toHaveLength(2);
   node.send({ type: 'client-requests', requests: [request('c', session, 1)] });
   expect(node.replies.at(-1)).toMatchObject({ type: 'outcome' });
   ask(1, { needed: 20 });
   ask(2, { needed: 1 });
-  expect(steps(100)).toHaveLength(16);
+  expect(steps(100)).toHaveLength(17);
   expect(answers()).toEqual([
     [2, expect.stringMatching(/^1 /)],
     [1, '0 '],
@@ -66,7 +66,7 @@ test('groups get equal shares however many queries they have, and eight of a gro
   ask(99, { client: 'd', group: 2 });
   steps(21 * 64);
   const slices = steps(20);
-  expect(slices.filter((id) => id === 99)).toHaveLength(30);
+  expect(slices.filter((id) => id === 99)).toHaveLength(20);
   expect(new Set(slices)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 99]));
 });
 
@@ -75,7 +75,7 @@ test('a query of a few slices does not wait for the large ones of its group', ()
   for (let id = 1; id <= 10; id++) ask(id);
   steps(10 * 64);
   ask(11, { needed: 10 });
-  steps(10);
+  steps(20);
   expect(answers()).toHaveLength(1);
 });
 

@@ -17,7 +17,7 @@ import type { Captured, DueAnswer } from './state.ts';
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 export const examinedAtOnceMax = 10_000;
 /** Entries examined per step for running queries. It is less, because they keep the replica busy for many steps. */
-const runningExaminedMax = 3_000;
+const runningExaminedMax = 2_000;
 /** How long a query may run, including the time it waits for slices. It bounds how long its captured state is kept. */
 export const queryRunMsMax = 60_000;
 
