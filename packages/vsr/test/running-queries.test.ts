@@ -64,7 +64,7 @@ test('groups get equal shares however many queries they have, and eight of a gro
   const { ask, steps } = replicaWithLongQueries();
   for (let id = 1; id <= 20; id++) ask(id, { client: id % 2 === 0 ? 'a' : 'b' });
   ask(99, { client: 'd', group: 2 });
-  steps(21 * 64);
+  steps(2_000);
   const slices = steps(20);
   expect(slices.filter((id) => id === 99)).toHaveLength(20);
   expect(new Set(slices)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 99]));
