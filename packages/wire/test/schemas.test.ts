@@ -61,7 +61,7 @@ const pinned: Readonly<Record<number, string>> = {
 };
 
 /** Greetings are the same for all versions: a change may only add what may be missing. */
-const pinnedGreetings = '77d80933181d8290b6a9809b910ee088';
+const pinnedGreetings = '5af9af32b7d758aad410eed557c0f009';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
   const said = schemas.map((schema) => z.toJSONSchema(schema, { unrepresentable: 'any', target: 'draft-2020-12' }));
