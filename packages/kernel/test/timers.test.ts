@@ -166,3 +166,19 @@ test('protocol version 1 knows neither the commands nor $timers', () => {
     expect([validateInVersion(command, 1).ok, validateInVersion(command, 2).ok]).toEqual([false, true]);
   }
 });
+
+test.each([{}, { ttlMs: 60_000 }])('a scheduled Delete of a row with %j is a delete, not an expiry', (expiry) => {
+  const kernel = new DeliveryKernel();
+  kernel.run(
+    { type: 'Upsert', ...counters, row: { id: 2, n: 0 }, ...expiry },
+    { type: 'Upsert', ...counters, row: { id: 3, n: 0 }, ttlMs: 2 },
+  );
+  kernel.run(schedule('a', { afterMs: 1, commands: [{ type: 'Delete', table: 'counters', key: { id: 2 } }] }));
+  kernel.fire(2);
+  expect(
+    kernel
+      .read({})
+      .changes.slice(-2)
+      .map(({ change }) => change),
+  ).toEqual(['delete', 'expire']);
+});

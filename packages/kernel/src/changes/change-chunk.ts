@@ -193,9 +193,14 @@ export class ChangeView implements WriteToLog {
     this.session = data.getFloat64(at + 24, true);
     this.tenantId = tenantId;
     this.table = table;
-    // Without a client, only expiry removes a row.
-    const removal = this.session === 0 ? 'expire' : 'delete';
-    this.change = data.getInt32(beforeAt) > 0 ? (hasAfter ? 'update' : removal) : hasAfter ? 'insert' : 'drop';
+    const hasBefore = data.getInt32(beforeAt) > 0;
+    // Without a client, a row is removed by its expiry or by a timer's Delete.
+    const hasExpired =
+      hasBefore &&
+      !hasAfter &&
+      this.session === 0 &&
+      (new RowView(block, beforeAt + valueLengthBytes, 0).expiresAt ?? Number.POSITIVE_INFINITY) <= this.timestamp;
+    this.change = hasBefore ? (hasAfter ? 'update' : hasExpired ? 'expire' : 'delete') : hasAfter ? 'insert' : 'drop';
     this.columns = columns;
     this.#block = block;
     this.#at = at;
