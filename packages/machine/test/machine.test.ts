@@ -264,6 +264,9 @@ describe('an upgrade', () => {
     replica.propose().call('add');
     peers = [2, null];
     expect(replica.propose().value).toBe(2);
+    // A later module may skip this version.
+    peers = [2, 3];
+    expect(replica.propose().value).toBe(2);
     peers = [2, 2];
     replica.propose().call('add');
     expect(replica.value).toEqual([20, 2]);
@@ -303,4 +306,35 @@ test.each([
 ])('defineMachine refuses %j', (change, problem) => {
   const valid = { name: 'a', version: 1, initial: () => 0, commands: {}, apply: () => ({ state: 0 }) };
   expect(() => defineMachine({ ...valid, ...change } as typeof valid)).toThrow(problem);
+});
+
+describe('a state that a checkpoint would change', () => {
+  const json = (value: unknown) => Buffer.from(JSON.stringify(value));
+  const parse = (bytes: Uint8Array) => JSON.parse(Buffer.from(bytes).toString());
+
+  test('is refused if it has a list with named members', () => {
+    expect(running(() => ({ state: { list: 'abc'.match(/b/) } })).call('run')).toContain('has named members');
+  });
+
+  test('continues as its codec restores it', () => {
+    const codec = { encode: ({ list }) => json(list.toSorted()), decode: (bytes) => ({ list: parse(bytes) }) };
+    const replica = running(() => ({ state: { list: ['b', 'a'] } }), { codec });
+    replica.call('run');
+    expect(replica.value).toEqual({ list: ['a', 'b'] });
+  });
+
+  test.each([
+    ['fails', () => JSON.parse('{'), 'JSON'],
+    ['gives another state', () => ({ list: [2] }), 'different bytes'],
+  ])('is refused if decode %s', (_, decodeOne, text) => {
+    const codec = { encode: json, decode: (bytes) => (parse(bytes).list.length === 1 ? decodeOne() : parse(bytes)) };
+    const replica = running(() => ({ state: { list: [1] } }), { codec });
+    expect(replica.call('run')).toContain(text);
+    expect(replica.value).toEqual({ list: [] });
+  });
+});
+
+test('the names of effects count towards their limit', () => {
+  const effects = Array.from({ length: 2_000 }, (_, i) => broadcast(`${i}`.padEnd(1_000, 'x'), 1));
+  expect(running((state) => ({ state, effects })).call('run')).toContain('send less in one command');
 });

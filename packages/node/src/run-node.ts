@@ -50,7 +50,7 @@ export async function runNode(options: RunOptions): Promise<number> {
     complain(error.message);
     return 1;
   }
-  endOnUnexpected(node.journal);
+  endOnUnexpected(node.journal, config.machine !== undefined);
   void node.opened.then(() => announce(node, config, say));
   const removed = node.left.then(() => 'removed from the cluster: stopping');
   const end = await Promise.race([asked, removed, node.failed]);
@@ -110,12 +110,13 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
 }
 
 /** An error nobody expected means that state may be half changed: the process ends, and the log gives the state back. */
-function endOnUnexpected(journal: Journal): void {
+function endOnUnexpected(journal: Journal, runsMachine: boolean): void {
   const end = (error: unknown): void => {
     const message = error instanceof Error ? error.message : String(error);
     journal.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
     process.exit(1);
   };
   process.on('uncaughtException', end);
-  process.on('unhandledRejection', end);
+  // With a custom machine, the purity guard reports them.
+  if (!runsMachine) process.on('unhandledRejection', end);
 }

@@ -11,13 +11,18 @@ export interface HeldState {
   readonly encoded: Uint8Array | null;
 }
 
-function measure({ codec }: AnyMachine, value: unknown): HeldState {
+function measure(machine: AnyMachine, value: unknown): HeldState {
+  const { codec } = machine;
   if (codec === undefined)
     return { value: Object.is(value, -0) ? 0 : value, size: seal(value, 'state'), encoded: null };
   const encoded: unknown = codec.encode(value);
   if (!(encoded instanceof Uint8Array)) throw new TypeError('codec.encode must return a Uint8Array');
-  // A copy, because a codec may reuse its buffer.
-  return { value, size: encoded.length, encoded: new Uint8Array(encoded) };
+  // Continue from the decoded value, as a replica does that loads a checkpoint. It copies the bytes, which a codec may reuse.
+  const held = decodeHeld(machine, new Uint8Array(encoded));
+  if (!wasMutated(machine, held)) return held;
+  throw new TypeError(
+    'codec.encode gives different bytes for a decoded state; make it independent of how a value is stored',
+  );
 }
 
 /** Throws if the value cannot be the machine's state. */

@@ -45,6 +45,7 @@ function sealObject(value: object, level: number): Sealed {
   if (Object.getPrototypeOf(value) !== (isList ? Array.prototype : Object.prototype)) {
     throw new NotPlain(`is ${describe(value)}`);
   }
+  if (isList && Object.keys(value).length > value.length) throw new NotPlain('is a list that has named members');
   const members = value as Record<string | number, unknown>;
   let size = 2;
   let depth = 0;

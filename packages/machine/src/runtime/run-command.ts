@@ -100,7 +100,9 @@ function checkEffect(machine: AnyMachine, given: unknown, index: number, context
 }
 
 const bytesOf = (effect: CheckedEffect): number =>
-  utf8Length(effect.type === 'message' ? effect.json : effect.type === 'set-timer' ? effect.command : '');
+  effect.type === 'message'
+    ? utf8Length(effect.channel) + utf8Length(effect.json)
+    : utf8Length(effect.name) + (effect.type === 'set-timer' ? utf8Length(effect.command) : 0);
 
 function checkEffects(machine: AnyMachine, effects: unknown, context: ApplyContext): readonly CheckedEffect[] {
   if (effects === undefined) return [];

@@ -109,13 +109,14 @@ export function createUpgrader(program: Program, rollout: Rollout): (state: Mach
     const from = installed.machine.version;
     const next = versions.find(({ version }) => version > from);
     if (next === undefined || next.version <= failedVersion || kernel.timestamp < retryAtUs) return null;
-    if (!rollout.peerVersions().every((peer) => peer !== null && peer >= next.version)) return null;
-    // A trial keeps a broken migration out of the log, so the operator can fix it under the same version.
+    // A newer module is not enough, because it may skip this version.
+    if (!rollout.peerVersions().every((peer) => peer === program.machine.version)) return null;
+    // A trial keeps a broken migration out of the log.
     const trial = firstState(program, next, installed);
     if (trial.ok) return body(from, next);
     retryAtUs = kernel.timestamp + migrationRetryUs;
     rollout.warn(
-      `the migration to version ${next.version} fails, so version ${from} stays; fix it and restart: ${trial.error}`,
+      `the migration to version ${next.version} fails, so version ${from} stays; release the fix as a higher version with upgrade.skips: [${next.version}]: ${trial.error}`,
     );
     return null;
   };

@@ -6,13 +6,17 @@ import { syncBuiltinESMExports } from 'node:module';
 
 let isGuarding = false;
 let isInstalled = false;
+/** The first violation under the current guard. The machine may catch it, or an async function turn it into a rejection. */
+let violation: Error | null = null;
 
 const useTimestamp = 'use the timestamp that apply receives';
 const useInput = 'send the value in the command, or derive it from the position';
 const useEffect = 'return an effect instead';
 
 function check(what: string, fix: string): void {
-  if (isGuarding) throw new Error(`${what} is not deterministic; ${fix}`);
+  if (!isGuarding) return;
+  violation ??= new Error(`${what} is not deterministic; ${fix}`);
+  throw violation;
 }
 
 /** Makes each of these functions of `owner` throw while the guard is active. */
@@ -61,6 +65,12 @@ export function installPurityGuard(): void {
   trap(crypto, 'crypto.', ['randomBytes', 'randomFillSync', 'randomInt', 'randomUUID'], useInput);
   trap(globalThis, '', ['setTimeout', 'setInterval', 'fetch'], useEffect);
   syncBuiltinESMExports();
+  // A promise that `apply` leaves behind fails on every replica and in every replay, so it must not end the process.
+  process.on('unhandledRejection', (reason) => {
+    process.emitWarning(
+      `a promise was rejected and not handled: ${reason instanceof Error ? reason.stack : typeof reason}`,
+    );
+  });
 }
 
 /** Runs synchronous code under the guard. */
@@ -68,8 +78,11 @@ export function guard<T>(run: () => T): T {
   const before = isGuarding;
   isGuarding = true;
   try {
-    return run();
+    const result = run();
+    if (violation !== null) throw violation;
+    return result;
   } finally {
     isGuarding = before;
+    if (!before) violation = null;
   }
 }
