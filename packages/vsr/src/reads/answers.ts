@@ -7,12 +7,12 @@ import type { ClientQuery, RefusalReason } from '../protocol/client-messages.ts'
 import type { Replica } from '../replica.ts';
 import { describeSessions } from '../sessions/table.ts';
 import type { Present, RunningQuery } from '../protocol/state-machine.ts';
-import { RunningAnswers } from './running.ts';
+import { RunningAnswers } from './running/state.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
 // A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
 // answers are computed in slices. Clients get their first slices round-robin, so a client with many queries delays only
-// itself. Queries that need more slices continue in running.ts.
+// itself. Queries that need more slices continue in running/state.ts.
 
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 export const examinedAtOnceMax = 10_000;

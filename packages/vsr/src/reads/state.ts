@@ -1,7 +1,7 @@
 import { type ClientId, replicasMax } from '@kimberlite/base';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
-import { RunningAnswers } from './running.ts';
+import { RunningAnswers } from './running/state.ts';
 
 /** A snapshot of the state at the op where a query takes effect. */
 export interface Captured<S> {

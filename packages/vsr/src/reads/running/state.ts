@@ -1,6 +1,6 @@
 import { type ClientId, queryQueueMax } from '@kimberlite/base';
-import type { RunningQuery } from '../protocol/state-machine.ts';
-import type { DueAnswer } from './state.ts';
+import type { RunningQuery } from '../../protocol/state-machine.ts';
+import type { DueAnswer } from '../state.ts';
 
 /** Queries of one queue that take turns. Later ones wait, which bounds the memory that a burst of them needs. */
 const activePerQueueMax = 8;
