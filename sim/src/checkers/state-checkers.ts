@@ -60,7 +60,10 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
     for (const [number, { request, reply }] of kept) {
       const outcome = entry.outcomes.get(number);
       const same = outcome?.op === request.op && outcome.timestamp === request.timestamp;
-      if (!same || !bytesEqual(replica.machine.restoreReply?.(outcome.body) ?? outcome.body, reply))
+      const restore = (stored: Uint8Array): Uint8Array => replica.machine.restoreReply?.(stored) ?? stored;
+      // The upgrade from version 1 erases the details of rejections that name no tenant.
+      const erased = (): Uint8Array => restore(replica.machine.eraseReply?.(replica.state, reply) ?? reply);
+      if (!same || !(bytesEqual(restore(outcome.body), reply) || bytesEqual(restore(outcome.body), erased())))
         fail('sessions', `${what} and a different outcome for request ${number}`);
     }
   };
