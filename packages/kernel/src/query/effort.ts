@@ -34,6 +34,8 @@ export class Effort {
   memoryBytes = 0;
   /** Rows and changes examined, as `explain` reports them. */
   examined = 0;
+  /** Bytes of text compared or decoded. */
+  bytesRead = 0;
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
   readonly rowsMax: number;
   readonly bytesMax: number;

@@ -35,6 +35,8 @@ export interface QueryState
   readonly version?: number;
   /** The rows of `$sessions`. The caller supplies them, because they are not kernel state. */
   readonly sessions?: Iterable<SessionInfo>;
+  /** Receives the amount of text that `query` compared and sorted, for work accounting. */
+  readonly compared?: (characters: number) => void;
 }
 
 /** A query against the table it is about. */

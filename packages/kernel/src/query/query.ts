@@ -165,7 +165,9 @@ export class QueryRun {
 export function query(state: QueryState, asked: Query, latestUs: number = state.timestamp): Answered {
   if (state.version === 1) return version1Query(state, asked, latestUs);
   const effort = new Effort(state.version !== undefined);
-  return finish(steps(state, asked, latestUs, effort), effort);
+  const answered = finish(steps(state, asked, latestUs, effort), effort);
+  state.compared?.(effort.bytesRead);
+  return answered;
 }
 
 /** The columns of a query's result, before `select` is applied. */

@@ -158,6 +158,7 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
   const counted = candidates.reduce((sum, { route, keys }) => sum + (route.score > 0 ? keys.examined : 0), 0);
   if (effort.isInLog) effort.chargePlanning(Math.floor(counted / entriesPerWork));
   for (const { attempt } of candidates) {
+    effort.bytesRead += attempt?.scan.bytesRead ?? 0;
     const textRows = effort.isInLog ? Math.floor((attempt?.scan.bytesRead ?? 0) / bytesPerRow) : 0;
     effort.examined += Math.max(attempt?.scan.examined ?? 0, textRows);
   }

@@ -64,6 +64,7 @@ export function groupRows(state: QueryState, table: QueryTable, asked: Query): R
     (found.get(key) ?? around(key, cells)).change(cells, 1);
     return false;
   });
+  state.compared?.(effort.matcher.work + effort.sorted);
   const bound = exceeded(effort);
   if (bound !== undefined) return err(tooExpensive(planned, bound));
   return ok({ groups: withGroupOfAll(groups, grouping), plan: planOf(planned.path, effort.examined) });

@@ -94,6 +94,7 @@ function answer(
   const planned = withPath(state, prepared.value);
   const { path, order } = planned;
   const result = search(planned);
+  state.compared?.(result.matcher.work + result.sorted);
   const bound = exceeded(result);
   if (bound !== undefined) return err(tooExpensive(planned, bound));
   const { found } = result;
