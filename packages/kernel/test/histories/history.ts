@@ -7,6 +7,8 @@ import {
   type KernelState,
   keyBytesMax,
   workRowsMax,
+  validate,
+  validateInVersion,
 } from '../../src/index.ts';
 import { acceptable, committed } from '../arbitrary.ts';
 import { type AnyCommand, someCommand } from './commands.ts';
@@ -51,7 +53,12 @@ export class History {
     const draw = new Draw(seed);
     const upgradeAt = version === undefined && seed % 2 === 0 ? (seed >> 1) % 30 : Number.POSITIVE_INFINITY;
     try {
-      for (let i = 0; i < length; i++) this.goOn(someCommand(draw, this.last), version ?? (i < upgradeAt ? 1 : 2));
+      for (let i = 0; i < length; i++) {
+        const command = someCommand(draw, this.last);
+        // A log rejects a command of a later version before it reaches the kernel.
+        if (version !== undefined && validate(command).ok && !validateInVersion(command, version).ok) continue;
+        this.goOn(command, version ?? (i < upgradeAt ? 1 : 2));
+      }
     } catch (error) {
       this.thrown = error;
     }
