@@ -46,6 +46,8 @@ const queries = [
   [{ tenantId: 1, table: '$tables' }, ofTenant(read)],
   [{ tenantId: 1, table: '$tables', where: { table: 'notes' } }, ofTable(read)],
   [{ tenantId: 1, table: '$tables', where: { table: { ne: 'notes' } } }, ofTenant(read)],
+  [{ tenantId: 1, table: '$tables', where: { table: { eq: 'notes' } } }, ofTable(read)],
+  [{ tenantId: 1, table: '$tables', where: { table: { eq: 'notes', ignoreCase: true } } }, ofTenant(read)],
   [{ tenantId: 1, table: '$tables', where: { or: [{ table: 'notes' }, { table: 'secret' }] } }, ofTenant(read)],
   [{ tenantId: 1, table: '$tables', where: { table: '' } }, [...ofTable(read), ...callers(read, 'other table')]],
   [{ tenantId: 1, table: '$timers' }, ofTenant(read)],

@@ -129,6 +129,8 @@ export function queryDenial(grant: Grant, query: unknown): string | null {
       const condition = member(member(query, 'where'), table === '$projections' ? 'projection' : 'table');
       // No table has an empty name, so that answer holds only the position, at which a subscription starts.
       if (condition === '') return tenantReaderDenial(grant, table, tenantId);
+      // A name that ignores case also matches tables that the token does not list.
+      if (member(condition, 'ignoreCase') === true) return need(grant, table, 'read', tenantId, all);
       return need(grant, table, 'read', tenantId, member(condition, 'eq') ?? condition);
     }
     default:
