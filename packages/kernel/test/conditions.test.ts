@@ -47,6 +47,8 @@ test.each([
   [{ where: { name: { lt: 'a', ignoreCase: true } } }, 'does not apply to lt'],
   [{ where: { 'name.first': 'a' } }, 'name.first'],
   [{ where: { 'meta[oops': 'a' } }, 'meta[oops'],
+  [{ where: { 'meta["a\nb"]': 'a' } }, 'meta['],
+  [{ where: { 'meta["a\\x"]': 'a' } }, 'meta['],
   [{ nulls: 'SQL' }, 'must be "sql" or "lowest"'],
 ])('%j is explained', (query, text) => {
   expect(people().ask({ ...at, ...query })).toMatchObject({ error: { message: expect.stringContaining(text) } });

@@ -17,8 +17,8 @@ export interface JsonPath {
   readonly steps: readonly Step[];
 }
 
-// oxlint-disable-next-line no-control-regex
-const stepPattern = /\.([^.[\]]+)|\[(\d{1,9})\]|\[("(?:[^"\\\u0000-\u001f]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*")\]/y;
+/** A quoted name must be a valid JSON string, so it has no control character, bare quote or bare backslash. */
+const stepPattern = /\.([^.[\]]+)|\[(\d{1,9})\]|\[("(?:[ !#-[\]-\uffff]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*")\]/y;
 
 function parseSteps(text: string, from: number): Step[] | undefined {
   const steps: Step[] = [];
