@@ -98,7 +98,7 @@ test.each([true, false])('in version 1, a replica stores what release 7291178 st
   ]);
 });
 
-test('in version 1, the client is told to upgrade for each newer write', () => {
+test('in version 1, the reply to each newer write says to upgrade', () => {
   const { reply } = apply(machine.initial(), newerWrites, { version: 1, isPrimary: true });
   const refused = newerWrites.slice(2).map(() => expect.stringContaining('needs protocol version 2'));
   expect(resultsIn(reply)).toEqual([undefined, ...refused, undefined]);

@@ -24,7 +24,7 @@ export function beforeRequest(state: KernelState): KernelState {
   return { ...state, spent: { ...spent, writes: { ...spent.writes, sessionBytes: 0 } } };
 }
 
-/** Starts the counts of a command and its reply anew, for each of the timers that share a position. */
+/** Resets the counts of a command and its reply. Timers that fire together share a position, but each has its own limits. */
 export function beginCommand(draft: Draft): void {
   const writes = { ...spentNow(draft), sessionBytes: 0, commandWork: 0, commandBytes: 0 };
   draft.spent = { ...spentIn(draft, draft.op), writes };

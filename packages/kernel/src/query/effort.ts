@@ -7,10 +7,10 @@ import { RecordMap } from '../pages/record-map.ts';
  */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
-// Work is counted in units of one row passed in a table scan, which takes some tens of nanoseconds. The counts never depend
+// Work is counted in units of one row passed in a table scan, which takes about 100 ns. The counts never depend
 // on page boundaries, so they are equal on all replicas.
 
-/** Work per slice: about half a millisecond. */
+/** Work per slice: about a millisecond. */
 export const sliceWork = 8_192;
 /** Work to find a row by its key. */
 export const lookupWork = 12;

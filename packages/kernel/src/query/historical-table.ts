@@ -62,7 +62,7 @@ class PastRows extends RecordMap<RowView> {
     return this.changes.size > 0;
   }
 
-  /** The present's records are requested anew, because the table may have been written since the last call. */
+  /** Requests the current records each time, because the table may have been written since the last call. */
   records(low?: string, high?: string): Overlay {
     return new Overlay(this.present.records(low, high), this.changes);
   }

@@ -151,7 +151,7 @@ export class QueryRun {
     return this.effort.memoryBytes;
   }
 
-  /** Works for about half a millisecond. Returns the result once there is one; it must not be called again then. */
+  /** Works for about a millisecond. Returns the result once there is one; it must not be called again then. */
   advance(): Answered | undefined {
     return this.effort.startSlice() ? this.steps.next().value : undefined;
   }
