@@ -251,6 +251,11 @@ export class Host<State> {
     return this.replica;
   }
 
+  /** Exposes the log for reading. Undefined until it is open. */
+  inspectLog(): Log | undefined {
+    return this.log;
+  }
+
   /** Returns the latest group that this replica knows, or the original group before it has booted. */
   group(): Group {
     return this.replica?.group ?? foundingGroup(this.options.replicaCount);

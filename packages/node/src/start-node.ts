@@ -9,6 +9,11 @@ import { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import { type Address, formatAddress } from './network/address.ts';
 import { type AdminActions, runAction } from './admin/admin-actions.ts';
 import { AdminHttp, type Pages } from './admin/admin-http.ts';
+import { diagnosticRoutes } from './admin/diagnostics/routes.ts';
+import type { NodeParts } from './admin/node-parts.ts';
+import { overviewRoutes } from './admin/overview/routes.ts';
+import { watchNode } from './admin/watch-node.ts';
+import { backupRoutes } from './backup/routes.ts';
 import { ClientNetwork } from './network/client/client-network.ts';
 import { createClock } from './platform/clock.ts';
 import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
@@ -120,6 +125,7 @@ class Node {
   private readonly directory: DataDirectory;
   private readonly journal: Journal;
   private readonly metrics: NodeMetrics;
+  private readonly closing = new AbortController();
   private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   private readonly wipedPeerCheck: WipedPeerCheck;
@@ -188,9 +194,19 @@ class Node {
       fail: this.giveUp,
     });
     this.actions = new NodeActions(host, this.journal, () => this.identity.checkpointInterval());
-    this.metrics.watchReplica(() => this.host.status());
-    this.metrics.watchPeers(() => this.connections());
-    this.metrics.watchHealth(() => this.host.statusRow(), this.heap);
+    const { peers, clients, heap, metrics } = this;
+    const parts: NodeParts = {
+      config,
+      directory,
+      host,
+      peers,
+      clients,
+      heap,
+      metrics,
+      journal: this.journal,
+      closed: this.closing.signal,
+    };
+    watchNode(parts);
     this.admin = new AdminHttp({
       access,
       tls: this.security.tls,
@@ -202,6 +218,7 @@ class Node {
       ready: () => readyChecks(this.condition()),
       started: () => startedChecks(this.condition()),
       actions: this.actions,
+      routes: [...overviewRoutes(parts), ...diagnosticRoutes(parts), ...backupRoutes(parts)],
       budget: new SocketBudget('admin', this.descriptors.sockets.admin, this.journal),
     });
   }
@@ -216,6 +233,7 @@ class Node {
 
   async abandon(): Promise<void> {
     this.security.close();
+    this.closing.abort();
     await Promise.all([this.api.stop(), this.admin.stop(), this.clients.stop(), this.peers.close()]);
     await this.directory.close();
   }
@@ -267,6 +285,7 @@ class Node {
     this.timers.close();
     this.heap.close();
     this.security.close();
+    this.closing.abort();
     const closed = Promise.all([this.clients.stop(), this.peers.close(), this.admin.stop()]);
     await Promise.race([closed, expire(closeMaxMs)]);
     await this.wipedPeerCheck.close();
@@ -284,11 +303,7 @@ class Node {
 
   /** By the other members, whether the connection is up. */
   private connections(): ReadonlyMap<number, boolean> {
-    const connections = new Map<number, boolean>();
-    for (const member of membersOf(this.host.group())) {
-      if (member !== this.config.replica) connections.set(member, this.peers.isConnected(member));
-    }
-    return connections;
+    return this.peers.connections(membersOf(this.host.group()));
   }
 
   private condition(): NodeCondition {

@@ -7,6 +7,7 @@ import type { Address } from '../network/address.ts';
 import type { NodeTls } from '../security/node-tls.ts';
 import { type AdminAccess, httpStatusOf } from './admin-access.ts';
 import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';
+import { type AdminRoute, reply, replyJson } from './admin-route.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
 import { listenOn } from '../network/listen.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
@@ -30,6 +31,7 @@ export interface AdminOptions {
   /** Has it come up? */
   readonly started: () => readonly HealthCheck[];
   readonly actions: AdminActions;
+  readonly routes?: readonly AdminRoute[];
   /** How long a connection may move nothing. Default: longer than any action takes. */
   readonly idleMaxMs?: number;
 }
@@ -99,8 +101,16 @@ export class AdminHttp {
         return void response.writeHead(204, allowed).end();
       }
     }
-    if (request.method === 'POST' && request.headers[actionHeader] !== undefined) return this.act(request, response);
-    if (request.method !== 'GET' && request.method !== 'HEAD') {
+    const [path = '/', query] = (request.url ?? '/').split(/\?(.*)/s, 2);
+    const isAction = request.method === 'POST' && request.headers[actionHeader] !== undefined;
+    const method = isAction ? 'POST' : request.method === 'GET' || request.method === 'HEAD' ? 'GET' : null;
+    const route = this.options.routes?.find((each) => each.path === path && each.method === method);
+    if (route !== undefined) {
+      if (route.role !== 'any' && !(await this.admits(request, response, route.role))) return;
+      return route.serve(request, response, new URLSearchParams(query));
+    }
+    if (isAction) return this.act(request, response);
+    if (method === null) {
       response.setHeader('allow', 'GET, HEAD');
       return reply(
         response,
@@ -109,7 +119,6 @@ export class AdminHttp {
         'method not allowed; use GET or HEAD, or run actions with `kimberlite member`, `recover` and `transfer`\n',
       );
     }
-    const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
     const isOpen = openPaths.includes(path) || Object.hasOwn(this.options.pages, path);
     if (isOpen || (await this.admits(request, response, 'read'))) return this.route(path, response);
   }
@@ -123,7 +132,7 @@ export class AdminHttp {
     }
     if (refusal.code === 'Unauthenticated') response.setHeader('www-authenticate', 'Bearer');
     response.setHeader('connection', 'close');
-    reply(response, httpStatusOf[refusal.code], 'application/json', `${JSON.stringify(refusal)}\n`);
+    replyJson(response, httpStatusOf[refusal.code], refusal);
     return false;
   }
 
@@ -140,7 +149,7 @@ export class AdminHttp {
         'unknown action; try /transfer or /members/N/ with add, promote, remove, hand-over or replace\n',
       );
     }
-    reply(response, answer.ok ? 200 : 409, 'application/json', `${JSON.stringify(answer)}\n`);
+    replyJson(response, answer.ok ? 200 : 409, answer);
   }
 
   private async route(path: string, response: ServerResponse): Promise<void> {
@@ -158,7 +167,7 @@ export class AdminHttp {
       case '/startupz':
         return health(response, started());
       case '/status':
-        return reply(response, 200, 'application/json', `${JSON.stringify(status())}\n`);
+        return replyJson(response, 200, status());
       case '/metrics':
         response.setHeader('content-type', registry.contentType);
         response.end(await registry.metrics());
@@ -182,13 +191,4 @@ const pagePolicy =
 function health(response: ServerResponse, checks: readonly HealthCheck[]): void {
   const { healthy, text } = reportHealth(checks);
   reply(response, healthy ? 200 : 503, 'text/plain', text);
-}
-
-function reply(response: ServerResponse, status: number, type: string, body: string): void {
-  response.writeHead(status, {
-    'content-type': `${type}; charset=utf-8`,
-    'cache-control': 'no-store',
-    'x-content-type-options': 'nosniff',
-  });
-  response.end(body);
 }

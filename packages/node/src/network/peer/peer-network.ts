@@ -170,6 +170,12 @@ export class PeerNetwork implements Network {
     return this.peers[replica]?.link?.accepted === true;
   }
 
+  /** Whether the connection is up, for each of `members` except this replica. */
+  connections(members: readonly number[]): ReadonlyMap<number, boolean> {
+    const others = members.filter((member) => member !== this.options.replica);
+    return new Map(others.map((member) => [member, this.isConnected(member)]));
+  }
+
   /** Replica by replica, what keeps it apart; null where the connection is up. This replica is left out. */
   problems(): ReadonlyMap<ReplicaId, string | null> {
     return new Map(this.others().map((peer) => [peer.replica, this.problemOf(peer)]));

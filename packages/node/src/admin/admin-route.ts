@@ -1,0 +1,24 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Role } from '@kimberlite/base';
+
+/** A path of the admin port that a feature serves. The port checks host, origin, method and token first. */
+export interface AdminRoute {
+  readonly path: string;
+  /** `GET` includes `HEAD`. A `POST` must carry the action header, which web pages cannot send. */
+  readonly method: 'GET' | 'POST';
+  /** The role that a token needs on all tenants. `any` leaves checking the token to `serve`. */
+  readonly role: Role | 'any';
+  readonly serve: (request: IncomingMessage, response: ServerResponse, query: URLSearchParams) => void | Promise<void>;
+}
+
+export function reply(response: ServerResponse, status: number, type: string, body: string): void {
+  response.writeHead(status, {
+    'content-type': `${type}; charset=utf-8`,
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+  });
+  response.end(body);
+}
+
+export const replyJson = (response: ServerResponse, status: number, body: unknown): void =>
+  reply(response, status, 'application/json', `${JSON.stringify(body)}\n`);

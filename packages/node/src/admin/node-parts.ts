@@ -1,0 +1,21 @@
+import type { Host, Journal } from '@kimberlite/host';
+import type { NodeConfig } from '../config/config.ts';
+import type { ClientNetwork } from '../network/client/client-network.ts';
+import type { PeerNetwork } from '../network/peer/peer-network.ts';
+import type { ProcessHeap } from '../platform/process-heap.ts';
+import type { DataDirectory } from '../storage/data-directory.ts';
+import type { NodeMetrics } from './metrics.ts';
+
+/** The parts of a node that its admin port reports on. */
+export interface NodeParts {
+  readonly config: NodeConfig;
+  readonly directory: DataDirectory;
+  readonly host: Host<unknown>;
+  readonly peers: PeerNetwork;
+  readonly clients: ClientNetwork;
+  readonly heap: ProcessHeap;
+  readonly metrics: NodeMetrics;
+  readonly journal: Journal;
+  /** Aborted when the node closes its ports. */
+  readonly closed: AbortSignal;
+}
