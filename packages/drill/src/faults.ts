@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { answering, newProcesses, viewChanged } from './evidence.ts';
 import type { Load } from './load.ts';
 import type { MixedWorkload } from './mixed/mixed-workload.ts';
 import { type Probe, probeEveryMs } from './probe.ts';
@@ -23,41 +24,59 @@ export interface Stage {
 }
 
 export interface Injected {
-  readonly kind: FaultKind;
+  /** A `FaultKind`, or the kind of a custom scenario. */
+  readonly kind: string;
   readonly replicas: readonly number[];
   /** The moment it hit them. */
   readonly at: number;
   readonly repair: () => Promise<void>;
+  /** Called after the repair. Describes what shows that the fault took effect, and throws if nothing does. */
+  readonly evidence: () => Promise<string>;
 }
 
 export type Inject = (stage: Stage) => Promise<Injected>;
 
 /** Kill -9 of the primary; it is started again once the others have gone on without it. */
-const killPrimary: Inject = async ({ cluster }) => {
+const killPrimary: Inject = async (stage) => {
+  const { cluster } = stage;
+  const before = await answering(stage);
   const primary = await cluster.primary();
   const at = performance.now();
   await cluster.signal(primary, 'SIGKILL');
-  return { kind: 'kill-primary', replicas: [primary], at, repair: () => cluster.restart([primary]) };
+  const replicas = [primary];
+  const evidence = () => newProcesses(stage, before, replicas);
+  return { kind: 'kill-primary', replicas, at, repair: () => cluster.restart(replicas), evidence };
 };
 
 /** Kill -9 of every node at once; all are started again at once. */
-export const killAll: Inject = async ({ cluster }) => {
+export const killAll: Inject = async (stage) => {
+  const { cluster } = stage;
+  const before = await answering(stage);
   const at = performance.now();
   const replicas = cluster.members.map((member) => member.replica);
   await Promise.all(replicas.map((replica) => cluster.signal(replica, 'SIGKILL')));
   await cluster.restart(replicas);
-  return { kind: 'kill-all', replicas, at, repair: async () => {} };
+  return {
+    kind: 'kill-all',
+    replicas,
+    at,
+    repair: async () => {},
+    evidence: () => newProcesses(stage, before, replicas),
+  };
 };
 
 /** Kill -9 of the primary and of the replica after it. */
-export const killTwo: Inject = async ({ cluster }) => {
+export const killTwo: Inject = async (stage) => {
+  const { cluster } = stage;
+  const before = await answering(stage);
   const primary = await cluster.primary();
   const all = cluster.members.map((member) => member.replica);
   const next = all[(all.indexOf(primary) + 1) % all.length] ?? primary;
   const replicas = [primary, next];
   const at = performance.now();
   await Promise.all(replicas.map((replica) => cluster.signal(replica, 'SIGKILL')));
-  return { kind: 'kill-two', replicas, at, repair: () => cluster.restart(replicas) };
+  const evidence = () => newProcesses(stage, before, replicas);
+  return { kind: 'kill-two', replicas, at, repair: () => cluster.restart(replicas), evidence };
 };
 
 function probeAt({ cluster, probes }: Stage, replica: number): Probe {
@@ -71,6 +90,7 @@ const pauseMsDefault = 10_000;
 /** SIGSTOP of the primary for a while: it wakes up believing that it still is one. */
 export const pausePrimary: Inject = async (stage) => {
   const { cluster } = stage;
+  const before = await answering(stage);
   const { primary, at } = await stopPrimary(stage);
   const repair = async (): Promise<void> => {
     const leftMs = at + (stage.pauseMs ?? pauseMsDefault) - performance.now();
@@ -86,7 +106,7 @@ export const pausePrimary: Inject = async (stage) => {
       stage,
     );
   };
-  return { kind: 'pause-primary', replicas: [primary], at, repair };
+  return { kind: 'pause-primary', replicas: [primary], at, repair, evidence: () => viewChanged(stage, before) };
 };
 
 /** Before the kill, a pause: a woken primary with queries in its sockets is where stale reads would come from. */

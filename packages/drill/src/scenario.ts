@@ -1,28 +1,32 @@
 import { mkdirSync } from 'node:fs';
-import {
-  acknowledgedMore,
-  type FaultKind,
-  type Inject,
-  killAll,
-  killTwo,
-  pausePrimary,
-  pauseThenKill,
-  type Stage,
-} from './faults.ts';
+import { acknowledgedMore, type Inject, type Stage } from './faults.ts';
 import { type HashesAtOp, isDiverged } from './hashes.ts';
 import { Load, longestGap } from './load.ts';
 import type { KindVerdict } from './mixed/findings.ts';
 import { MixedWorkload } from './mixed/mixed-workload.ts';
 import { Probe } from './probe.ts';
 import { ProcessCluster } from './process-cluster.ts';
+import { type ScenarioName, scenarios } from './scenario-table.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { type FinalState, judge, type Verdict } from './verdict.ts';
+
+export { isScenario, type ScenarioName, scenarios } from './scenario-table.ts';
 
 /**
  * `plain` inserts rows and writes and reads registers. `mixed` adds transactions, watches, expiring rows and locks.
  */
 export const workloads = ['plain', 'mixed'] as const;
 export type WorkloadName = (typeof workloads)[number];
+
+export interface Observer {
+  stop(): Promise<void>;
+}
+
+/** A scenario that is not in the table. */
+export interface CustomScenario {
+  readonly name: string;
+  readonly inject: Inject;
+}
 
 /** Options shared by drills on new and running clusters. */
 export interface RoundsOptions {
@@ -51,6 +55,8 @@ export interface RoundsOptions {
   readonly pauseMs?: number;
   /** Called with each line of progress output. */
   readonly onProgress?: (line: string) => void;
+  /** Called once the cluster is up. The observer is stopped before the cluster closes. */
+  readonly observe?: (stage: Stage) => Observer;
   /** Aborts the drill and stops everything it started. The drill rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
@@ -61,17 +67,32 @@ export interface ScenarioOptions extends RoundsOptions {
   /** A new or empty directory for data, configuration files and logs. */
   readonly directory: string;
   readonly nodes: number;
+  /**
+   * Runs the cluster with TLS and tokens.
+   * @default false
+   */
+  readonly secure?: boolean;
+  /** Path of an older `kimberlite.js`, from which `rolling-upgrade` upgrades. */
+  readonly from?: string;
 }
 
 export interface Fault {
-  readonly kind: FaultKind;
+  /** A `FaultKind`, or the kind that a custom scenario returned. */
+  readonly kind: string;
   readonly replicas: readonly number[];
+  /** When the fault was injected, on the clock of `performance.now()`. */
+  readonly startedAt: number;
+  /** When the repair had finished, on the same clock. */
+  readonly endedAt: number;
+  /** The observations that show that the fault took effect. */
+  readonly evidence: string;
   /** Longest interval around the fault in which no client had a write acknowledged, in milliseconds. */
   readonly writeGapMs: number;
 }
 
 export interface DrillReport extends Verdict {
-  readonly scenario: ScenarioName;
+  /** A `ScenarioName`, or the name of a custom scenario. */
+  readonly scenario: string;
   readonly writeGapMs: { readonly p50: number; readonly max: number };
   readonly faults: readonly Fault[];
   /** The replicas' state hash after the last round. Empty if hashes were not compared. */
@@ -81,28 +102,6 @@ export interface DrillReport extends Verdict {
   /** One verdict per feature of the mixed workload. Empty for the plain workload. */
   readonly kinds: readonly KindVerdict[];
 }
-
-interface Scenario {
-  readonly inject: Inject;
-  /** The smallest cluster that the scenario supports. */
-  readonly nodesMin: 3 | 5;
-  readonly about: string;
-}
-
-export const scenarios = {
-  'kill-primary': {
-    inject: pauseThenKill,
-    nodesMin: 3,
-    about: 'depose the primary by pausing it, then kill -9 its successor',
-  },
-  'kill-all': { inject: killAll, nodesMin: 3, about: 'kill -9 all nodes at once' },
-  'kill-two': { inject: killTwo, nodesMin: 5, about: 'kill -9 the primary and the next node (needs five nodes)' },
-  'pause-primary': { inject: pausePrimary, nodesMin: 3, about: 'pause the primary for ten seconds' },
-} as const satisfies Record<string, Scenario>;
-
-export type ScenarioName = keyof typeof scenarios;
-
-export const isScenario = (name: string): name is ScenarioName => Object.hasOwn(scenarios, name);
 
 const registers = 24;
 
@@ -128,10 +127,11 @@ export async function runScenario(name: ScenarioName, options: ScenarioOptions):
  * `tenantId`: of no tenant that is there.
  */
 export async function drillCluster(
-  name: ScenarioName,
+  chosen: ScenarioName | CustomScenario,
   cluster: StruckCluster,
   options: RoundsOptions & { readonly tenantId: number },
 ): Promise<DrillReport> {
+  const scenario = typeof chosen === 'string' ? { name: chosen, inject: scenarios[chosen].inject } : chosen;
   const { signal, tenantId } = options;
   const aborted = signal === undefined ? {} : { signal };
   const { endpoints, access = {} } = cluster;
@@ -141,9 +141,13 @@ export async function drillCluster(
   const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, access, tenantId, ...aborted }) : null;
   const pause = pauseMs === undefined ? {} : { pauseMs };
   const stage: Stage = { cluster, load, mixed, probes, registers, ...aborted, ...pause };
+  let observer: Observer | undefined;
   try {
-    return await untilAborted(drillOn(stage, name, options), signal);
+    await untilAborted(prepare(stage), signal);
+    observer = options.observe?.(stage);
+    return await untilAborted(drillOn(stage, scenario, options), signal);
   } finally {
+    await Promise.allSettled([observer?.stop()]);
     for (const probe of probes) probe.close();
     // The nodes first: a client's goodbye would wait for one that stands still.
     await cluster.close();
@@ -171,18 +175,22 @@ interface Rounds {
   readonly hashes: HashesAtOp[];
 }
 
-async function drillOn(stage: Stage, name: ScenarioName, options: RoundsOptions): Promise<DrillReport> {
-  const { cluster, load, mixed, probes } = stage;
+async function prepare({ cluster, load, mixed }: Stage): Promise<void> {
   await cluster.primary(startMsMax);
   await load.prepare();
   await mixed?.prepare();
+}
+
+async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOptions): Promise<DrillReport> {
+  const { cluster, load, mixed, probes } = stage;
+  const { name } = scenario;
   options.onProgress?.(`${name}: ${cluster.members.length} nodes are up`);
   for (const probe of probes) probe.start();
   const done: Rounds = { faults: [], hashes: [] };
   const troubles: string[] = [];
   let final: FinalState | null = null;
   try {
-    await runRounds(stage, name, options, done);
+    await runRounds(stage, scenario, options, done);
     final = { rows: await load.readAll('rows'), registers: await load.readAll('registers') };
     await mixed?.settle();
   } catch (error) {
@@ -211,11 +219,16 @@ async function drillOn(stage: Stage, name: ScenarioName, options: RoundsOptions)
 }
 
 /** Adds to `done` as it goes. Ends early when states differ: there is no one cluster any more to go on with. */
-async function runRounds(stage: Stage, name: ScenarioName, options: RoundsOptions, done: Rounds): Promise<void> {
+async function runRounds(
+  stage: Stage,
+  { name, inject }: CustomScenario,
+  options: RoundsOptions,
+  done: Rounds,
+): Promise<void> {
   const { rounds, acknowledgedMin, onProgress } = options;
   for (let round = 1; round <= rounds; round++) {
     const say = (what: string): void => onProgress?.(`${name} ${round}/${rounds}: ${what}`);
-    const fault = await runRound(stage, scenarios[name].inject, acknowledgedMin, say);
+    const fault = await runRound(stage, inject, acknowledgedMin, say);
     done.faults.push(fault);
     const hashes = await stage.cluster.settled(startMsMax);
     done.hashes.push(hashes);
@@ -235,12 +248,13 @@ async function runRound(
   load.start();
   mixed?.start();
   await acknowledgedMore(stage, acknowledgedMin);
-  const { kind, replicas, at, repair } = await inject(stage);
+  const { kind, replicas, at, repair, evidence } = await inject(stage);
   say(`${kind} hit replica ${replicas.join(', ')}`);
   await acknowledgedMore(stage, acknowledgedMin);
   const writeGapMs = longestGap(load.writtenAt, at, performance.now());
   await repair();
+  const endedAt = performance.now();
   await acknowledgedMore(stage, 100);
   await Promise.all([load.stop(), mixed?.stop()]);
-  return { kind, replicas, writeGapMs };
+  return { kind, replicas, startedAt: at, endedAt, evidence: await evidence(), writeGapMs };
 }

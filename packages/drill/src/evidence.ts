@@ -1,0 +1,50 @@
+import type { NodeStatus } from './node-status.ts';
+import type { StruckCluster } from './struck-cluster.ts';
+import { waitFor } from './wait.ts';
+
+// Observations that show that a fault took effect. A drill without them would pass on an undisturbed cluster.
+
+interface Watched {
+  readonly cluster: StruckCluster;
+  readonly signal?: AbortSignal;
+}
+
+/** Long enough for a restart on a loaded machine. */
+export const answerMsMax = 120_000;
+
+/** Fails the drill unless `holds`. `missing` names what was not observed. */
+export function demand(holds: boolean, missing: string): asserts holds {
+  if (!holds) throw new Error(`the fault did not take effect: ${missing}`);
+}
+
+/** Waits until every node answers, and returns their statuses. */
+export function answering(stage: Watched): Promise<NodeStatus[]> {
+  const all = async (): Promise<NodeStatus[] | undefined> => {
+    const rows = await stage.cluster.statuses();
+    return rows.every((row) => row !== undefined) ? rows : undefined;
+  };
+  return waitFor('every node to answer', all, { timeoutMs: answerMsMax, ...stage });
+}
+
+export const highestView = (rows: readonly (NodeStatus | undefined)[]): number =>
+  Math.max(0, ...rows.map((row) => row?.view ?? 0));
+
+export async function viewChanged(stage: Watched, before: readonly NodeStatus[]): Promise<string> {
+  const [from, to] = [highestView(before), highestView(await answering(stage))];
+  demand(to > from, `the cluster is still in view ${from}`);
+  return `the view rose from ${from} to ${to}`;
+}
+
+export async function newProcesses(
+  stage: Watched,
+  before: readonly NodeStatus[],
+  replicas: readonly number[],
+): Promise<string> {
+  const after = await answering(stage);
+  const each = replicas.map((replica) => {
+    const [from, to] = [before, after].map((rows) => rows.find((row) => row.replica === replica)?.pid);
+    demand(from !== to, `node ${replica} is still process ${from}`);
+    return `node ${replica} was process ${from} and is now ${to}`;
+  });
+  return each.join('; ');
+}
