@@ -167,6 +167,20 @@ describe('two replicas that belong together', () => {
     expect(await sample(zero.metrics, 'kimberlite_peer_frames_dropped_total{peer="2"}')).toBe(49);
   });
 
+  it('report their round trip while connected, and the bytes that wait', async () => {
+    const [zero, two] = await pair();
+    const figures = () => zero.network.figures().get(2);
+    await eventually('a ping is answered', () => typeof figures()?.roundTripMs === 'number');
+    expect(await sample(zero.metrics, 'kimberlite_peer_round_trip_seconds{peer="2"}')).toBeGreaterThan(0);
+    zero.network.send(replicaId(2), new Uint8Array(60_000));
+    expect(figures()?.queuedBytes).toBeGreaterThanOrEqual(60_000);
+    await two.network.close();
+    await eventually('the loss is seen', () => figures()?.roundTripMs === null);
+    const text = await zero.metrics.registry.metrics();
+    expect(text).toContain('kimberlite_peer_queue_bytes{peer="2"} 0');
+    expect(text).not.toContain('kimberlite_peer_round_trip_seconds{');
+  });
+
   it('believes the newest connection of a pair: the older one may be half open', async () => {
     const [zero, two] = await pair();
     await eventually('connected', () => connected(zero, 2) && connected(two, 0));

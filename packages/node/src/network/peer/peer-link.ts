@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../close-codes.ts';
 import { cork } from '../cork-socket.ts';
+import type { PeerFigures } from './peer-figures.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
 import { PeerHandshake } from './peer-handshake.ts';
 import { closeGraceMs, handshakeTimeoutMs, livenessTickMs, peerSilentTicksMax } from '../socket-limits.ts';
@@ -29,6 +30,9 @@ export interface PeerLinkEnd {
 /** Of what a stranger answers, in a line of the log. */
 const answerBytesMax = 200;
 
+/** Ticks after which a busy connection is pinged anyway, to measure its round trip. */
+const roundTripTicks = 3;
+
 /** ws hands out Buffers, whose `slice` does not copy; the pure rooms get plain arrays. */
 export const plainBytes = (data: Buffer): Uint8Array => new Uint8Array(data.buffer, data.byteOffset, data.length);
 
@@ -49,6 +53,12 @@ export class PeerLink {
   private silentTicks = 0;
   /** Whether a frame was sent since the last tick. */
   private hasSent = false;
+  private ticksSincePing = 0;
+  /** Pings are answered in order, so the timed one is answered when `pongs` reaches its number. */
+  private timedPing: { readonly number: number; readonly sentMs: number } | null = null;
+  private pings = 0;
+  private pongs = 0;
+  private roundTripMs: number | null = null;
   private refusal: PeerRefusal | null = null;
   private lastError = '';
   private over = false;
@@ -70,7 +80,7 @@ export class PeerLink {
       handshakeTimeoutMs,
     );
     socket.on('message', (data: Buffer, isBinary: boolean) => this.onMessage(data, isBinary));
-    socket.on('pong', () => this.confirm());
+    socket.on('pong', () => this.onPong());
     socket.on('error', (error: NodeJS.ErrnoException) => {
       // The first one says why; ending the connection may make another.
       if (this.lastError === '') this.lastError = error.code ?? error.message;
@@ -103,6 +113,10 @@ export class PeerLink {
 
   get accepted(): boolean {
     return this.handshake === null && this.met === null && !this.over && this.socket.readyState === WebSocket.OPEN;
+  }
+
+  figures(): PeerFigures {
+    return { roundTripMs: this.roundTripMs, queuedBytes: this.socket.bufferedAmount };
   }
 
   /** False: dropped, because the link is not up or too much is waiting for it already. */
@@ -151,8 +165,24 @@ export class PeerLink {
         this.handshake = null;
         this.met = step;
         // Answered behind our introduction, and not at all by a side that refused it.
-        return this.socket.ping();
+        return this.ping();
     }
+  }
+
+  private ping(): void {
+    this.ticksSincePing = 0;
+    this.pings += 1;
+    this.timedPing ??= { number: this.pings, sentMs: performance.now() };
+    this.socket.ping();
+  }
+
+  private onPong(): void {
+    this.pongs += 1;
+    if (this.timedPing !== null && this.pongs >= this.timedPing.number) {
+      this.roundTripMs = performance.now() - this.timedPing.sentMs;
+      this.timedPing = null;
+    }
+    this.confirm();
   }
 
   /** Something came that only a side sends which has accepted us. */
@@ -171,7 +201,8 @@ export class PeerLink {
       return this.socket.terminate();
     }
     // While frames flow both ways, neither side needs another sign of life.
-    if (this.silentTicks > 0 || !this.hasSent) this.socket.ping();
+    this.ticksSincePing += 1;
+    if (this.silentTicks > 0 || !this.hasSent || this.ticksSincePing >= roundTripTicks) this.ping();
     this.silentTicks += 1;
     this.hasSent = false;
   }

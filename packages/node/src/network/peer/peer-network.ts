@@ -9,6 +9,7 @@ import { type Address, formatAddress, parseAddress } from '../address.ts';
 import { reconnectDelayMs } from './reconnect-backoff.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
+import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
 import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
 import type { HandshakeSide } from './peer-handshake.ts';
 import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
@@ -117,6 +118,7 @@ export class PeerNetwork implements Network {
     });
     server.on('upgrade', (request, socket, head) => this.onUpgrade(request, socket, head));
     this.server = server;
+    watchPeerFigures(options.metrics.registry, () => this.figures());
   }
 
   /** Rejects with a `ListenError`. Resolves to where it listens. */
@@ -174,6 +176,12 @@ export class PeerNetwork implements Network {
   connections(members: readonly number[]): ReadonlyMap<number, boolean> {
     const others = members.filter((member) => member !== this.options.replica);
     return new Map(others.map((member) => [member, this.isConnected(member)]));
+  }
+
+  /** The round trip and send queue for each replica known to this one. */
+  figures(): ReadonlyMap<number, PeerFigures> {
+    const down: PeerFigures = { roundTripMs: null, queuedBytes: 0 };
+    return new Map(this.others().map(({ replica, link }) => [replica, link?.figures() ?? down]));
   }
 
   /** Replica by replica, what keeps it apart; null where the connection is up. This replica is left out. */
