@@ -189,6 +189,7 @@ export async function reads(): Promise<void> {
 export async function writes(): Promise<void> {
   const inserted = await visits.insert({ clinic: 'a', patient: 'Ada', ward: undefined });
   expectTypeOf(inserted.row).toEqualTypeOf<{ clinic: string; id: number }>();
+  expectTypeOf((await visits.upsert({ clinic: 'a', patient: 'Ada' })).row).toEqualTypeOf(inserted.row);
   expectTypeOf(await visits.update(key, { ward: 1 })).toEqualTypeOf<WriteResult>();
   expectTypeOf((await visits.max(key, { left: now }, { returning: true })).row).toEqualTypeOf<Visit>();
   const claimed = await visits.updateWhere({ ward: null }, { ward: 1 }, { add: { fee: 1 }, returning: ['at'] });

@@ -173,3 +173,15 @@ it('reports a condition that contains itself', async () => {
   where.or.push(where, where, where, where, where, where);
   await expect(events.query({ where })).rejects.toMatchObject({ code: 'InvalidCommand' });
 });
+
+it('returns the generated key of an upsert, alone and in a transaction', async () => {
+  const { tenant } = await startTenant();
+  const notesTable = defineTable('notes', {
+    columns: { id: { type: 'int', generated: 'id' }, text: 'text' },
+    primaryKey: ['id'],
+  });
+  await tenant.migrate([notesTable]);
+  expect((await tenant.table(notesTable).upsert({ text: 'a' })).row).toEqual({ id: 1 });
+  const { returned } = await tenant.transaction((tx) => tx.table(notesTable).upsert({ text: 'b' }));
+  expect(returned.row).toEqual({ id: 2 });
+});

@@ -46,7 +46,7 @@ const assignments: readonly string[] = ['set', 'add', 'min', 'max'];
 export function finishCommand(command: Draft, mapping: RowMapping | undefined): Draft {
   const { type, returning = mapping?.generatedKey } = command;
   const converted = mapping?.input(command) ?? command;
-  if (type === 'Insert' || type === 'InsertMany') {
+  if (type === 'Insert' || type === 'InsertMany' || type === 'Upsert') {
     return returning === undefined ? converted : { ...converted, returning };
   }
   if (type !== 'Increment' && type !== 'UpdateWhere') return converted;

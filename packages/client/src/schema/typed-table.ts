@@ -106,7 +106,7 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   upsert<const Columns extends Returnable<D> = never>(
     row: InsertOf<D>,
     options?: WriteOptions & RowSettings<Columns>,
-  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
+  ): Promise<WriteResult & WithRow<Inserted<D, Columns, Int>>>;
 
   /**
    * Changes some columns of an existing row.
@@ -238,7 +238,7 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
   upsert<const Columns extends Returnable<D> = never>(
     row: InsertOf<D>,
     options?: RowSettings<Columns>,
-  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
+  ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
 
   update<const Columns extends Returnable<D> = never>(
     key: KeyOf<D>,
