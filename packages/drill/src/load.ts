@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Database, KimberliteError, type Tenant } from '@kimberlite/client';
 import type { ClusterAccess } from './cluster-access.ts';
 
@@ -13,6 +14,8 @@ export interface Recorded {
   /** When the call returned, or Infinity if its outcome is unknown. */
   readonly returnedAt: number;
   readonly outcome: 'ok' | 'not-applied' | 'unknown';
+  /** When a call failed. Unlike `returnedAt`, it is finite whatever the outcome. */
+  readonly failedAt?: number;
   /** Position of an acknowledged write. */
   readonly position?: number;
   /** Code of a typed error. */
@@ -37,6 +40,15 @@ export interface LoadOptions {
   readonly signal?: AbortSignal;
 }
 
+/** An interval in milliseconds. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Pause after a failed call. A client that rejects without I/O would otherwise starve the event loop. */
+const afterFailureMs = 5;
+
 export const registerName = (index: number): string => `r${index}`;
 
 /**
@@ -50,21 +62,44 @@ export class Load {
   private nextValue = 1;
   private running = false;
   private loops: Promise<void>[] = [];
+  private readonly runs: { from: number; to: number }[] = [];
+  private callEveryMs = 0;
+  private nextCallAt = 0;
+  /** Totals of the first `calls` entries of the history. Drills poll them, so they must not rescan it. */
+  private readonly tally = { calls: 0, reads: 0, writtenAt: [] as number[] };
 
   constructor(options: LoadOptions) {
     this.options = options;
   }
 
   get acknowledged(): number {
-    return this.history.filter(({ outcome }) => outcome === 'ok').length;
+    const { writes, reads } = this.counts;
+    return writes + reads;
+  }
+
+  /** The number of acknowledged writes and reads. */
+  get counts(): { readonly writes: number; readonly reads: number } {
+    const { writtenAt, reads } = this.updatedTally();
+    return { writes: writtenAt.length, reads };
   }
 
   /**
    * Times at which writes were acknowledged, in ascending milliseconds. Excludes reads, which may succeed while
    * writes stall.
    */
-  get writtenAt(): number[] {
-    return this.history.flatMap((call) => (call.kind !== 'read' && call.outcome === 'ok' ? [call.returnedAt] : []));
+  get writtenAt(): readonly number[] {
+    return this.updatedTally().writtenAt;
+  }
+
+  /** The intervals from each `start` to the next `stop`, or to now. */
+  get spans(): readonly Span[] {
+    const now = performance.now();
+    return this.runs.map(({ from, to }) => ({ from, to: Math.min(to, now) }));
+  }
+
+  /** Starts at most this many calls a second, over all clients. Time lost to a stall is not made up. */
+  limitRate(callsPerSecond: number): void {
+    this.callEveryMs = 1000 / callsPerSecond;
   }
 
   /** Connects the clients; the first creates the tenant and its tables where they are missing. */
@@ -94,6 +129,7 @@ export class Load {
 
   start(): void {
     this.running = true;
+    this.runs.push({ from: performance.now(), to: Number.POSITIVE_INFINITY });
     this.loops = this.clients.flatMap((client, index) =>
       Array.from({ length: this.options.concurrency }, (_, lane) => this.run(client, index, lane)),
     );
@@ -101,12 +137,12 @@ export class Load {
 
   /** Stops the load and waits for calls in flight, recording their outcomes. */
   async stop(): Promise<void> {
-    this.running = false;
+    this.halt();
     await Promise.all(this.loops);
   }
 
   async close(): Promise<void> {
-    this.running = false;
+    this.halt();
     await Promise.all(this.clients.map((client) => client.close()));
   }
 
@@ -130,6 +166,30 @@ export class Load {
     return new Map(rows.map((row) => [String(row[key]), found(row)]));
   }
 
+  private halt(): void {
+    const run = this.runs.at(-1);
+    if (this.running && run !== undefined) run.to = performance.now();
+    this.running = false;
+  }
+
+  private updatedTally(): Load['tally'] {
+    const { tally, history } = this;
+    for (let call = history[tally.calls]; call !== undefined; call = history[++tally.calls]) {
+      if (call.outcome !== 'ok') continue;
+      if (call.kind === 'read') tally.reads++;
+      else tally.writtenAt.push(call.returnedAt);
+    }
+    return tally;
+  }
+
+  /** Reserves the next slot under the rate limit, and waits for it. */
+  private async awaitSlot(): Promise<void> {
+    const now = performance.now();
+    const slotAt = Math.max(now, this.nextCallAt);
+    this.nextCallAt = slotAt + this.callEveryMs;
+    if (slotAt > now) await sleep(slotAt - now);
+  }
+
   private first(): Database {
     const [db] = this.clients;
     if (db === undefined) throw new Error('call prepare() first');
@@ -141,6 +201,8 @@ export class Load {
     const rows = tenant.table('rows');
     const registers = tenant.table('registers');
     for (let turn = lane; this.running; turn++) {
+      if (this.callEveryMs > 0) await this.awaitSlot();
+      if (!this.running) return;
       const value = this.nextValue++;
       // Three calls that are close in time meet in one register, whatever number of lanes takes turns.
       const name = registerName(Math.floor(value / 3) % this.options.registers);
@@ -171,8 +233,10 @@ export class Load {
       this.history.push({ client, kind, key, value, invokedAt, returnedAt, outcome: 'ok', position });
     } catch (error) {
       const outcome = error instanceof KimberliteError ? error.outcome : 'unknown';
-      const returnedAt = outcome === 'not-applied' ? performance.now() : Number.POSITIVE_INFINITY;
-      this.history.push({ client, kind, key, value, invokedAt, returnedAt, outcome, ...errorOf(error) });
+      const failedAt = performance.now();
+      const returnedAt = outcome === 'not-applied' ? failedAt : Number.POSITIVE_INFINITY;
+      this.history.push({ client, kind, key, value, invokedAt, returnedAt, failedAt, outcome, ...errorOf(error) });
+      await sleep(afterFailureMs);
     }
   }
 
@@ -191,9 +255,11 @@ export class Load {
         value: null,
         invokedAt,
         returnedAt: Number.POSITIVE_INFINITY,
+        failedAt: performance.now(),
         outcome: 'unknown',
         ...errorOf(error),
       });
+      await sleep(afterFailureMs);
     }
   }
 }
@@ -223,15 +289,24 @@ export async function readTable(
   return [...found.values()];
 }
 
+/** Index of the first time that is not before `from`. */
+export function firstFrom(ascending: readonly number[], from: number): number {
+  let low = 0;
+  let high = ascending.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((ascending[middle] ?? from) < from) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** Longest interval, in milliseconds, without any acknowledgement, among those that touch [from, to]. */
 export function longestGap(acknowledgedAt: readonly number[], from: number, to: number): number {
+  let next = firstFrom(acknowledgedAt, from);
   let longest = 0;
-  let previous = from;
-  for (const at of acknowledgedAt) {
-    if (at < from) {
-      previous = at;
-      continue;
-    }
+  let previous = acknowledgedAt[next - 1] ?? from;
+  for (let at = acknowledgedAt[next]; at !== undefined; at = acknowledgedAt[++next]) {
     longest = Math.max(longest, at - previous);
     previous = at;
     if (at > to) return longest;
