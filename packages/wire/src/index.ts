@@ -6,6 +6,7 @@ export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
 export { describeDivergence } from './client/divergence-text.ts';
 export { frameHeaderBytes } from './frame.ts';
 export * from './limits.ts';
+export type * from './overview.ts';
 export type { PeerHello } from './peer/peer-hello.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';
 export { decodeQueryAnswer, encodeQueryAnswer, type TypedAnswer } from './client/answers.ts';

@@ -13,10 +13,22 @@ export interface LoggerOptions {
 }
 
 /** JSON lines with `replica`, `view` and `op` on each. */
-export function createLogger(options: LoggerOptions): Journal {
-  const logger = createPino(options);
-  return { write: (level, message, fields) => logger[level](fields, message) };
+export class NodeLogger implements Journal {
+  /** Called for each line above debug level, even if the configured level drops it. */
+  onLine: () => void = () => {};
+  private readonly logger: Logger;
+
+  constructor(options: LoggerOptions) {
+    this.logger = createPino(options);
+  }
+
+  readonly write: Journal['write'] = (level, message, fields) => {
+    this.logger[level](fields, message);
+    if (level !== 'debug') this.onLine();
+  };
 }
+
+export const createLogger = (options: LoggerOptions): Journal => new NodeLogger(options);
 
 function createPino({ level, replica, standing, to }: LoggerOptions): Logger {
   const settings = {
