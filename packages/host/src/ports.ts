@@ -49,10 +49,17 @@ export interface Timers {
   readonly defer: (turn: () => void) => void;
 }
 
+/** A `write` is a request of one or more commands, and a `read` is a query. */
+export type RequestKind = 'write' | 'read';
+
 /** Records counters and gauges. A name ends with its unit. */
 export interface Metrics {
   readonly count: (name: string, by: number) => void;
   readonly gauge: (name: string, value: number) => void;
+  /** Adds a gauge that is computed only when the metrics are read. */
+  readonly watchGauge?: (name: string, read: () => number) => void;
+  /** Records the time from a request's arrival to its reply. Without it the host does not time requests. */
+  readonly observeRequest?: (kind: RequestKind, durationUs: number) => void;
 }
 
 /** The logger for operator messages. It is unrelated to the write-ahead log. */

@@ -29,6 +29,7 @@ function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
       },
       close: (connection: number) => closed.push(connection),
     },
+    metrics: {},
     timers: { defer: () => {}, set: () => {}, cancel: () => {} },
     journal: { write: (level: string, message: string) => lines.push(`${level} ${message}`) },
   };

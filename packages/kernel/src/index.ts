@@ -45,7 +45,15 @@ export type * from './query/query-types.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
-export { branchOf, budgetUseBytes, type KernelState, initialState, reclaimableBytes, spentIn } from './state/state.ts';
+export {
+  branchOf,
+  budgetUseBytes,
+  effectiveBudgetBytes,
+  type KernelState,
+  initialState,
+  reclaimableBytes,
+  spentIn,
+} from './state/state.ts';
 export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject.ts';
 export {
   isStoredRejection,

@@ -31,6 +31,7 @@ import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects
 import { Connections } from './connections.ts';
 import type { HostOptions } from '../host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
+import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { LongQueries } from './long-queries.ts';
 import { PrematureRequests } from './premature-requests.ts';
@@ -93,6 +94,7 @@ export class ClientIntake<State> {
     post: (event) => this.own.post(event),
   });
   private readonly premature: PrematureRequests<State>;
+  private readonly requestTimer: RequestTimer | undefined;
   private turnPending = false;
   private arrived: Arrival[] = [];
   private asked: ClientQuery[] = [];
@@ -105,6 +107,9 @@ export class ClientIntake<State> {
     this.ports = host.ports;
     this.premature = new PrematureRequests(host.stateMachine);
     this.connections = new Connections(host.answerBytesMax);
+    const { clock, metrics } = host.ports;
+    this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);
+    metrics.watchGauge?.('client_queue_bytes', () => this.unreadBytes());
     this.watches = new Watches({
       hasher: host.hasher,
       ports: host.ports,
@@ -138,6 +143,12 @@ export class ClientIntake<State> {
     return this.own.replica();
   }
 
+  private unreadBytes(): number {
+    let bytes = 0;
+    for (const [, connection] of this.connections.clients()) bytes += this.ports.clients.waitingBytes(connection);
+    return bytes;
+  }
+
   lookAfterQueries(): void {
     if (this.replica !== undefined) this.longQueries.look(this.replica);
   }
@@ -150,6 +161,7 @@ export class ClientIntake<State> {
     const client = this.access.callerOf(connection) && this.connections.clientOf(connection);
     this.connections.close(connection);
     this.watches.leave(connection);
+    this.requestTimer?.close(connection);
     this.access.close(connection);
     if (client) this.own.post({ type: 'client-left', client });
   }
@@ -177,6 +189,7 @@ export class ClientIntake<State> {
     if (refusal !== null) return this.refuse(connection, message, refusal);
     switch (message.type) {
       case 'request':
+        this.requestTimer?.arrived(connection, 'write', message.request.number);
         this.arrived.push({
           connection,
           request: requestOf(client, message.request),
@@ -184,9 +197,11 @@ export class ClientIntake<State> {
         });
         return this.scheduleTurn();
       case 'query':
+        this.requestTimer?.arrived(connection, 'read', message.query.query);
         this.asked.push(queryOf(client, message.query));
         return this.scheduleTurn();
       case 'cancel-query':
+        this.requestTimer?.forget(connection, 'read', message.query);
         this.longQueries.noteCancelled(client, message.query);
         return this.scheduleTurn();
       case 'watch':
@@ -304,6 +319,7 @@ export class ClientIntake<State> {
   }
 
   private tell(connection: ConnectionId, message: ServerMessage): void {
+    if (message.type === 'reply') this.requestTimer?.replied(connection, message.reply);
     this.connections.tell(connection, message);
     this.scheduleTurn();
   }
@@ -376,6 +392,7 @@ export class ClientIntake<State> {
       if (frames === null) failed.push(connection);
       else for (const frame of frames) this.ports.clients.send(connection, frame);
     });
+    this.requestTimer?.endTurn();
     for (const connection of failed)
       this.hangUp(connection, 'too-large', 'the node cannot encode its reply; see its log');
   }

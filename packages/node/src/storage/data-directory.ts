@@ -2,6 +2,7 @@ import { mkdir, open } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Disk } from '@kimberlite/log';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
+import { DiskMeter } from './disk-meter.ts';
 import { createFileDisk, type FileDisk } from './file-disk.ts';
 import type { HeldFiles } from './open-files.ts';
 import { StartError } from '../start-error.ts';
@@ -11,6 +12,8 @@ import { type StorageListener, StorageWatch } from './storage-watch.ts';
 export interface DataDirectory {
   readonly path: string;
   readonly disk: Disk;
+  /** Measures the writes through `disk`. Absent if the data is in memory. */
+  readonly meter?: DiskMeter;
   /** Set when the lock does not hold across containers. */
   readonly lockWarning: string | undefined;
   /** Reports what other processes have done to the files since the directory was opened, until it is closed. */
@@ -36,7 +39,15 @@ export async function openDataDirectory(path: string): Promise<DataDirectory> {
     await closeDisk(disk);
     await lock.release();
   };
-  return { path, disk: watch.disk, lockWarning: lock.warning, watch: (listener) => watch.start(listener), close };
+  const meter = new DiskMeter(watch.disk);
+  return {
+    path,
+    disk: meter.disk,
+    meter,
+    lockWarning: lock.warning,
+    watch: (listener) => watch.start(listener),
+    close,
+  };
 }
 
 /** Opens a data directory for reading. Takes no lock, so a node may be running on it. */

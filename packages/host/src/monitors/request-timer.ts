@@ -1,0 +1,91 @@
+import { requestQueueMax, unreachable } from '@kimberlite/base';
+import type { ClientReply } from '@kimberlite/vsr';
+import type { Clock, ConnectionId, RequestKind } from '../ports.ts';
+
+/** Unanswered requests of one kind that are timed per connection: as many as a primary queues for all clients. */
+export const timedRequestsMax = requestQueueMax;
+
+/** Arrival times in microseconds, by request or query number. */
+type Arrivals = Readonly<Record<RequestKind, Map<number, number>>>;
+
+/**
+ * Times requests from their arrival until their reply is sent. It reads the clock at most twice per event-loop iteration:
+ * at the first arrival, and after the replies are sent.
+ */
+export class RequestTimer {
+  private readonly clock: Clock;
+  private readonly observe: (kind: RequestKind, durationUs: number) => void;
+  private readonly arrivals = new Map<ConnectionId, Arrivals>();
+  /** Arrival times of the requests that were answered in this iteration. */
+  private readonly answered: Readonly<Record<RequestKind, number[]>> = { write: [], read: [] };
+  private turnStartUs: number | null = null;
+
+  constructor(clock: Clock, observe: (kind: RequestKind, durationUs: number) => void) {
+    this.clock = clock;
+    this.observe = observe;
+  }
+
+  /** A resent request keeps its first arrival time. Otherwise no duration could exceed the client's resend interval. */
+  arrived(connection: ConnectionId, kind: RequestKind, number: number): void {
+    let arrivals = this.arrivals.get(connection);
+    if (arrivals === undefined) {
+      arrivals = { write: new Map(), read: new Map() };
+      this.arrivals.set(connection, arrivals);
+    }
+    const waiting = arrivals[kind];
+    if (waiting.has(number)) return;
+    // Some requests never get a reply, such as those that a client abandons during a view change.
+    if (waiting.size >= timedRequestsMax) waiting.clear();
+    this.turnStartUs ??= this.clock.read().monotonicUs;
+    waiting.set(number, this.turnStartUs);
+  }
+
+  /** Refusals are not timed: they are fast, and would make an overloaded node look quick. */
+  replied(connection: ConnectionId, reply: ClientReply): void {
+    switch (reply.type) {
+      case 'outcome':
+        return this.finish(connection, 'write', reply.number);
+      case 'answer':
+        return this.finish(connection, 'read', reply.query);
+      case 'refused':
+      case 'mismatch':
+        return this.forget(connection, 'write', reply.number);
+      case 'query-refused':
+        return this.forget(connection, 'read', reply.query);
+      case 'registered':
+      case 'evicted':
+        // A new session numbers its requests from the start.
+        return this.arrivals.get(connection)?.write.clear();
+      default:
+        unreachable(reply);
+    }
+  }
+
+  forget(connection: ConnectionId, kind: RequestKind, number: number): void {
+    this.arrivals.get(connection)?.[kind].delete(number);
+  }
+
+  close(connection: ConnectionId): void {
+    this.arrivals.delete(connection);
+  }
+
+  /** Call it after sending the replies of this iteration. */
+  endTurn(): void {
+    this.turnStartUs = null;
+    const { write, read } = this.answered;
+    if (write.length + read.length === 0) return;
+    const nowUs = this.clock.read().monotonicUs;
+    for (const arrivedUs of write) this.observe('write', nowUs - arrivedUs);
+    for (const arrivedUs of read) this.observe('read', nowUs - arrivedUs);
+    write.length = 0;
+    read.length = 0;
+  }
+
+  private finish(connection: ConnectionId, kind: RequestKind, number: number): void {
+    const waiting = this.arrivals.get(connection)?.[kind];
+    const arrivedUs = waiting?.get(number);
+    if (arrivedUs === undefined) return;
+    waiting?.delete(number);
+    this.answered[kind].push(arrivedUs);
+  }
+}

@@ -1,0 +1,34 @@
+import { effectiveBudgetBytes, type KernelState, reclaimableBytes } from '@kimberlite/kernel';
+import type { MachineState } from '@kimberlite/machine/runtime';
+import type { NodeParts } from './node-parts.ts';
+
+export interface StateSize {
+  readonly usedBytes: number;
+  /** Kept apart from `usedBytes`, because it may fill the whole budget of a healthy cluster. */
+  readonly reclaimableBytes: number;
+  readonly budgetBytes: number;
+}
+
+/** The limit on a custom machine's state, which takes the place of the budget. */
+export const machineBudgetBytes = 64 * 1_048_576;
+
+const ofKernel = (state: KernelState): StateSize => ({
+  usedBytes: state.usedBytes,
+  reclaimableBytes: reclaimableBytes(state),
+  budgetBytes: effectiveBudgetBytes(state),
+});
+
+const ofMachine = ({ installed }: MachineState): StateSize => ({
+  usedBytes: installed?.held.size ?? 0,
+  reclaimableBytes: 0,
+  budgetBytes: machineBudgetBytes,
+});
+
+/** Returns null until the replica has loaded its state. */
+export function stateSize({ config, host }: Pick<NodeParts, 'config' | 'host'>): StateSize | null {
+  const replica = host.inspect();
+  if (replica === undefined || !replica.execution.stateLoaded) return null;
+  // The configuration chose the state machine, and with it the type of the state.
+  const { state } = replica;
+  return config.machine === undefined ? ofKernel(state as KernelState) : ofMachine(state as MachineState);
+}
