@@ -17,7 +17,7 @@ const read = (name: string): string => readFileSync(join(deploy, name), 'utf8');
 
 describe('the examples in deploy', () => {
   it.each(files)('%s names only metrics that exist', (name) => {
-    const named = [...read(name).matchAll(/\bkimberlite_([a-z_]+)/g)].map(([, metric]) => metric);
+    const named = [...read(name).matchAll(/\bkimberlite_([a-z_]+?)(?:_bucket|_count)?\b/g)].map(([, metric]) => metric);
     expect(named.filter((metric) => !metricNames.includes(metric ?? ''))).toEqual([]);
   });
 

@@ -97,7 +97,7 @@ test('all writes count as pending, and only successful syncs of the log are time
   nowMs = 12;
   pending.pop()?.(err({ code: 'io', file: '', message: '' }));
   for (const complete of pending) complete(ok(undefined));
-  expect([meter.pendingWrites, meter.syncs.sumUs]).toEqual([0, 14_000]);
+  expect([meter.pendingWrites, meter.completedWrites, meter.syncs.sumUs]).toEqual([0, 5, 14_000]);
   expect(results).toEqual([false, true, true, true, true]);
 });
 

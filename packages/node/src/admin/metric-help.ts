@@ -30,6 +30,7 @@ const help: Readonly<Record<string, string>> = {
   pipeline_ops: 'ops in the log that are not known to be committed',
   client_queue_bytes: 'bytes that wait to be sent to clients',
   disk_writes_pending: 'writes and syncs that have started and not completed',
+  disk_writes_total: 'writes and syncs that have completed',
   heap_limit_bytes: 'heap that long-lived data can use before the process aborts',
   heap_live_bytes: 'heap in use after the last major garbage collection',
   memory_limit_bytes: 'memory of the container or machine',

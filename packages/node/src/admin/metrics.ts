@@ -89,6 +89,19 @@ export class NodeMetrics implements Metrics {
     });
   }
 
+  /** Adds a counter whose total is read at each scrape. */
+  watchCounter(name: string, read: () => number): void {
+    new Counter({
+      name: `kimberlite_${name}`,
+      help: explain(name),
+      registers: [this.registry],
+      collect() {
+        this.reset();
+        this.inc(read());
+      },
+    });
+  }
+
   watchDurations(name: string, series: readonly DurationSeries[]): void {
     this.registry.registerMetric(durationHistogram(`kimberlite_${name}`, explain(name), series));
   }

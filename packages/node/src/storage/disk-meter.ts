@@ -10,6 +10,7 @@ export class DiskMeter {
   /** Includes the wait for a thread, and for the event loop to take the result. */
   readonly syncs = new Durations();
   pendingWrites = 0;
+  completedWrites = 0;
   private readonly nowMs: () => number;
 
   constructor(disk: Disk, nowMs: () => number = () => performance.now()) {
@@ -36,6 +37,7 @@ export class DiskMeter {
     this.pendingWrites += 1;
     return (result) => {
       this.pendingWrites -= 1;
+      this.completedWrites += 1;
       if (isTimed && result.ok) this.syncs.add((this.nowMs() - startMs) * 1000);
       done(result);
     };
