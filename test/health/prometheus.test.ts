@@ -63,6 +63,7 @@ const conditional = [
   'kimberlite_peer_frames_dropped_total',
   'kimberlite_backup_last_success_timestamp_seconds',
   'kimberlite_archive_last_success_timestamp_seconds',
+  'kimberlite_archive_gaps_total',
 ];
 
 test('Prometheus pages when quorum is lost, and not when one backup is', { timeout: 480_000 }, async (context) => {

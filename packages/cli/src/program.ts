@@ -179,6 +179,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/verify.ts')).addVerify,
       },
       {
+        name: 'sysdump',
+        summary: 'write one file for a bug report, without secrets or row data',
+        load: async () => (await import('./commands/sysdump.ts')).addSysdump,
+      },
+      {
         name: 'sim',
         summary: 'run the deterministic simulator',
         load: async () => (await import('./commands/sim.ts')).addSim,

@@ -28,6 +28,7 @@ const commands = [
   'drill',
   'inspect',
   'verify',
+  'sysdump',
   'sim',
 ];
 
@@ -60,12 +61,12 @@ describe('usage', () => {
   it('lists every command there is, and none there is not', async () => {
     const { out } = await run(['--help']);
     for (const name of commands) expect(out).toMatch(new RegExp(`^  ${name}\\b`, 'm'));
-    expect(out).not.toMatch(/^ {2}sysdump\b/m);
+    expect(out).not.toMatch(/^ {2}defragment\b/m);
   });
 
   it.each([
     [['stauts'], /Did you mean status/],
-    [['sysdump'], /unknown command 'sysdump'/],
+    [['defragment'], /unknown command 'defragment'/],
     [['exec'], /missing required argument 'json'/],
     [['exec', '{not json'], /not JSON/],
     [['exec', '42'], /A command must be a JSON object/],

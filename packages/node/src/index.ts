@@ -1,5 +1,8 @@
 export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
+export { describeInstallation } from './admin/diagnostics/installation.ts';
+export { describeSystem } from './admin/diagnostics/system.ts';
 export { type Address, formatAddress, isLoopback, parseAddress } from './network/address.ts';
+export { advertisedUrls } from './network/node-addresses.ts';
 export {
   checkConfig,
   type ConfigSources,

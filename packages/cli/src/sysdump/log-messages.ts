@@ -1,0 +1,80 @@
+/**
+ * The beginnings of log messages that cannot quote a client's data. A dump keeps only the part that matches, and omits
+ * a message that is not listed, such as an alert from a command or an error from a custom machine.
+ */
+const knownMessages: readonly (string | RegExp)[] = [
+  /^replica \d+ of \d+ is starting/,
+  /^replica is (normal|view-change|recovering-head|recovering|quarantined)/,
+  /^SIG[A-Z]+: stopping/,
+  'removed from the cluster: stopping',
+  'stopping: handing over',
+  'stopped',
+  'the handover did not finish within stopGraceMs',
+  'unexpected error',
+  'the replica cannot continue',
+  'this replica cannot continue',
+  'this replica is quarantined',
+  'quarantine ended',
+  'this replica was removed from the cluster',
+  'cluster membership changed',
+  'membership change requested',
+  /^fencing off replica \d+/,
+  'log recovered',
+  'reading the state from a checkpoint',
+  'state loaded',
+  'the checkpoint cannot be read',
+  'state sync: fetching a checkpoint',
+  'state sync: peers have trimmed ops that this replica needs',
+  'state sync: this replica has no usable state',
+  'state sync ended',
+  'erasure complete',
+  'damage found and repaired while opening the log',
+  'damage found and repaired',
+  'another process modified a data file',
+  'repaired damaged copies of the superblock',
+  'found a damaged prepare',
+  'repaired a damaged prepare',
+  'a damaged part of a checkpoint was found',
+  'a checkpoint is damaged',
+  'a damaged checkpoint was repaired or replaced by a newer one',
+  'scrub pass finished',
+  'the disk is full',
+  'disk space is available again',
+  'the disk cannot keep up',
+  'the disk has caught up',
+  'cannot save the peer history',
+  'the clock jumped forward',
+  "the clock is far past this node's newest op",
+  'warning cleared',
+  'connected to a replica',
+  'lost the connection to a replica',
+  'cannot reach a replica',
+  'refused a replica',
+  'refused by a replica',
+  'refused a connection on the peer port',
+  'dropped a frame from a peer',
+  /^another process runs as replica \d+/,
+  'slow DNS',
+  /^dropping connections on the (client|peer|admin) port/,
+  /^a TLS handshake failed on the (client|peer|admin) port/,
+  'refused a plain-text connection',
+  'closed a client connection',
+  'refused a client connection',
+  'disconnected a client that is not reading its replies',
+  'disconnected a client',
+  'cannot encode a message for a client',
+  'an HTTP request failed unexpectedly',
+  'authentication failed',
+  'access denied',
+  'admin action authorized',
+  /^reloaded the (TLS certificates|token keys)/,
+];
+
+/** Returns the known beginning of a message, with an ellipsis if more followed, or null if the message is unknown. */
+export function knownPart(message: string): string | null {
+  for (const known of knownMessages) {
+    const part = typeof known === 'string' ? message.startsWith(known) && known : known.exec(message)?.[0];
+    if (part) return part === message ? part : `${part} …`;
+  }
+  return null;
+}

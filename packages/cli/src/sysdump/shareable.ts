@@ -1,0 +1,59 @@
+import { redactTokens } from '@kimberlite/base';
+import type { NodeEvents } from '@kimberlite/wire';
+import type { AnsweredRow, ReplicaRow } from '../status-document.ts';
+
+// Reduces what nodes report to what is safe in a bug report. Free text can quote a table, a row or a key file: the
+// description of damaged memory, a fatal error and a warning's message all can. It happens here, because released nodes
+// do not do it.
+
+const statusFields = [
+  ...['cluster', 'replica', 'endpoint', 'adminUrl', 'dataDir', 'pid', 'reachable', 'role', 'status', 'view', 'primary'],
+  ...['epoch', 'voters', 'standbys', 'op', 'commit', 'checkpoint', 'position', 'stateHash', 'stateHashOp', 'version'],
+  ...['versionInForce', 'versionNewest', 'clockOffsetUs', 'diskUsedBytes', 'diskRoom', 'damageFound', 'damageRepaired'],
+  ...['health', 'lag'],
+] as const satisfies readonly (keyof AnsweredRow | 'lag')[];
+
+const hashOnly = (text: string): string => (/^[0-9a-f]*$/.test(text) ? text : '(omitted)');
+
+export function shareableStatus(row: ReplicaRow): object {
+  if (!row.reachable) {
+    const { replica, reachable, endpoint, adminUrl, code, trouble } = row;
+    return { replica, reachable, endpoint, adminUrl, code, trouble };
+  }
+  const { divergence, warnings } = row;
+  return {
+    ...Object.fromEntries(statusFields.map((name) => [name, row[name]])),
+    warnings: warnings?.map(({ code }) => code),
+    divergence: divergence && {
+      cause: divergence.cause,
+      op: divergence.op,
+      progress: divergence.progress,
+      untilOp: divergence.untilOp,
+      own: hashOnly(divergence.own),
+      majority: hashOnly(divergence.majority),
+    },
+  };
+}
+
+/** A passed check, a check whose reasons are fixed texts and numbers, or the beginning of any other. */
+const checkPart = /^\[\+\]\w+ ok$|^\[-\](log|state|peers|serving) .*|^\[-\]replica [^:]*|^\[-\]\w+/;
+
+export const shareableChecks = (text: string): string[] =>
+  text.split('\n').flatMap((line) => checkPart.exec(line)?.[0] ?? []);
+
+/** Samples only. Their labels come from fixed lists. */
+export const shareableMetrics = (text: string): string[] =>
+  text.split('\n').filter((line) => /^(kimberlite|process|nodejs)_/.test(line));
+
+/** A warning's event quotes its message after a colon. */
+export const shareableEvents = ({ events }: NodeEvents): object[] =>
+  events.map(({ timeMs, kind, level, message }) => ({
+    time: new Date(timeMs).toISOString(),
+    level,
+    kind,
+    message: kind === 'warning' ? message.split(':', 1).join() : message,
+  }));
+
+/** A second guard for every text of a dump: removes tokens, and reduces URLs to their scheme, host and port. */
+export const withoutCredentials = (text: string): string =>
+  redactTokens(text).replace(/:\/\/(?:[^/\s]*@)?([^/?#\s]*)\S*/g, '://$1');

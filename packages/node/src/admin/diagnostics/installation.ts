@@ -1,0 +1,38 @@
+import { lstat, readdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NodeConfig } from '../../config/config.ts';
+import { shareableConfig } from './shareable-config.ts';
+
+/** Files that are listed, far more than the log of the largest state has. The rest are counted. */
+const filesMax = 10_000;
+
+/** The names that a node creates. Other files are only counted, because their names may say anything. */
+const ownFile = /^(unfinished-)?(superblock|lock|machine-name|peers\.json|[a-z]+-\d+\.(wal|ckp))$/;
+
+async function describeFile(path: string, name: string): Promise<object[]> {
+  // A running node removes files at any time.
+  const stats = await lstat(join(path, name)).catch(() => null);
+  if (stats === null) return [];
+  const mode = (stats.mode & 0o777).toString(8);
+  return [{ name, bytes: stats.size, modified: stats.mtime.toISOString(), mode, owner: stats.uid }];
+}
+
+async function describeDirectory(path: string): Promise<object> {
+  try {
+    const names = (await readdir(path)).sort();
+    const listed = names.filter((name) => ownFile.test(name)).slice(0, filesMax);
+    const files: object[] = [];
+    // One at a time, so that the log's writes do not wait behind them for a thread.
+    for (const name of listed) files.push(...(await describeFile(path, name)));
+    const { type, blocks, bavail, bsize } = await statfs(path);
+    const fileSystem = { type: `0x${type.toString(16)}`, totalBytes: blocks * bsize, freeBytes: bavail * bsize };
+    return { fileSystem, files, otherFiles: names.length - listed.length };
+  } catch (error) {
+    return { error: (error as NodeJS.ErrnoException).code ?? 'unreadable' };
+  }
+}
+
+/** A node's configuration and files, for a bug report. It opens none of the files, and the node may be down. */
+export async function describeInstallation(config: NodeConfig, dataDir = config.dataDir): Promise<object> {
+  return { config: shareableConfig(config), dataDirectory: await describeDirectory(dataDir) };
+}
