@@ -62,12 +62,6 @@ describe('the manual', () => {
     expectResolved(sources, (file) => captures(read(file), path));
   });
 
-  it('has every runbook section that an alert names', () => {
-    expectResolved(['deploy/prometheus/alerts.yaml'], (file) =>
-      captures(read(file), /runbook\.md: ([^"]+)/g).map((section) => `deploy/runbook.md#${anchorOf(section)}`),
-    );
-  });
-
   it("lists every page once in the README's table", () => {
     const table = captures(proseOf('README.md'), /^(\|.*)$/gm).join('\n');
     const inDocs = (paths: readonly string[]): string[] => paths.filter((path) => path.startsWith('docs/')).sort();

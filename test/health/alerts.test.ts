@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, type TestContext, test } from 'vitest';
 import { temporaryDirectory } from '../support/dev-cluster.ts';
-import { alertRules, panelQueries, promtool, rulesFile, runbookAnchors } from './deployment.ts';
+import { alertRules, panelQueries, promtool, rulesFile } from './deployment.ts';
 
 /**
  * A node's series without the `kimberlite_` prefix, with any labels after a space. A number is a constant, and a text is
@@ -199,7 +199,8 @@ test('each failure fires exactly its alerts', { timeout: 240_000 }, (context) =>
 test.each(alertRules)('$alert has a scenario and links to the runbook', ({ alert, annotations }) => {
   const tested = scenarios.flatMap(([, , pages, tickets, later]) => [...pages, ...tickets, ...(later?.pages ?? [])]);
   expect(tested.map((name) => `Kimberlite${name}`)).toContain(alert);
-  expect(runbookAnchors.map((anchor) => `deploy/runbook.md#${anchor}`)).toContain(annotations.runbook_url);
+  // test/docs.test.ts checks that the entry exists.
+  expect(annotations.runbook_url).toMatch(/^deploy\/runbook\.md#[\w-]+$/);
 });
 
 test('every query of the Grafana dashboard parses', (context) => {

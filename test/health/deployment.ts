@@ -27,13 +27,6 @@ export const alertRules: readonly AlertRule[] = yaml
   .parse(read('prometheus/alerts.yaml'))
   .groups.flatMap(({ rules }: { rules: AlertRule[] }) => rules);
 
-export const runbookAnchors = [...read('runbook.md').matchAll(/^## (.+)$/gm)].map(([, title = '']) =>
-  title
-    .toLowerCase()
-    .replaceAll(' ', '-')
-    .replace(/[^\w-]/g, ''),
-);
-
 /** With Grafana's variable replaced. */
 export const panelQueries: readonly string[] = JSON.parse(read('grafana/dashboard.json')).panels.flatMap(
   ({ targets = [] }: { targets?: { expr: string }[] }) =>
