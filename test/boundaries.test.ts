@@ -122,7 +122,7 @@ describe.each(Object.entries(rooms))('%s', (name, room) => {
     for (const file of files) {
       for (const specifier of imports(file)) {
         const inside = specifier.startsWith('.')
-          ? join(dirname(file), specifier).startsWith(`${join(room.path, 'src')}/`) && specifier.endsWith('.ts')
+          ? join(dirname(file), specifier).startsWith(`${join(room.path, 'src')}/`) && /\.tsx?$/.test(specifier)
           : specifier.startsWith('node:')
             ? !room.pure
             : declared.some((d) => specifier === d || specifier.startsWith(`${d}/`));

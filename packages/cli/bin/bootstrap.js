@@ -44,7 +44,7 @@ function build() {
   writeStamp(root, { install: is.install, build: '' });
   const code = run(process.execPath, ['node_modules/typescript/bin/tsc', '-b'], {});
   // Pages have one script in them, which is bundled once, here: the replay of a log, and a failed run of the simulator.
-  const scripts = ['packages/dashboard/bin/build-replay.js', 'sim/bin/build-page.js'];
+  const scripts = ['packages/dashboard/bin/build-pages.js', 'sim/bin/build-page.js'];
   if (code !== 0 || scripts.some((script) => run(process.execPath, [script], {}) !== 0)) {
     throw new BootstrapError(
       'The sources do not compile; the errors are above.',

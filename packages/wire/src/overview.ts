@@ -1,3 +1,5 @@
+import type { MemberAddress, StatusRow } from './client/client-message.ts';
+
 // The JSON documents that a node's admin port serves to the dashboard. They hold no secrets and no row data.
 
 export type NodeEventKind = 'process' | 'view' | 'status' | 'connection' | 'membership' | 'checkpoint' | 'warning';
@@ -19,4 +21,60 @@ export interface NodeEvents {
   readonly replica: number;
   /** Oldest first. */
   readonly events: readonly NodeEvent[];
+}
+
+/** Estimated from a histogram's buckets. */
+export interface Percentiles {
+  readonly medianMs: number;
+  readonly p99Ms: number;
+}
+
+/** One node's work in the second before `timeMs`. A latency is null if there was nothing to time. */
+export interface LoadSample {
+  /** Counts from 1 since the node started. */
+  readonly sequence: number;
+  readonly timeMs: number;
+  /** The cluster's rate. Null while this node is catching up, when its own rate would mislead. */
+  readonly commandsPerSecond: number | null;
+  readonly readsPerSecond: number;
+  readonly write: Percentiles | null;
+  readonly read: Percentiles | null;
+  readonly sync: Percentiles | null;
+}
+
+export interface NodeCapacity {
+  /** Null until the replica has loaded its state. */
+  readonly state: { readonly usedBytes: number; readonly budgetBytes: number } | null;
+  readonly heapLiveBytes: number;
+  readonly heapLimitBytes: number;
+  readonly residentBytes: number;
+  readonly memoryLimitBytes: number;
+  /** Null if the file system does not report it in time. */
+  readonly diskFreeBytes: number | null;
+}
+
+/** The body of `GET /endpoints`, which any valid token may read. */
+export interface ClusterEndpoints {
+  readonly cluster: string;
+  readonly replica: number;
+  readonly epoch: number;
+  readonly members: readonly MemberAddress[];
+  /** False if the cluster runs an application's own state machine. */
+  readonly hasTables: boolean;
+}
+
+/** The body of `GET /overview`. */
+export interface NodeOverview {
+  readonly status: StatusRow;
+  readonly hasTables: boolean;
+  /** Differs for each start of a node. */
+  readonly run: string;
+  readonly nowMs: number;
+  readonly capacity: NodeCapacity;
+  /** By replica. Null while the connection is down. */
+  readonly roundTripsMs: Readonly<Record<number, number | null>>;
+  readonly events: readonly NodeEvent[];
+  readonly samples: readonly LoadSample[];
+  /** Pass it as `?after=` to get only later events and samples. */
+  readonly cursor: string;
 }

@@ -18,8 +18,11 @@ export const httpStatusOf: Readonly<Record<AccessRefusal['code'], number>> = {
   Unavailable: 503,
 };
 
-/** Resolves to null if the request's token has `role` on the whole cluster. Never rejects. */
-export type AdminAccess = (request: IncomingMessage, route: string, role: Role) => Promise<AccessRefusal | null>;
+/** A role on all tenants, or `token` for any valid token, however limited. */
+export type Requirement = Role | 'token';
+
+/** Resolves to null if the request's token meets the requirement. Never rejects. */
+export type AdminAccess = (request: IncomingMessage, route: string, role: Requirement) => Promise<AccessRefusal | null>;
 
 const refusal = (code: AccessRefusal['code'], reason: string): AccessRefusal => ({
   ok: false,
@@ -46,6 +49,7 @@ export function adminAccess<State>(authenticator: Authenticator, host: () => Hos
     if (!credentials?.isVerified) return null;
     const { access } = host();
     if (access.isRevoked(credentials.caller)) return refusal('Unauthenticated', revokedMessage);
+    if (role === 'token') return null;
     if (role === 'admin' && access.mayMissRevocations) {
       return refusal('Unavailable', 'this node is still catching up with the log; try again shortly');
     }

@@ -1,11 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import type { Role } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { Address } from '../network/address.ts';
 import type { NodeTls } from '../security/node-tls.ts';
-import { type AdminAccess, httpStatusOf } from './admin-access.ts';
+import { type AdminAccess, httpStatusOf, type Requirement } from './admin-access.ts';
 import { type AdminActions, actionHeader, runAction } from './admin-actions.ts';
 import { type AdminRoute, reply, replyJson } from './admin-route.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
@@ -124,7 +123,7 @@ export class AdminHttp {
   }
 
   /** Sends the refusal if not. Only an admitted caller's connection is safe from being displaced by newer ones. */
-  private async admits(request: IncomingMessage, response: ServerResponse, role: Role): Promise<boolean> {
+  private async admits(request: IncomingMessage, response: ServerResponse, role: Requirement): Promise<boolean> {
     const refusal = await this.options.authorize(request, request.url ?? '/', role);
     if (refusal === null) {
       this.options.budget.established(request.socket);
@@ -183,9 +182,9 @@ export class AdminHttp {
   }
 }
 
-/** A page needs its own script and style, and other nodes' `/status`; it can be framed by nobody. */
+/** A page needs its own script and style, and the nodes' admin and client ports. It cannot be framed. */
 const pagePolicy =
-  "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; connect-src 'self' http: https:; " +
+  "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; connect-src 'self' http: https: ws: wss:; " +
   "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 function health(response: ServerResponse, checks: readonly HealthCheck[]): void {

@@ -1,13 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Role } from '@kimberlite/base';
+import type { Requirement } from './admin-access.ts';
 
 /** A path of the admin port that a feature serves. The port checks host, origin, method and token first. */
 export interface AdminRoute {
   readonly path: string;
   /** `GET` includes `HEAD`. A `POST` must carry the action header, which web pages cannot send. */
   readonly method: 'GET' | 'POST';
-  /** The role that a token needs on all tenants. `any` leaves checking the token to `serve`. */
-  readonly role: Role | 'any';
+  /** What the caller needs. `any` leaves checking the token to `serve`. */
+  readonly role: Requirement | 'any';
   readonly serve: (request: IncomingMessage, response: ServerResponse, query: URLSearchParams) => void | Promise<void>;
 }
 

@@ -16,18 +16,19 @@ function* views({ row: before }: Observation, { row }: Observation): Iterable<Ch
   if (row.view === before.view && row.status === before.status) return;
   if (row.status === 'normal') {
     yield { kind: 'view', level: 'info', message: `Replica ${row.primary} is primary in view ${row.view}` };
-  } else if (row.status === 'view-change') {
-    yield { kind: 'view', level: 'warn', message: `Changing to view ${row.view}` };
-  } else if (row.status !== before.status) {
-    const level = row.status === 'quarantined' ? 'error' : 'info';
-    yield { kind: 'status', level, message: `Replica ${row.replica} is ${row.status}` };
+    return;
   }
+  if (row.status === before.status) return;
+  const level = row.status === 'quarantined' ? 'error' : 'info';
+  if (row.status === 'view-change') yield { kind: 'view', level: 'warn', message: 'A view change began' };
+  else yield { kind: 'status', level, message: `Replica ${row.replica} is ${row.status}` };
 }
 
 function* quorum({ row: before }: Observation, { row }: Observation): Iterable<Change> {
   const has = row.health?.hasQuorum ?? false;
-  if (has === (before.health?.hasQuorum ?? false)) return;
-  const message = `Replica ${row.replica} ${has ? 'is in contact with' : 'lost contact with'} a quorum`;
+  // No replica has a quorum during a view change, which has its own event.
+  if (has === (before.health?.hasQuorum ?? false) || row.status !== 'normal') return;
+  const message = has ? 'In contact with a quorum' : 'Lost contact with the quorum';
   yield { kind: 'status', level: has ? 'info' : 'warn', message };
 }
 

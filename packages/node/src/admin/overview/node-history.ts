@@ -4,6 +4,7 @@ import { version } from '../../version.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { describeChanges, type Observation } from './describe-changes.ts';
 import { EventRing } from './event-ring.ts';
+import { LoadRing, readBucketCounts } from './load-ring.ts';
 
 const observeEveryMs = 1000;
 /** The least time between two observations that log lines cause, so that a flood of lines costs little. */
@@ -15,6 +16,7 @@ const promptDelayMs = 5;
  */
 export class NodeHistory {
   readonly events = new EventRing();
+  readonly load = new LoadRing();
   private readonly parts: NodeParts;
   private latest: Observation | null = null;
   private prompted: NodeJS.Timeout | undefined;
@@ -24,7 +26,7 @@ export class NodeHistory {
     const { closed, config, journal } = parts;
     const message = `Replica ${config.replica} started, version ${version}`;
     this.events.add({ kind: 'process', level: 'info', message }, Date.now());
-    const interval = setInterval(() => this.observe(), observeEveryMs).unref();
+    const interval = setInterval(() => void this.sample(), observeEveryMs).unref();
     if (journal instanceof NodeLogger) journal.onLine = () => this.prompt();
     closed.addEventListener('abort', () => {
       clearInterval(interval);
@@ -33,11 +35,17 @@ export class NodeHistory {
   }
 
   /** Adds the changes since the last observation to `events`. */
-  observe(): void {
+  observe(): Observation {
     const { host, peers } = this.parts;
     const now = { row: host.statusRow(), connections: peers.connections(membersOf(host.group())) };
     for (const change of describeChanges(this.latest ?? beforeBoot(now), now)) this.events.add(change, Date.now());
     this.latest = now;
+    return now;
+  }
+
+  private async sample(): Promise<void> {
+    const counts = await readBucketCounts(this.parts.metrics.registry);
+    this.load.add({ row: this.observe().row, counts, monotonicMs: performance.now() }, Date.now());
   }
 
   private prompt(): void {

@@ -1,14 +1,50 @@
-import type { NodeEvents } from '@kimberlite/wire';
+import { randomBytes } from 'node:crypto';
+import type { ClusterEndpoints, NodeCapacity, NodeEvents, NodeOverview } from '@kimberlite/wire';
 import { type AdminRoute, replyJson } from '../admin-route.ts';
 import type { NodeParts } from '../node-parts.ts';
+import { capacityReader } from './capacity.ts';
 import { NodeHistory } from './node-history.ts';
+
+const jsonRoute = (path: string, role: AdminRoute['role'], read: (query: URLSearchParams) => unknown): AdminRoute => ({
+  path,
+  method: 'GET',
+  role,
+  serve: async (_request, response, query) => replyJson(response, 200, await read(query)),
+});
 
 /** The routes behind the dashboard. */
 export function overviewRoutes(parts: NodeParts): readonly AdminRoute[] {
+  const { config, host, peers } = parts;
   const history = new NodeHistory(parts);
+  const readCapacity = capacityReader(parts);
+  const run = randomBytes(8).toString('hex');
+  const hasTables = config.machine === undefined;
+
   const events = (): NodeEvents => {
     history.observe();
-    return { replica: parts.config.replica, events: history.events.after(0) };
+    return { replica: config.replica, events: history.events.after(0) };
   };
-  return [{ path: '/events', method: 'GET', role: 'read', serve: (_, response) => replyJson(response, 200, events()) }];
+
+  // No more than the client port tells every token.
+  const endpoints = (): ClusterEndpoints => {
+    const { cluster, replica, epoch, members } = host.statusRow();
+    return { cluster, replica, epoch, members, hasTables };
+  };
+
+  const overview = (after: string, capacity: NodeCapacity): NodeOverview => {
+    const [, cursorRun, ...sequences] = /^(\w+)\.(\d{1,15})\.(\d{1,15})$/.exec(after) ?? [];
+    // The cursor of another node, or of an earlier run, starts over.
+    const [event = 0, sample = 0] = cursorRun === run ? sequences.map(Number) : [];
+    const status = history.observe().row;
+    const later = { events: history.events.after(event), samples: history.load.after(sample) };
+    const cursor = [run, later.events.at(-1)?.sequence ?? event, later.samples.at(-1)?.sequence ?? sample].join('.');
+    const roundTripsMs = Object.fromEntries([...peers.figures()].map(([peer, { roundTripMs }]) => [peer, roundTripMs]));
+    return { status, hasTables, run, nowMs: Date.now(), capacity, roundTripsMs, cursor, ...later };
+  };
+
+  return [
+    jsonRoute('/events', 'read', events),
+    jsonRoute('/endpoints', 'token', endpoints),
+    jsonRoute('/overview', 'read', async (query) => overview(query.get('after') ?? '', await readCapacity())),
+  ];
 }

@@ -1,0 +1,53 @@
+import type { VNode } from 'preact';
+import { formatBytes, none } from '../format.ts';
+import type { NodeView } from '../session/cluster-survey.ts';
+import { Card, Table } from '../widgets.tsx';
+
+/** The shares of a limit from which a meter changes colour. */
+const waitShare = 0.8;
+const badShare = 0.95;
+
+function Meter({ usedBytes, limitBytes }: { readonly usedBytes: number; readonly limitBytes: number | null }): VNode {
+  if (limitBytes === null) return <>{formatBytes(usedBytes)}</>;
+  const share = Math.min(1, usedBytes / Math.max(1, limitBytes));
+  const tone = share >= badShare ? 'bad' : share >= waitShare ? 'wait' : '';
+  return (
+    <div class={`meter ${tone}`}>
+      {formatBytes(usedBytes)} <span class="quiet">of {formatBytes(limitBytes)}</span>
+      <div class="bar">
+        <div style={{ width: `${share * 100}%` }} />
+      </div>
+    </div>
+  );
+}
+
+function CapacityRow({ node: { replica, row, overview } }: { readonly node: NodeView }): VNode {
+  const capacity = overview?.capacity;
+  const freeBytes = capacity?.diskFreeBytes ?? null;
+  const meters = {
+    State: capacity?.state && <Meter usedBytes={capacity.state.usedBytes} limitBytes={capacity.state.budgetBytes} />,
+    Heap: capacity && <Meter usedBytes={capacity.heapLiveBytes} limitBytes={capacity.heapLimitBytes} />,
+    Memory: capacity && <Meter usedBytes={capacity.residentBytes} limitBytes={capacity.memoryLimitBytes} />,
+    Disk: row && (
+      <Meter usedBytes={row.diskUsedBytes} limitBytes={freeBytes === null ? null : row.diskUsedBytes + freeBytes} />
+    ),
+  };
+  return (
+    <tr>
+      <th scope="row">{replica}</th>
+      {Object.entries(meters).map(([label, meter]) => (
+        <td data-label={label}>{meter ?? none}</td>
+      ))}
+    </tr>
+  );
+}
+
+export const Capacity = ({ nodes }: { readonly nodes: readonly NodeView[] }): VNode => (
+  <Card title="Capacity" aside="Use against the budget or limit">
+    <Table label="Capacity" class="capacity" columns={['Replica', 'State', 'Heap', 'Memory', 'Disk']}>
+      {nodes.map((node) => (
+        <CapacityRow key={node.replica} node={node} />
+      ))}
+    </Table>
+  </Card>
+);

@@ -1,0 +1,54 @@
+import type { VNode } from 'preact';
+import { formatRate, none, plural } from '../format.ts';
+import type { Survey } from '../session/cluster-survey.ts';
+import type { Observed } from '../session/use-survey.ts';
+import { Capacity } from './capacity.tsx';
+import { EventList } from './event-list.tsx';
+import { LoadCharts } from './load-charts.tsx';
+import { loadSeries } from './load-series.ts';
+import { NodesTable } from './nodes-table.tsx';
+import { Reachability } from './reachability.tsx';
+import { verdictOf } from './verdict.ts';
+
+function Banner({ survey, rate }: { readonly survey: Survey; readonly rate: number | null }): VNode {
+  const voters = survey.source?.row?.voters ?? [];
+  const rows = voters.map((voter) => survey.nodes.find(({ replica }) => replica === voter)?.row ?? null);
+  const { tone, canCommit, canLose, text } = verdictOf(rows);
+  const facts = {
+    'Can commit': canCommit === null ? 'Unknown' : canCommit ? 'Yes' : 'No',
+    'Can lose': canLose === null ? none : plural(canLose, 'node'),
+    'Commands/s': rate === null ? none : formatRate(rate),
+  };
+  return (
+    <section class={`card banner tone-${tone}`} aria-label="Verdict">
+      <p id="summary" role="status" class={tone}>
+        {text}
+      </p>
+      <dl>
+        {Object.entries(facts).map(([name, value]) => (
+          <div>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+    </section>
+  );
+}
+
+export function ClusterPage({ survey, timeline }: Observed): VNode {
+  const series = loadSeries(timeline.samples(), survey.timeMs);
+  const events = timeline.events();
+  return (
+    <>
+      <Banner survey={survey} rate={series.commandsPerSecond.at(-1) ?? null} />
+      <NodesTable survey={survey} />
+      <LoadCharts series={series} events={events} />
+      <div class="pair uneven">
+        <Reachability nodes={survey.nodes} />
+        <Capacity nodes={survey.nodes} />
+      </div>
+      <EventList events={events} />
+    </>
+  );
+}

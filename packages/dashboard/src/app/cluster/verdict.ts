@@ -1,0 +1,84 @@
+import type { StatusRow } from '@kimberlite/wire';
+
+/** The class that colours a text. The text always says the same in words. */
+export type Tone = 'good' | 'wait' | 'bad';
+
+export interface Verdict {
+  readonly tone: Tone;
+  /** Null if the nodes that answer this browser cannot tell. */
+  readonly canCommit: boolean | null;
+  /** How many more voters may fail while writes go on. Null unless writes are known to commit. */
+  readonly canLose: number | null;
+  readonly text: string;
+}
+
+/** An isolated or lagging replica stays in the protocol's normal status. */
+export function conditionOf({ status, health }: StatusRow): readonly [tone: Tone, text: string] {
+  if (status !== 'normal') return [status === 'quarantined' ? 'bad' : 'wait', status];
+  if (health?.hasQuorum === false) return ['bad', 'no quorum'];
+  return health?.isCaughtUp === false ? ['wait', 'catching up'] : ['good', status];
+}
+
+/** Replicas at the same op must have the same hash. One in quarantine is already known to differ. */
+function divergentOp(rows: readonly StatusRow[]): number | undefined {
+  const trusted = rows.filter((row) => row.stateHash !== '' && row.status !== 'quarantined');
+  const differs = (row: StatusRow): boolean =>
+    trusted.some((other) => other.stateHashOp === row.stateHashOp && other.stateHash !== row.stateHash);
+  return trusted.find(differs)?.stateHashOp;
+}
+
+const unknown = (tone: Tone, text: string): Verdict => ({ tone, canCommit: null, canLose: null, text });
+const stopped = (text: string): Verdict => ({ tone: 'bad', canCommit: false, canLose: null, text });
+
+const minority = 'less than a majority: writes wait, unless this browser cannot reach some running nodes';
+const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
+const latest = (rows: readonly StatusRow[]): StatusRow | undefined => rows.toSorted((a, b) => b.view - a.view)[0];
+
+/** An admin port is often closed to the browser while its node works, so a silent primary proves little. */
+function withoutPrimary(rows: readonly StatusRow[], normal: readonly StatusRow[], voters: number): Verdict {
+  const backup = latest(normal);
+  if (backup === undefined || rows.some(({ replica }) => replica === backup.primary)) {
+    return stopped('No primary: writes cannot commit.');
+  }
+  const silent = `Replica ${backup.primary} should be primary in view ${backup.view}, but does not answer this browser`;
+  return normal.length < majorityOf(voters)
+    ? unknown('wait', `${silent}; ${normal.length} of ${voters} are normal, ${minority}.`)
+    : unknown('wait', `${silent}: it is down, or its admin port cannot be reached from here.`);
+}
+
+function withPrimary({ replica, view, health }: StatusRow, normal: number, voters: number): Verdict {
+  // A version 1 primary gives no verdict.
+  const writes = health?.writes;
+  if (writes?.problem) return stopped(`Writes cannot commit: ${writes.problem}.`);
+  const spare = normal - majorityOf(voters);
+  const canLose = writes ? Math.min(writes.canLose, Math.max(0, spare)) : spare;
+  const facts = `Replica ${replica} is primary in view ${view}; ${normal} of ${voters} are normal`;
+  if (canLose < 0) return unknown('wait', `${facts}, ${minority}.`);
+  const margin =
+    ['writes will stop if another node fails', 'one more node can fail'][canLose] ?? `${canLose} more nodes can fail`;
+  return {
+    tone: canLose === 0 && voters > 1 ? 'wait' : 'good',
+    canCommit: true,
+    canLose,
+    text: `${facts}, ${margin}.`,
+  };
+}
+
+/** Judges the cluster from each voter's row, which is null if the voter did not answer. */
+export function verdictOf(voters: readonly (StatusRow | null)[]): Verdict {
+  const rows = voters.filter((row) => row !== null);
+  const op = divergentOp(rows);
+  if (op !== undefined) {
+    const advice = 'If this persists, stop writing and check the logs.';
+    return unknown(
+      'bad',
+      `State hashes differ at op ${op}: the diverged replica should be quarantined within seconds. ${advice}`,
+    );
+  }
+  if (rows.length === 0) return unknown('bad', 'No node answers this browser.');
+  const normal = rows.filter((row) => conditionOf(row)[0] === 'good' && row.diskRoom !== 'none');
+  const primary = latest(rows.filter((row) => row.status === 'normal' && row.role === 'primary'));
+  return primary === undefined || normal.some((row) => row.view > primary.view)
+    ? withoutPrimary(rows, normal, voters.length)
+    : withPrimary(primary, normal.length, voters.length);
+}

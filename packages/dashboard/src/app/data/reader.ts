@@ -1,0 +1,65 @@
+import { withTls } from '@kimberlite/base';
+import {
+  type ChangeFilter,
+  connect,
+  type Database,
+  KimberliteError,
+  type QueryInput,
+  type QueryResult,
+  type Watch,
+} from '@kimberlite/client';
+
+/** Time for one query. It outlasts an ordinary failover. */
+const timeoutMs = 4000;
+/** After the primary has failed to answer, how long queries go straight to any replica. */
+const staleReadsMs = 10_000;
+
+export const hasCode = (error: unknown, code: KimberliteError['code']): error is KimberliteError =>
+  error instanceof KimberliteError && error.code === code;
+
+/** The page's only use of the SDK. It offers no way to write. */
+export class Reader {
+  private readonly endpoints: () => readonly string[];
+  private readonly token: string | null;
+  private client: Promise<Database> | null = null;
+  private staleUntilMs = 0;
+
+  constructor(endpoints: () => readonly string[], token: string | null) {
+    this.endpoints = endpoints;
+    this.token = token;
+  }
+
+  /** Without a primary, reads one replica's state; the result then has `staleForUs`. */
+  async query(query: QueryInput, signal: AbortSignal): Promise<QueryResult> {
+    const client = await this.connected();
+    if (performance.now() >= this.staleUntilMs) {
+      try {
+        return await client.query(query, { signal });
+      } catch (error) {
+        if (!hasCode(error, 'Timeout')) throw error;
+        this.staleUntilMs = performance.now() + staleReadsMs;
+      }
+    }
+    return client.query(query, { signal, consistency: 'local' });
+  }
+
+  async watch(filter: ChangeFilter, from: number, signal: AbortSignal): Promise<Watch> {
+    return (await this.connected()).watch(filter, { from, signal });
+  }
+
+  close(): void {
+    this.client?.then((client) => client.close()).catch(() => {});
+  }
+
+  private connected(): Promise<Database> {
+    const advertised = this.endpoints();
+    // A node that is migrating to TLS advertises ws:// for a port that accepts both.
+    const isTls = location.protocol === 'https:' || advertised.some((endpoint) => endpoint.startsWith('wss:'));
+    const endpoints = isTls ? advertised.map(withTls) : advertised;
+    this.client ??= connect({ endpoints, timeoutMs, token: this.token ?? undefined }).catch((error: unknown) => {
+      this.client = null;
+      throw error;
+    });
+    return this.client;
+  }
+}

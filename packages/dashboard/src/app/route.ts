@@ -1,0 +1,46 @@
+import { useEffect, useState } from 'preact/hooks';
+
+/** What the data browser shows. Each field needs the one before it, except `at`. */
+export interface Place {
+  readonly tenantId?: number | undefined;
+  readonly table?: string | undefined;
+  /** The text of each primary key column. */
+  readonly key?: readonly string[] | undefined;
+  /** A past position. */
+  readonly at?: number | undefined;
+}
+
+/** The place is in the fragment, which a browser sends to no server. */
+export function linkTo({ tenantId, table, key = [], at }: Place): string {
+  const query = new URLSearchParams();
+  if (tenantId !== undefined) query.set('tenant', String(tenantId));
+  if (table !== undefined) query.set('table', table);
+  for (const part of key) query.append('key', part);
+  if (at !== undefined) query.set('at', String(at));
+  return `#data?${query}`.replace(/\?$/, '');
+}
+
+const natural = (text: string | null): number | undefined => (/^\d{1,15}$/.test(text ?? '') ? Number(text) : undefined);
+
+/** Returns null for the cluster's page. */
+export function placeOf(fragment: string): Place | null {
+  if (!fragment.startsWith('#data')) return null;
+  const query = new URLSearchParams(fragment.slice('#data'.length));
+  return {
+    tenantId: natural(query.get('tenant')),
+    table: query.get('table') ?? undefined,
+    key: query.has('key') ? query.getAll('key') : undefined,
+    at: natural(query.get('at')),
+  };
+}
+
+export function usePlace(): Place | null {
+  const [fragment, setFragment] = useState(location.hash);
+  useEffect(() => {
+    const follow = (): void => setFragment(location.hash);
+    addEventListener('hashchange', follow);
+    follow();
+    return () => removeEventListener('hashchange', follow);
+  }, []);
+  return placeOf(fragment);
+}

@@ -1,0 +1,103 @@
+import type { MemberAddress, NodeOverview, StatusRow } from '@kimberlite/wire';
+import type { AdminClient, NodeAnswer, Report } from './admin-client.ts';
+
+/** One member of the cluster, as the page sees it. */
+export interface NodeView {
+  readonly replica: number;
+  readonly endpoint: string | null;
+  readonly row: StatusRow | null;
+  readonly overview: NodeOverview | null;
+  /** Why the node gave no report; null if it gave one. */
+  readonly problem: string | null;
+}
+
+/** The result of asking every member once. */
+export interface Survey {
+  readonly timeMs: number;
+  /** The report that the list of members comes from. Null if no node answered. */
+  readonly source: Report | null;
+  readonly cluster: string | null;
+  readonly hasTables: boolean;
+  readonly nodes: readonly NodeView[];
+  /** The reasons of the nodes that refused the token. */
+  readonly refusals: readonly string[];
+}
+
+type Answers = Map<string, NodeAnswer>;
+
+/** Finds the members from the node that served the page, and keeps following them when that node is gone. */
+export class ClusterSurvey {
+  private readonly client: Pick<AdminClient, 'own' | 'ask'>;
+  /** Only these addresses and the page's own receive the token. */
+  private members: readonly MemberAddress[] = [];
+  private cluster: string | null = null;
+  private hasTables = true;
+  private ownReplica: number | null = null;
+
+  constructor(client: Pick<AdminClient, 'own' | 'ask'>) {
+    this.client = client;
+  }
+
+  async take(): Promise<Survey> {
+    const timeMs = Date.now();
+    const answers: Answers = new Map();
+    const others = this.members.filter(({ replica }) => replica !== this.ownReplica);
+    await this.ask([this.client.own, ...others.map(({ adminUrl }) => adminUrl)], answers);
+    const source = this.learn(answers);
+    const answered = this.reports(answers).map(({ endpoints }) => endpoints.replica);
+    const missing = this.members.filter(({ replica }) => !answered.includes(replica));
+    await this.ask(
+      missing.map(({ adminUrl }) => adminUrl),
+      answers,
+    );
+    return {
+      timeMs,
+      source,
+      cluster: this.cluster,
+      hasTables: this.hasTables,
+      nodes: this.members.map((member) => this.viewOf(member, answers)),
+      refusals: [...answers.values()].flatMap((answer) => (answer.type === 'refused' ? answer.reason : [])),
+    };
+  }
+
+  private async ask(adminUrls: readonly (string | null)[], answers: Answers): Promise<void> {
+    const unasked = adminUrls.flatMap((url) => (url === null || answers.has(url) ? [] : url));
+    const answered = await Promise.all(unasked.map(async (url) => [url, await this.client.ask(url)] as const));
+    for (const [url, answer] of answered) answers.set(url, answer);
+  }
+
+  /** The report of the page's own node comes first. */
+  private reports(answers: Answers): readonly Report[] {
+    const all = [...answers.values()].flatMap((answer) => (answer.type === 'answered' ? answer.body : []));
+    return all.filter(({ endpoints }) => endpoints.cluster === this.cluster);
+  }
+
+  /** Takes the members from the report with the latest epoch, and returns that report. */
+  private learn(answers: Answers): Report | null {
+    const own = answers.get(this.client.own);
+    if (own?.type === 'answered') {
+      const { cluster, replica, hasTables } = own.body.endpoints;
+      if (cluster !== this.cluster) this.members = [];
+      this.cluster = cluster;
+      this.ownReplica = replica;
+      this.hasTables = hasTables;
+    }
+    const [source] = this.reports(answers).toSorted((a, b) => b.endpoints.epoch - a.endpoints.epoch);
+    if (source === undefined) return null;
+    // A node that has just started, or is cut off, does not know the others' addresses.
+    const known = [...this.reports(answers).flatMap(({ endpoints }) => endpoints.members), ...this.members];
+    this.members = source.endpoints.members.map(
+      (member) => [member, ...known].find(({ replica, adminUrl }) => replica === member.replica && adminUrl) ?? member,
+    );
+    return source;
+  }
+
+  private viewOf({ replica, endpoint, adminUrl }: MemberAddress, answers: Answers): NodeView {
+    const report = this.reports(answers).find(({ endpoints }) => endpoints.replica === replica);
+    if (report !== undefined) return { replica, endpoint, row: report.row, overview: report.overview, problem: null };
+    const absent = { replica, endpoint, row: null, overview: null };
+    if (adminUrl === null) return { ...absent, problem: 'admin address unknown' };
+    const isRefused = answers.get(adminUrl)?.type === 'refused';
+    return { ...absent, problem: isRefused ? 'refused the token' : 'not reachable from this browser' };
+  }
+}
