@@ -290,7 +290,7 @@ export async function readTable(
 }
 
 /** Index of the first time that is not before `from`. */
-export function firstFrom(ascending: readonly number[], from: number): number {
+function firstFrom(ascending: readonly number[], from: number): number {
   let low = 0;
   let high = ascending.length;
   while (low < high) {
@@ -299,6 +299,17 @@ export function firstFrom(ascending: readonly number[], from: number): number {
     else high = middle;
   }
   return low;
+}
+
+/** The intervals without an acknowledgement that last longer than `longerThanMs`, cut off at the span's ends. */
+export function gapsWithin(acknowledgedAt: readonly number[], { from, to }: Span, longerThanMs: number): Span[] {
+  const gaps: Span[] = [];
+  for (let next = firstFrom(acknowledgedAt, from), previous = from; previous < to; next++) {
+    const at = Math.min(acknowledgedAt[next] ?? to, to);
+    if (at - previous > longerThanMs) gaps.push({ from: previous, to: at });
+    previous = at;
+  }
+  return gaps;
 }
 
 /** Longest interval, in milliseconds, without any acknowledgement, among those that touch [from, to]. */

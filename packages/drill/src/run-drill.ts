@@ -1,11 +1,15 @@
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, KimberliteError } from '@kimberlite/client';
 import type { ClusterAccess } from './cluster-access.ts';
+import { type Measured, type MeasureOptions, Recorder } from './page/recorder.ts';
+import { ProcessCluster } from './process-cluster.ts';
+import type { CheckedReport } from './report.ts';
 import { RunningCluster } from './running-cluster.ts';
 import {
+  type CustomScenario,
   drillCluster,
   type DrillReport,
   type RoundsOptions,
@@ -14,8 +18,11 @@ import {
   type ScenarioOptions,
   scenarios,
 } from './scenario.ts';
+import type { StruckCluster } from './struck-cluster.ts';
 
-export interface DrillOptions extends Omit<ScenarioOptions, 'directory' | 'nodes' | 'rounds' | 'acknowledgedMin'> {
+export interface DrillOptions
+  extends MeasureOptions,
+    Omit<ScenarioOptions, 'directory' | 'nodes' | 'rounds' | 'acknowledgedMin'> {
   /**
    * Number of nodes.
    * @default the scenario's `nodesMin`
@@ -50,22 +57,26 @@ export class DrillError extends Error {
 
 /** Runs one drill on a new cluster. `kept` is the directory with data and node logs, or null if it was removed. */
 export async function runDrill(
-  name: ScenarioName,
+  scenario: ScenarioName | CustomScenario,
   options: DrillOptions,
-): Promise<{ readonly report: DrillReport; readonly kept: string | null }> {
+): Promise<Measured & { readonly kept: string | null }> {
   const { out, ...rest } = options;
+  const [name, nodesMin] = typeof scenario === 'string' ? [scenario, scenarios[scenario].nodesMin] : [scenario.name, 3];
+  const recorder = new Recorder(options);
   const directory = out ?? mkdtempSync(join(tmpdir(), 'kimberlite-drill-'));
   let keep = true;
   try {
-    const report = await runScenario(name, {
+    const found = await onNewCluster(scenario, {
       ...rest,
+      observe: recorder.observe,
       directory,
-      nodes: options.nodes ?? scenarios[name].nodesMin,
+      nodes: options.nodes ?? nodesMin,
       rounds: options.rounds ?? roundsDefault,
       acknowledgedMin: options.acknowledgedMin ?? acknowledgedMinDefault,
     });
+    const { report, timeline } = recorder.finish(found);
     keep = out !== undefined || report.verdict === 'fail';
-    return { report, kept: keep ? directory : null };
+    return { report, timeline, kept: keep ? directory : null };
   } catch (error) {
     if (options.signal?.aborted === true) {
       keep = out !== undefined;
@@ -77,7 +88,20 @@ export async function runDrill(
   }
 }
 
-export interface RunningDrillOptions extends Omit<RoundsOptions, 'rounds' | 'acknowledgedMin'> {
+async function onNewCluster(scenario: ScenarioName | CustomScenario, options: ScenarioOptions): Promise<DrillReport> {
+  if (typeof scenario === 'string') return runScenario(scenario, options);
+  mkdirSync(options.directory, { recursive: true });
+  const cluster = await ProcessCluster.create(options);
+  try {
+    cluster.startAll();
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+  return drillCluster(scenario, cluster, { ...options, tenantId: 1 });
+}
+
+export interface RunningDrillOptions extends MeasureOptions, Omit<RoundsOptions, 'rounds' | 'acknowledgedMin'> {
   /** Client endpoints of one or more nodes of the cluster. */
   readonly endpoints: readonly string[];
   /** The token and TLS settings of a secure cluster. */
@@ -98,26 +122,45 @@ export interface RunningDrillOptions extends Omit<RoundsOptions, 'rounds' | 'ack
 const tenantIdMin = 1_000_000_000;
 const cleanUpMsMax = 10_000;
 
-/**
- * Runs one drill on a running cluster, in a new tenant. After a failure the tenant is kept for inspection and
- * `keptTenant` is its id. Otherwise `keptTenant` is null.
- */
-export async function runDrillOnRunning(
-  name: ScenarioName,
+export interface RunningDrillResult extends Measured {
+  /** The id of the drill's tenant if it was kept for inspection. */
+  readonly keptTenant: number | null;
+}
+
+/** Runs one drill on a cluster that is running on this machine, in a new tenant, which is kept after a failure. */
+export function runDrillOnRunning(name: ScenarioName, options: RunningDrillOptions): Promise<RunningDrillResult> {
+  const { rounds = roundsDefault, acknowledgedMin = acknowledgedMinDefault } = options;
+  const recorder = new Recorder(options);
+  const settings = { ...options, rounds, acknowledgedMin, observe: recorder.observe };
+  return inOwnTenant(name, options, {
+    find: () => RunningCluster.find({ ...options, nodesMin: scenarios[name].nodesMin }),
+    run: async (cluster, tenantId) => recorder.finish(await drillCluster(name, cluster, { ...settings, tenantId })),
+    keepsTenant: ({ verdict }) => verdict === 'fail',
+  });
+}
+
+interface TenantDrill {
+  readonly find: () => Promise<StruckCluster>;
+  readonly run: (cluster: StruckCluster, tenantId: number) => Promise<Measured>;
+  readonly keepsTenant: (report: CheckedReport) => boolean;
+}
+
+/** Runs a drill in a new tenant of an existing cluster, and deletes the tenant afterwards, also after an abort. */
+export async function inOwnTenant(
+  name: string,
   options: RunningDrillOptions,
-): Promise<{ readonly report: DrillReport; readonly keptTenant: number | null }> {
-  const { endpoints, access = {}, signal } = options;
-  const { nodesMin } = scenarios[name];
+  { find, run, keepsTenant }: TenantDrill,
+): Promise<RunningDrillResult> {
+  const { signal } = options;
   const tenantId = tenantIdMin + randomInt(tenantIdMin);
-  let isFailure = false;
+  let isKept = false;
   let hasBegun = false;
   try {
-    const cluster = await RunningCluster.find({ endpoints, access, nodesMin, ...(signal && { signal }) });
+    const cluster = await find();
     hasBegun = true;
-    const { rounds = roundsDefault, acknowledgedMin = acknowledgedMinDefault } = options;
-    const report = await drillCluster(name, cluster, { ...options, rounds, acknowledgedMin, tenantId });
-    isFailure = report.verdict === 'fail';
-    return { report, keptTenant: isFailure ? tenantId : null };
+    const measured = await run(cluster, tenantId);
+    isKept = keepsTenant(measured.report);
+    return { ...measured, keptTenant: isKept ? tenantId : null };
   } catch (error) {
     const code = error instanceof KimberliteError ? error.code : null;
     // The first write creates the tenant, so a denied drill leaves none.
@@ -125,7 +168,7 @@ export async function runDrillOnRunning(
     if (signal?.aborted === true || code === 'Unauthenticated' || code === 'PermissionDenied') throw error;
     throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}`);
   } finally {
-    if (hasBegun && !isFailure) await deleteTenant(options, tenantId);
+    if (hasBegun && !isKept) await deleteTenant(options, tenantId);
   }
 }
 

@@ -49,38 +49,16 @@ export class RunningCluster implements StruckCluster {
   }
 
   /** Rejects with a reason for a person when a drill there would be no drill, or not possible. */
-  static async find({
-    endpoints,
-    access: given = {},
-    nodesMin,
-    signal,
-  }: RunningClusterOptions): Promise<RunningCluster> {
-    const isTokenOverTls = given.token !== undefined && endpoints.some((endpoint) => /^wss:/i.test(endpoint));
-    const access = isTokenOverTls ? { ...given, tls: given.tls ?? {} } : given;
-    const { cluster, replicas, unanswered } = await clusterStatus(endpoints, access);
-    for (const { code, trouble } of unanswered) if (code !== undefined) throw refused(code, trouble);
-    if (cluster === null) {
-      throw new Error(
-        `no node answers at ${unanswered.map(({ endpoint, trouble }) => `${endpoint} (${trouble})`).join(', ')}`,
-      );
-    }
-    // A standby takes part in nothing that a drill could strike.
-    const members = replicas
-      .filter(({ role }) => role !== 'standby')
-      .map(well)
-      .map((row) => strikable(row, access));
-    if (members.length < nodesMin) {
-      throw new Error(
-        `the cluster has ${members.length} voting nodes, but this scenario needs at least ${nodesMin} to keep a quorum`,
-      );
-    }
+  static async find(options: RunningClusterOptions): Promise<RunningCluster> {
+    const { voters, access } = await findVoters(options);
+    const members = voters.map((row) => strikable(row, access));
     // Nodes of one machine can share neither; those of several, or of containers, often have both in common.
     if (new Set(members.map(({ pid }) => pid)).size < members.length)
       throw new Error(notHere('they share a process id'));
     if (new Set(members.map(({ dataDir }) => dataDir)).size < members.length) {
       throw new Error(notHere('they share a data directory'));
     }
-    return new RunningCluster(members, access, signal);
+    return new RunningCluster(members, access, options.signal);
   }
 
   get endpoints(): readonly string[] {
@@ -113,27 +91,12 @@ export class RunningCluster implements StruckCluster {
     return Promise.all(this.members.map(({ adminUrl }) => askStatus(adminUrl, this.access)));
   }
 
-  async primary(timeoutMs = 30_000): Promise<number> {
-    const find = async (): Promise<number | undefined> => {
-      const place = primaryAmong(await this.statuses());
-      return place === undefined ? undefined : this.members[place]?.replica;
-    };
-    return waitFor('a primary in normal status', find, this.patience(timeoutMs));
+  primary(timeoutMs = 30_000): Promise<number> {
+    return awaitPrimary(this, this.patience(timeoutMs));
   }
 
-  async settled(timeoutMs = 60_000): Promise<HashesAtOp> {
-    const before = await this.statuses();
-    const committed = Math.max(...before.map((row) => row?.commit ?? 0));
-    let caughtUpAt: number | null = null;
-    const look = async (): Promise<HashesAtOp | undefined> => {
-      const rows = await this.statuses();
-      const found = compareHashes(rows);
-      if (found !== undefined) return found;
-      if (!rows.every((row) => row?.status === 'normal' && row.commit >= committed)) return undefined;
-      caughtUpAt ??= performance.now();
-      return performance.now() - caughtUpAt < othersWriteMs ? undefined : { op: committed, hashes: [] };
-    };
-    return waitFor('all nodes to be normal and caught up', look, this.patience(timeoutMs));
+  settled(timeoutMs = 60_000): Promise<HashesAtOp> {
+    return awaitSettled(this, this.patience(timeoutMs));
   }
 
   async close(): Promise<void> {
@@ -163,11 +126,67 @@ export class RunningCluster implements StruckCluster {
   }
 }
 
+type Surveyed = Pick<StruckCluster, 'statuses'>;
+type Patience = Parameters<typeof waitFor>[2];
+
+/** Finds the voters through client endpoints. Rejects unless there are `nodesMin` and all are in normal status. */
+export async function findVoters({
+  endpoints,
+  access: given = {},
+  nodesMin,
+}: RunningClusterOptions): Promise<{ readonly voters: readonly Reachable[]; readonly access: ClusterAccess }> {
+  const isTokenOverTls = given.token !== undefined && endpoints.some((endpoint) => /^wss:/i.test(endpoint));
+  const access = isTokenOverTls ? { ...given, tls: given.tls ?? {} } : given;
+  const { cluster, replicas, unanswered } = await clusterStatus(endpoints, access);
+  for (const { code, trouble } of unanswered) if (code !== undefined) throw refused(code, trouble);
+  if (cluster === null) {
+    throw new Error(
+      `no node answers at ${unanswered.map(({ endpoint, trouble }) => `${endpoint} (${trouble})`).join(', ')}`,
+    );
+  }
+  // A standby takes part in nothing that a drill could strike.
+  const voters = replicas.filter(({ role }) => role !== 'standby').map(well);
+  // A node hides its process id from a limited token.
+  if (voters.some(({ pid }) => pid === 0)) {
+    throw refused('PermissionDenied', 'a drill needs an admin token for all tenants');
+  }
+  if (voters.length < nodesMin) {
+    throw new Error(
+      `the cluster has ${voters.length} voting nodes, but this scenario needs at least ${nodesMin} to keep a quorum`,
+    );
+  }
+  return { voters, access };
+}
+
+export function awaitPrimary(cluster: Surveyed, patience: Patience): Promise<number> {
+  const find = async (): Promise<number | undefined> => {
+    const rows = await cluster.statuses();
+    return rows[primaryAmong(rows) ?? -1]?.replica;
+  };
+  return waitFor('a primary in normal status', find, patience);
+}
+
+/** Waits until every node is normal and has caught up. Returns no hashes if other clients keep writing. */
+export async function awaitSettled(cluster: Surveyed, patience: Patience): Promise<HashesAtOp> {
+  const before = await cluster.statuses();
+  const committed = Math.max(...before.map((row) => row?.commit ?? 0));
+  let caughtUpAt: number | null = null;
+  const look = async (): Promise<HashesAtOp | undefined> => {
+    const rows = await cluster.statuses();
+    const found = compareHashes(rows);
+    if (found !== undefined) return found;
+    if (!rows.every((row) => row?.status === 'normal' && row.commit >= committed)) return undefined;
+    caughtUpAt ??= performance.now();
+    return performance.now() - caughtUpAt < othersWriteMs ? undefined : { op: committed, hashes: [] };
+  };
+  return waitFor('all nodes to be normal and caught up', look, patience);
+}
+
 const refused = (code: ErrorCode, message: string): KimberliteError =>
   new KimberliteError({ code, message, outcome: 'not-applied', retryable: false });
 
 const notHere = (why: string): string =>
-  `cannot send signals to all nodes (${why}); run the drill on the Linux machine that hosts them all, outside containers, as the nodes' user`;
+  `cannot send signals to all nodes (${why}); run the drill on the Linux machine that hosts them all, outside containers, as the nodes' user, or use the scenario transfer or observe`;
 
 type Reachable = Extract<ReplicaStatus, { reachable: true }>;
 
@@ -181,8 +200,6 @@ function well(row: ReplicaStatus): Reachable {
 }
 
 function strikable({ replica, endpoint, adminUrl, dataDir, pid }: Reachable, access: ClusterAccess): RunningNode {
-  // A node hides its process id from a limited token.
-  if (pid === 0) throw refused('PermissionDenied', 'a drill needs an admin token for all tenants');
   if (endpoint === null || adminUrl === null) {
     throw new Error(`node ${replica} must advertise both a client and an admin port`);
   }

@@ -1,0 +1,155 @@
+import {
+  isScenario,
+  observedCallsMax,
+  remoteRateDefault,
+  type ScenarioName,
+  scenarios,
+  type WorkloadName,
+} from '@kimberlite/drill';
+import type { EndpointFlags } from '../endpoints.ts';
+import { UsageFailure } from '../failure.ts';
+
+export interface DrillFlags extends EndpointFlags {
+  readonly nodes?: 3 | 5;
+  readonly rounds?: number;
+  readonly acknowledged?: number;
+  readonly workload: WorkloadName;
+  readonly rate?: number;
+  readonly out?: string;
+  readonly secure?: boolean;
+  readonly from?: string;
+  readonly report?: string;
+  readonly maxGapMs?: number;
+  readonly duration?: number;
+  readonly command?: string;
+  readonly repairCommand?: string;
+  readonly all?: boolean;
+  readonly json?: boolean;
+}
+
+/** The scenarios that need only client endpoints. */
+const remoteScenarios = {
+  transfer: 'move the primary role to the next node',
+  observe: 'run load and checks while you or a command cause the fault',
+} as const;
+
+export type DrillName = ScenarioName | keyof typeof remoteScenarios;
+
+const tableNames = Object.keys(scenarios).filter(isScenario);
+const isRemote = (name: string): name is keyof typeof remoteScenarios => Object.hasOwn(remoteScenarios, name);
+
+export const aboutOf = (name: DrillName): string => (isRemote(name) ? remoteScenarios[name] : scenarios[name].about);
+
+/** The scenarios, grouped by the clusters on which they run. */
+export function scenarioHelp(): string {
+  const groups: readonly (readonly [string, readonly DrillName[]])[] = [
+    ['Scenarios for a new cluster', tableNames.filter((name) => scenarios[name].needsOwnCluster)],
+    [
+      'For a new cluster, or with --endpoints for one on this machine',
+      tableNames.filter((name) => !scenarios[name].needsOwnCluster),
+    ],
+    ['With --endpoints for a cluster anywhere (transfer also for a new one)', ['transfer', 'observe']],
+  ];
+  const width = Math.max(...tableNames.map((name) => name.length)) + 2;
+  return groups
+    .map(([title, names]) =>
+      [`${title}:`, ...names.map((name) => `  ${name.padEnd(width)}${aboutOf(name)}`)].join('\n'),
+    )
+    .join('\n\n');
+}
+
+function refuseIf(isWrong: boolean, message: string): void {
+  if (isWrong) throw new UsageFailure(message);
+}
+
+const anyOf = (...values: readonly unknown[]): boolean => values.some((value) => value !== undefined);
+
+/** The scenarios to run. Throws a `UsageFailure` for flags that do not fit them. */
+export function chooseScenarios(scenario: string | undefined, flags: DrillFlags): readonly DrillName[] {
+  checkCluster(flags);
+  const names = flags.all === true ? allScenarios(scenario) : [oneScenario(scenario, flags)];
+  refuseIf(
+    flags.from !== undefined && !names.some((name: string) => name === 'rolling-upgrade'),
+    '--from applies only to rolling-upgrade and --all.',
+  );
+  if (scenario === 'observe') checkObserve(flags);
+  else {
+    refuseIf(
+      anyOf(flags.duration, flags.command, flags.repairCommand),
+      '--duration, --command and --repair-command apply only to observe.',
+    );
+  }
+  checkRate(rateOf(scenario ?? '', flags), flags);
+  return names;
+}
+
+/** Undefined if the load is unlimited. */
+export const rateOf = (scenario: string, { rate, endpoints }: DrillFlags): number | undefined =>
+  rate ?? (isRemote(scenario) && endpoints !== undefined ? remoteRateDefault : undefined);
+
+function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca }: DrillFlags): void {
+  if (endpoints === undefined) {
+    refuseIf(
+      anyOf(tokenFile, ca),
+      '--token-file and --ca apply only to a running cluster. Select it with --endpoints.',
+    );
+    return;
+  }
+  refuseIf(anyOf(nodes, out), '--nodes and --out apply only to a new cluster. Omit them when using --endpoints.');
+  refuseIf(anyOf(secure), '--secure applies only to a new cluster. For a running one, use --token-file and --ca.');
+  refuseIf(all === true, '--all starts new clusters. With --endpoints, specify one scenario instead.');
+}
+
+function allScenarios(scenario: string | undefined): readonly DrillName[] {
+  refuseIf(scenario !== undefined, `--all runs every scenario. Omit either --all or "${scenario}".`);
+  return [...tableNames, 'transfer'];
+}
+
+function oneScenario(scenario: string | undefined, { nodes, endpoints }: DrillFlags): DrillName {
+  if (scenario !== undefined && isRemote(scenario)) return scenario;
+  if (scenario === undefined || !isScenario(scenario)) {
+    const what = scenario === undefined ? 'Missing scenario' : `Unknown scenario "${scenario}"`;
+    throw new UsageFailure(`${what}. Choose ${[...tableNames, ...Object.keys(remoteScenarios)].join(', ')}, or --all.`);
+  }
+  const { nodesMin, needsOwnCluster } = scenarios[scenario];
+  refuseIf(
+    nodes !== undefined && nodes < nodesMin,
+    `${scenario} needs --nodes ${nodesMin}: a smaller cluster would lose its quorum.`,
+  );
+  refuseIf(
+    needsOwnCluster && endpoints !== undefined,
+    `${scenario} needs a cluster that the drill starts itself. Omit --endpoints, or cause the fault yourself with \`drill observe\`.`,
+  );
+  return scenario;
+}
+
+function checkObserve(flags: DrillFlags): void {
+  const { endpoints, command, repairCommand, rounds, duration, workload, rate = remoteRateDefault } = flags;
+  refuseIf(endpoints === undefined, 'observe watches a running cluster. Select it with --endpoints.');
+  refuseIf(
+    [command, repairCommand].some((text) => text?.trim() === ''),
+    '--command and --repair-command must not be empty.',
+  );
+  refuseIf(
+    command === undefined && anyOf(repairCommand, rounds),
+    '--repair-command and --rounds need --command. Without it, observe records every fault that you cause.',
+  );
+  refuseIf(workload === 'mixed', 'observe runs only the plain workload, whose memory it can limit. Omit --workload.');
+  const calls = (rounds ?? 1) * (duration ?? 0) * rate;
+  refuseIf(
+    calls > observedCallsMax,
+    `This drill would make ${calls} calls, but observe can check at most ${observedCallsMax}. Lower --duration, --rate or --rounds.`,
+  );
+}
+
+/** A third of the calls are reads, and a drill that waits two minutes for them counts as stalled. */
+const acknowledgedPerRateMax = 20;
+
+function checkRate(rate: number | undefined, { acknowledged = 0 }: DrillFlags): void {
+  if (rate === undefined) return;
+  const most = rate * acknowledgedPerRateMax;
+  refuseIf(
+    acknowledged > most,
+    `--acknowledged ${acknowledged} takes too long at ${rate} calls a second. Lower it to ${most}, or raise --rate.`,
+  );
+}

@@ -1,0 +1,59 @@
+import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { type PageSection, renderPage } from '@kimberlite/drill';
+import type { Context } from '../context.ts';
+import { fail } from '../failure.ts';
+import { version } from '../version.ts';
+import { type DrillFlags, rateOf } from './flags.ts';
+
+const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** The file of `--report`. */
+export class ReportFile {
+  readonly path: string;
+  private readonly settings: readonly (readonly [string, string])[];
+
+  /** Throws if the file cannot be written. An existing file keeps its contents until the first `write`. */
+  constructor(context: Context, given: string, scenario: string, flags: DrillFlags) {
+    this.path = resolve(context.directory, given);
+    this.settings = settingsOf(scenario, flags);
+    try {
+      // The drill would create the directory of --out only later.
+      const directory = dirname(this.path);
+      if (flags.out !== undefined && resolve(context.directory, flags.out) === directory) {
+        mkdirSync(directory, { recursive: true });
+      }
+      const isNew = !existsSync(this.path);
+      closeSync(openSync(this.path, 'a'));
+      if (isNew) rmSync(this.path);
+    } catch (error) {
+      const fix = 'Pass --report a writable file in an existing directory.';
+      throw fail('ReportNotWritable', `Cannot write the report: ${reasonOf(error)}.`, fix);
+    }
+  }
+
+  /** Returns null, or why the file could not be written. It does not throw, so that the verdicts are still printed. */
+  write(sections: readonly PageSection[]): string | null {
+    const page = renderPage({ settings: this.settings, sections });
+    try {
+      writeFileSync(this.path, page);
+      return null;
+    } catch (error) {
+      return reasonOf(error);
+    }
+  }
+}
+
+function settingsOf(scenario: string, flags: DrillFlags): (readonly [string, string])[] {
+  const rate = rateOf(scenario, flags);
+  const entries = [
+    ['Started', `${new Date().toISOString().slice(0, 19).replace('T', ' ')} UTC`],
+    ['CLI version', version],
+    ['Cluster', flags.endpoints ?? (flags.secure === true ? 'new, with TLS and tokens' : 'new')],
+    ['Workload', rate === undefined ? flags.workload : `${flags.workload}, limited to ${rate} calls per second`],
+    ['Upgrade from', flags.from],
+    ['Command', flags.command],
+    ['Repair command', flags.repairCommand],
+  ] as const;
+  return entries.flatMap(([label, value]) => (value === undefined ? [] : [[label, value] as const]));
+}

@@ -1,0 +1,81 @@
+import { fileURLToPath } from 'node:url';
+import {
+  acknowledgedAtRate,
+  type HandOver,
+  type Measured,
+  observeCluster,
+  runDrill,
+  runDrillOnRemote,
+  runDrillOnRunning,
+  type RunningDrillOptions,
+  type RunningDrillResult,
+  scenarios,
+  transferScenario,
+} from '@kimberlite/drill';
+import type { Endpoints } from '../endpoints.ts';
+import { askPrimary } from '../operate.ts';
+import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
+
+export interface DrillRun {
+  readonly flags: DrillFlags;
+  /** Undefined for a new cluster. */
+  readonly endpoints: Endpoints | undefined;
+  /** The absolute paths of `--out` and `--from`. */
+  readonly out: string | undefined;
+  readonly from: string | undefined;
+  readonly signal: AbortSignal;
+  /** Ends `observe` with a verdict. */
+  readonly finish: AbortSignal;
+  readonly onProgress: (text: string) => void;
+}
+
+export interface DrillOutcome extends Measured {
+  /** A line that says where the drill's data was kept. */
+  readonly kept: string | null;
+}
+
+const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
+
+const handOver: HandOver = async (urls, { token, tls }) => {
+  const answer = await askPrimary({ urls: [...new Set(urls)], token, tls }, '/transfer');
+  return answer['ok'] === true ? null : String(answer['reason']);
+};
+
+/** Omits the fields that are undefined, so that the library's defaults apply. */
+const given = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
+
+export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutcome> {
+  const { flags, endpoints, signal, onProgress } = run;
+  const rate = rateOf(name, flags);
+  const options = {
+    ...given({ rate, rounds: flags.rounds, maxGapMs: flags.maxGapMs }),
+    acknowledgedMin: flags.acknowledged ?? acknowledgedAtRate(rate),
+    workload: flags.workload,
+    record: flags.report !== undefined,
+    signal,
+    onProgress,
+  };
+  if (endpoints !== undefined) {
+    const { urls, ...access } = endpoints;
+    const { keptTenant, ...measured } = await onRunning(name, run, { ...options, endpoints: urls, access });
+    return { ...measured, kept: keptTenant === null ? null : `the drill's data is kept in tenant ${keptTenant}` };
+  }
+  const isOfTable = name !== 'transfer' && name !== 'observe';
+  // With --all, scenarios that need five nodes get them.
+  const nodes = Math.max(flags.nodes ?? 3, isOfTable ? scenarios[name].nodesMin : 3);
+  const cluster = { bin, nodes, ...given({ out: run.out, from: run.from, secure: flags.secure }) };
+  const { kept, ...measured } = await runDrill(isOfTable ? name : transferScenario(handOver), {
+    ...options,
+    ...cluster,
+  });
+  return { ...measured, kept: kept === null ? null : `data and node logs: ${kept}` };
+}
+
+function onRunning(name: DrillName, run: DrillRun, options: RunningDrillOptions): Promise<RunningDrillResult> {
+  if (name === 'transfer') return runDrillOnRemote(transferScenario(handOver), options);
+  if (name !== 'observe') return runDrillOnRunning(name, options);
+  const { command, repairCommand, duration } = run.flags;
+  const durationMs = duration === undefined ? undefined : duration * 1000;
+  return observeCluster({ ...options, ...given({ command, repairCommand, durationMs }), finish: run.finish });
+}

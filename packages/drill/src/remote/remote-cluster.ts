@@ -1,0 +1,78 @@
+import { clusterStatus } from '@kimberlite/client';
+import type { ClusterAccess } from '../cluster-access.ts';
+import type { HashesAtOp } from '../hashes.ts';
+import type { NodeStatus } from '../node-status.ts';
+import { awaitPrimary, awaitSettled, findVoters, type RunningClusterOptions } from '../running-cluster.ts';
+import type { StruckCluster } from '../struck-cluster.ts';
+
+export interface RemoteClusterOptions extends RunningClusterOptions {
+  /** Whether `settled` ignores nodes that do not answer, because the operator may leave them down. */
+  readonly mayLoseNodes?: boolean;
+}
+
+/** The nodes were not started by the drill, so they have only a backlog to apply. */
+const settleMsMax = 60_000;
+
+/** A cluster of which only client endpoints are reachable, possibly one balancer. The drill cannot signal its nodes. */
+export class RemoteCluster implements StruckCluster {
+  readonly members: readonly { readonly replica: number }[];
+  /** The address through which each member answered. Behind a balancer they are all the same. */
+  readonly endpoints: readonly string[];
+  readonly access: ClusterAccess;
+  private readonly options: RemoteClusterOptions;
+
+  private constructor({ voters, access }: Awaited<ReturnType<typeof findVoters>>, options: RemoteClusterOptions) {
+    this.members = voters.map(({ replica }) => ({ replica }));
+    this.endpoints = voters.map(({ via }) => via ?? options.endpoints[0] ?? '');
+    this.access = access;
+    this.options = options;
+  }
+
+  /** Rejects unless every voter answers and is in normal status. */
+  static async find(options: RemoteClusterOptions): Promise<RemoteCluster> {
+    return new RemoteCluster(await findVoters(options), options);
+  }
+
+  async statuses(): Promise<(NodeStatus | undefined)[]> {
+    const { replicas } = await clusterStatus(
+      [...this.endpoints, ...this.options.endpoints].filter(isFirst),
+      this.access,
+    );
+    return this.members.map(({ replica }) => {
+      const row = replicas.find((each) => each.replica === replica);
+      return row?.reachable === true ? { ...row, adminUrl: row.adminUrl ?? '', members: [] } : undefined;
+    });
+  }
+
+  primary(timeoutMs = 30_000): Promise<number> {
+    return awaitPrimary(this, this.patience(timeoutMs));
+  }
+
+  settled(timeoutMs = settleMsMax): Promise<HashesAtOp> {
+    const statuses = async (): Promise<(NodeStatus | undefined)[]> => {
+      const rows = await this.statuses();
+      const answered = rows.filter((row) => row !== undefined);
+      return this.options.mayLoseNodes === true && answered.length > 0 ? answered : rows;
+    };
+    return awaitSettled({ statuses }, this.patience(Math.min(timeoutMs, settleMsMax)));
+  }
+
+  async signal(): Promise<void> {
+    throw new Error('a drill cannot signal the nodes of a remote cluster');
+  }
+
+  async restart(): Promise<void> {
+    throw new Error('a drill cannot restart the nodes of a remote cluster');
+  }
+
+  /** Holds no connection between calls. */
+  async close(): Promise<void> {}
+
+  /** Each survey opens a connection to every node, so it is repeated less often than on a local cluster. */
+  private patience(timeoutMs: number): { timeoutMs: number; everyMs: number; signal?: AbortSignal } {
+    const { signal } = this.options;
+    return { timeoutMs, everyMs: 100, ...(signal && { signal }) };
+  }
+}
+
+const isFirst = (value: string, index: number, all: readonly string[]): boolean => all.indexOf(value) === index;
