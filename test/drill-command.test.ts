@@ -1,6 +1,8 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type DrillReport, scenarios } from '@kimberlite/drill';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { run as runInProcess } from '../packages/cli/test/harness.ts';
 import {
   cli,
   freeBasePort,
@@ -90,6 +92,45 @@ describe('a drill', () => {
     const run = drill('kill-all', '--out', join(directory.path, 'file', 'below'), '--json');
     expect((await run.ended).code).toBe(1);
     expect(JSON.parse(run.out)).toMatchObject({ ok: false, error: { code: 'DrillFailed' } });
+  });
+});
+
+describe('--all', () => {
+  it('keeps the other results when scenarios cannot run', async () => {
+    const out = join(directory.path, 'kept');
+    const page = join(out, 'report.html');
+    const run = drill('--all', '--rounds', '1', '--acknowledged', '20', '--out', out, '--report', page, '--json');
+    const [first = '', ...blocked] = Object.keys(scenarios);
+    await until('the first scenario starts', () => existsSync(join(out, first)), 60_000);
+    for (const name of blocked) writeFileSync(join(out, name), 'a file in place of a directory');
+    expect((await run.ended).code).toBe(1);
+    expect(JSON.parse(run.out) as DrillReport[]).toMatchObject([
+      { scenario: first, verdict: 'pass' },
+      ...blocked.map((scenario) => ({ scenario, verdict: 'fail', error: { code: 'DrillFailed' } })),
+      { scenario: 'transfer', verdict: 'pass', faults: [{ kind: 'transfer' }] },
+    ]);
+    expect(readFileSync(page, 'utf8')).toContain(`2 of ${blocked.length + 2} scenarios passed`);
+  });
+});
+
+describe('a drill does not start', () => {
+  const on = '--endpoints CLOSED';
+  it.each([
+    ['kill-all --report missing/report.html', 'ReportNotWritable', 'ENOENT'],
+    ['kill-all --report .', 'ReportNotWritable', 'EISDIR'],
+    ['kill-all --max-gap-ms 0.5', 'WrongUsage', '--max-gap-ms must be a whole number'],
+    ['kill-all --command true', 'WrongUsage', 'apply only to observe'],
+    ['kill-all --from old.js', 'WrongUsage', '--from applies only to rolling-upgrade'],
+    ['--all --from old.js', 'WrongUsage', 'old.js is not a file'],
+    ['observe', 'WrongUsage', 'Select it with --endpoints'],
+    [`transfer --secure ${on}`, 'WrongUsage', '--secure applies only to a new cluster'],
+    [`transfer --rate 50 --acknowledged 5000 ${on}`, 'WrongUsage', 'Lower it to 1000'],
+    [`observe --repair-command true ${on}`, 'WrongUsage', 'need --command'],
+    [`observe --duration 3600 ${on}`, 'WrongUsage', 'would make 1800000 calls'],
+  ])('with %s', async (words, code, message) => {
+    const args = words.replace('CLOSED', `ws://127.0.0.1:${await freeBasePort(1)}`).split(' ');
+    const { out } = await runInProcess(['drill', ...args, '--json'], { directory: directory.path });
+    expect(JSON.parse(out)).toMatchObject({ error: { code, message: expect.stringContaining(message) } });
   });
 });
 

@@ -69,7 +69,7 @@ export function chooseScenarios(scenario: string | undefined, flags: DrillFlags)
   checkCluster(flags);
   const names = flags.all === true ? allScenarios(scenario) : [oneScenario(scenario, flags)];
   refuseIf(
-    flags.from !== undefined && !names.some((name: string) => name === 'rolling-upgrade'),
+    flags.from !== undefined && flags.all !== true && scenario !== 'rolling-upgrade',
     '--from applies only to rolling-upgrade and --all.',
   );
   if (scenario === 'observe') checkObserve(flags);

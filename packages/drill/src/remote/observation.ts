@@ -73,7 +73,7 @@ export class Observation {
   /** Replaces the report's faults by those that were observed. */
   revise(report: DrillReport): DrillReport {
     const faults = this.windows.flatMap((window) => this.faultsIn(window));
-    const isVacuous = faults.length === 0 && report.problems.length === 0;
+    const isVacuous = faults.length + report.problems.length + this.problems.length === 0;
     const problems = [...this.problems, ...(isVacuous ? [`no fault was observed: ${noEvidence}`] : [])];
     return withProblems(withFaults(report, faults), problems);
   }
