@@ -34,6 +34,8 @@ export interface Log {
   readonly append: (prepare: Prepare, done: () => void) => void;
   /** The prepare with that id, or null when the log does not hold it intact. */
   readonly read: (op: Op, id: Checksum, done: (prepare: Prepare | null) => void) => void;
+  /** The id and length of the durable prepare at an op, or null. A later view may have replaced it in the replica's log. */
+  readonly stored: (op: Op) => { readonly id: Checksum; readonly lengthBytes: number } | null;
   /** Writes the superblock, one call at a time. `sequence` must increase while the log is open. */
   readonly writeSuperblock: (sequence: number, payload: Uint8Array, done: () => void) => void;
   /**
@@ -237,6 +239,12 @@ export class OpenLog implements Log {
       if (isDamaged) this.options.lost.add(op, id, place);
       finish(intact ? prepare : null);
     });
+  }
+
+  stored(op: Op): ReturnType<Log['stored']> {
+    const { index } = this.options;
+    const place = index.place(op);
+    return place === null ? null : { id: index.id(op), lengthBytes: place.lengthBytes };
   }
 
   writeSuperblock(sequence: number, payload: Uint8Array, done: () => void): void {

@@ -1,6 +1,8 @@
 export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
 export { describeInstallation } from './admin/diagnostics/installation.ts';
 export { describeSystem } from './admin/diagnostics/system.ts';
+export { actionHeader } from './admin/admin-actions.ts';
+export * as backupProtocol from './backup/protocol.ts';
 export { type Address, formatAddress, isLoopback, parseAddress } from './network/address.ts';
 export { advertisedUrls } from './network/node-addresses.ts';
 export {
@@ -14,7 +16,7 @@ export {
 export { type ConfigKey, type ConfigKeyKind, configKeys, flagOf, variableOf } from './config/config-keys.ts';
 export { type ConfigProblem, explainProblems } from './config/config-problem.ts';
 export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './storage/data-directory.ts';
-export { isDirectoryLocked } from './storage/directory-lock.ts';
+export { isDirectoryLocked, lockDirectory } from './storage/directory-lock.ts';
 export type { FileDisk } from './storage/file-disk.ts';
 export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin/admin-actions.ts';
 export { formatJoining, formatNode, formatReplacement, formatRestored } from './format-node.ts';

@@ -1,4 +1,98 @@
-import type { AdminRoute } from '../admin/admin-route.ts';
+import type { ServerResponse } from 'node:http';
+import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { NodeParts } from '../admin/node-parts.ts';
+import { loadMachine } from '../machine/load-machine.ts';
+import { accessProblem } from './access.ts';
+import { FrameStream } from './frame-stream.ts';
+import { backupMetrics } from './metrics.ts';
+import { type Offer, paths, type Refusal } from './protocol.ts';
+import { currentSource, refuse, stableCheckpoint } from './source.ts';
+import { streamCheckpoint, streamLog } from './streams.ts';
 
-export const backupRoutes = (_parts: NodeParts): readonly AdminRoute[] => [];
+/** Bounds the memory and the admin sockets that backups take. One backup uses at most two streams. */
+const streamsMax = 8;
+
+const statusOf: Readonly<Record<Refusal['code'], number>> = {
+  InvalidRequest: 400,
+  Unauthenticated: 401,
+  PermissionDenied: 403,
+  WrongCluster: 409,
+  Trimmed: 410,
+  Unavailable: 503,
+};
+
+/** The request's numeric parameters. */
+type Numbers = Readonly<Record<string, number>>;
+/** Answers the request, or returns why it does not. */
+type Handler = (response: ServerResponse, numbers: Numbers, query: URLSearchParams) => Promise<Refusal | null>;
+
+function route({ config }: NodeParts, path: string, numeric: readonly string[], handle: Handler): AdminRoute {
+  const serve: AdminRoute['serve'] = async ({ headers, socket }, response, query) => {
+    const given = [...query].filter(([name]) => numeric.includes(name));
+    const [invalid] = given.find(([, text]) => !/^\d{1,15}$/.test(text)) ?? [];
+    const numbers = Object.fromEntries(given.map(([name, text]) => [name, Number(text)]));
+    const refusal =
+      accessProblem(config, headers, socket.remoteAddress) ??
+      (invalid === undefined
+        ? await handle(response, numbers, query)
+        : refuse('InvalidRequest', `${invalid} must be a whole number`));
+    if (refusal !== null) replyJson(response, statusOf[refusal.code], refusal);
+  };
+  return { path, method: 'POST', role: 'admin', serve };
+}
+
+function offering({ config, host }: NodeParts): Handler {
+  let machine: string | null | undefined;
+  return async (response) => {
+    machine ??= config.machine === undefined ? null : (await loadMachine(config.machine)).machine.name;
+    const source = currentSource(host);
+    if (!source.ok) return source.error;
+    const stable = stableCheckpoint(source.value);
+    if (!stable.ok) return stable.error;
+    const ref = stable.value;
+    const { root, durable, cluster } = source.value.replica;
+    const { op, id, timestamp } = ref?.header ?? root;
+    replyJson(response, 200, {
+      origin: { cluster, machine, checkpointInterval: durable.checkpointInterval, foundedIn: durable.foundedIn },
+      start: { op, id, timestamp },
+      checkpoint: ref && { checksum: ref.checksum, contentBytes: ref.contentBytes },
+      nowMs: Date.now(),
+    } satisfies Offer);
+    return null;
+  };
+}
+
+/** The routes through which `kimberlite backup` reads checkpoints and the committed log, and reports its success. */
+export function backupRoutes(parts: NodeParts): readonly AdminRoute[] {
+  const { host, closed } = parts;
+  const record = backupMetrics(parts.metrics.registry);
+  const responses = new Set<ServerResponse>();
+  const streamed = async (response: ServerResponse, run: (stream: FrameStream) => Promise<Refusal | null>) => {
+    const source = currentSource(host);
+    if (!source.ok) return source.error;
+    // It closed while its token was checked, so no event would remove it from the set.
+    if (response.destroyed) return null;
+    if (responses.size >= streamsMax) return refuse('Unavailable', `it already sends ${streamsMax} backup streams`);
+    responses.add(response);
+    response.once('close', () => responses.delete(response));
+    const stream = new FrameStream(response, closed);
+    const refusal = await run(stream);
+    if (refusal !== null) stream.note(refusal);
+    response.end();
+    return null;
+  };
+  return [
+    route(parts, paths.offer, [], offering(parts)),
+    route(parts, paths.log, ['after'], (response, { after = 0 }) =>
+      streamed(response, (stream) => streamLog(host, stream, after)),
+    ),
+    route(parts, paths.checkpoint, ['from'], (response, { from = 0 }, query) =>
+      streamed(response, (stream) => streamCheckpoint(host, stream, query.get('checksum') ?? '', from)),
+    ),
+    route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps'], async (response, report) => {
+      record(report);
+      replyJson(response, 200, { ok: true });
+      return null;
+    }),
+  ];
+}

@@ -1,0 +1,71 @@
+import { z } from 'zod';
+
+// What `kimberlite backup` and a node's admin port exchange. docs/internals/archive.md describes it.
+
+export const paths = {
+  offer: '/backup/offer',
+  checkpoint: '/backup/checkpoint',
+  log: '/backup/log',
+  report: '/backup/report',
+} as const;
+
+const count = z.number().int().nonnegative();
+const checksum = z.string().regex(/^[0-9a-f]{32}$/);
+
+/** Identifies an op and, through the hash chain, the log up to it. */
+export const opMark = z.object({ op: count, id: checksum, timestamp: count });
+export type OpMark = z.infer<typeof opMark>;
+
+export const checkpointName = z.object({ checksum, contentBytes: count });
+
+/** What a replay needs to know about a cluster. `machine` is null for tables. */
+export const origin = z.object({
+  cluster: checksum,
+  machine: z.string().nullable(),
+  checkpointInterval: count,
+  foundedIn: count,
+});
+export type Origin = z.infer<typeof origin>;
+
+/** Where a backup can start: the checkpoint that a quorum shares, or op 0 if the log is complete. */
+export const offer = z.object({ origin, start: opMark, checkpoint: checkpointName.nullable(), nowMs: count });
+export type Offer = z.infer<typeof offer>;
+
+export const refusal = z.object({
+  ok: z.literal(false),
+  code: z.enum(['Unauthenticated', 'PermissionDenied', 'Unavailable', 'Trimmed', 'WrongCluster', 'InvalidRequest']),
+  reason: z.string(),
+});
+export type Refusal = z.infer<typeof refusal>;
+
+/** The node's state after an op. The stream has sent every op up to it, and all of them are committed. */
+export const progress = z.object({
+  ok: z.literal(true),
+  op: count,
+  id: checksum,
+  position: count,
+  stateHash: z.string(),
+  /** The cluster had committed no later op at this time, in microseconds since 1970. 0 if the node cannot tell. */
+  completeTo: count,
+});
+export type Progress = z.infer<typeof progress>;
+
+export const note = z.discriminatedUnion('ok', [progress, refusal]);
+
+/** Ages instead of times, so that the two machines' clocks need not agree. */
+export interface Report {
+  readonly backupAgeMs?: number;
+  readonly archiveAgeMs?: number;
+  /** Gaps that this node has not been told about. */
+  readonly gaps?: number;
+}
+
+/** A stream is a sequence of frames: kind u8 · length u32, little-endian · payload. A note is JSON. */
+export const frameKinds = { data: 1, note: 2 } as const;
+export const frameHeadBytes = 5;
+
+export function frameHead(kind: keyof typeof frameKinds, lengthBytes: number): Uint8Array {
+  const head = Buffer.alloc(frameHeadBytes, frameKinds[kind]);
+  head.writeUInt32LE(lengthBytes, 1);
+  return head;
+}

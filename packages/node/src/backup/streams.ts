@@ -1,0 +1,60 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { checkpointParts } from '@kimberlite/base';
+import type { Host } from '@kimberlite/host';
+import type { FrameStream } from './frame-stream.ts';
+import type { Refusal } from './protocol.ts';
+import { currentSource, progressOf, readOps, readPiece, refuse, trustedSource, whyMissing } from './source.ts';
+
+/** How soon a stream looks for new ops. Polling keeps backups out of the commit path. */
+const busyPollMs = 25;
+const idlePollMs = 100;
+/** An idle stream repeats its progress this often, so that the caller can tell it from a stalled node. */
+const repeatMs = 1000;
+
+/** Sends the applied ops after `after` as they appear. Returns why it ended early, or null. */
+export async function streamLog(host: Host<unknown>, stream: FrameStream, after: number): Promise<Refusal | null> {
+  let sent = after;
+  let notedAtMs = Number.NEGATIVE_INFINITY;
+  while (stream.isOpen) {
+    const source = trustedSource(host);
+    if (!source.ok) return source.error;
+    const progress = progressOf(host, source.value);
+    const hasNews = progress.op > sent;
+    while (sent < progress.op) {
+      if (!stream.isOpen || host.phase !== 'running') return null;
+      const ops = await readOps(source.value, sent + 1, progress.op);
+      if (ops.length === 0) return whyMissing(source.value, sent + 1);
+      await stream.send(ops);
+      sent += ops.length;
+    }
+    if (hasNews || performance.now() - notedAtMs >= repeatMs) {
+      stream.note(progress);
+      notedAtMs = performance.now();
+    }
+    // Checked last, so that a node that loses its quorum still hands over all that it has applied.
+    const current = currentSource(host);
+    if (!current.ok) return current.error;
+    await sleep(hasNews ? busyPollMs : idlePollMs);
+  }
+  return null;
+}
+
+/** Sends a checkpoint's manifest and parts, starting at piece `first`. Returns why it ended early, or null. */
+export async function streamCheckpoint(
+  host: Host<unknown>,
+  stream: FrameStream,
+  checksum: string,
+  first: number,
+): Promise<Refusal | null> {
+  for (let piece = first; stream.isOpen; piece++) {
+    const source = trustedSource(host);
+    if (!source.ok) return source.error;
+    const ref = source.value.replica.durable.checkpoints.find((each) => each.checksum === checksum);
+    if (ref === undefined) return refuse('Trimmed', 'it no longer has the checkpoint');
+    if (piece > checkpointParts(ref.contentBytes)) return null;
+    const bytes = await readPiece(source.value, ref, piece);
+    if (bytes === null) return refuse('Trimmed', 'its copy of the checkpoint is gone or damaged');
+    await stream.send([bytes]);
+  }
+  return null;
+}
