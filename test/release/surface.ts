@@ -11,7 +11,11 @@ function describeCommand(command: Command, path: string): string[] {
   const required = command.registeredArguments.filter((argument) => argument.required).length;
   const mandatory = command.options.filter((option) => option.mandatory).map(({ long }) => ` ${long}`);
   return [
-    `command ${path} requires ${required} argument(s)${mandatory.join('')}`,
+    // An argument that has become optional still accepts the released command line.
+    ...Array.from(
+      { length: command.registeredArguments.length - required + 1 },
+      (_, optional) => `command ${path} requires ${required + optional} argument(s)${mandatory.join('')}`,
+    ),
     ...command.registeredArguments.map(({ variadic }, i) => `argument ${path} ${i + 1}${variadic ? '...' : ''}`),
     ...command.options.flatMap((option) =>
       [option.short, option.long].flatMap((flag) =>

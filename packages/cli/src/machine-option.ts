@@ -1,6 +1,8 @@
 import { resolve } from 'node:path';
-import { createCustomStateMachine, type CustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
-import { type LoadedMachine, loadMachine, requireMachine, StartError } from '@kimberlite/node';
+import { createCustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
+import { type LoadedMachine, loadMachine, nodeDecodeText, requireMachine, StartError } from '@kimberlite/node';
+import type { StateMachine } from '@kimberlite/vsr';
+import { createKernelStateMachine } from '@kimberlite/wire';
 import type { Context } from './context.ts';
 import { fail } from './failure.ts';
 
@@ -29,9 +31,11 @@ export function expectMachine(directory: string, machine: LoadedMachine | null):
   }
 }
 
-/** The option that makes `replayLog` use this machine. */
-export const replayWith = (machine: LoadedMachine | null): { readonly stateMachine?: CustomStateMachine } =>
-  machine === null ? {} : { stateMachine: createCustomStateMachine(machine) };
+/** The state machine to replay with. */
+export const stateMachineOf = (machine: LoadedMachine | null): StateMachine<unknown> =>
+  (machine === null
+    ? createKernelStateMachine({ decodeText: nodeDecodeText })
+    : createCustomStateMachine(machine)) as StateMachine<unknown>;
 
 /** Rethrows an error of a replay, as a failure of the command if the module lacks a version that the data needs. */
 export function explainWrongMachine(error: unknown): never {

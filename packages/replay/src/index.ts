@@ -1,2 +1,2 @@
 export { committedAtLeast, endOfLog, type ReplayedLog, replayLog } from './replay-log.ts';
-export type { Until } from './stop-at.ts';
+export { stopAt, type Until } from './stop-at.ts';

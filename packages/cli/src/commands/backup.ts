@@ -2,13 +2,15 @@ import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs
 import { join, resolve } from 'node:path';
 import { createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import type { Command } from 'commander';
-import { type Context, examples, printJson, withJson } from '../context.ts';
-import { CliFailure, fail } from '../failure.ts';
+import { type BackupFlags, networkBackup } from '../backup/network-backup.ts';
+import { type Context, examples, printJson, withCluster } from '../context.ts';
+import { CliFailure, fail, UsageFailure } from '../failure.ts';
 import { expectMachine, machineFrom, machineOption } from '../machine-option.ts';
 import { requireDirectory } from '../offline/directory.ts';
 import { eraseCopy } from '../offline/erase-copy.ts';
 import { repairCopy } from '../offline/repair-copy.ts';
 import { syncPath } from '../offline/sync-path.ts';
+import { parseTtl } from '../security/arguments.ts';
 import { line } from '../terminal.ts';
 import { type Verified, verify } from './verify.ts';
 import { warnOfOmittedOps } from '../offline/omitted-ops.ts';
@@ -23,23 +25,49 @@ const attemptsMax = 5;
 const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as const;
 
 export function addBackup(program: Command, context: Context): void {
-  const command = withJson(program.command('backup'))
+  const command = withCluster(program.command('backup'), 'JSON')
     .summary('back up a running or stopped node')
     .description(
-      "Copy a node's data directory, then verify the copy by checking every byte and replaying the log. The node may be running.\n" +
-        'If the node was up to date, the backup holds every write acknowledged before the copy began.\n' +
+      'With one directory, fetch a backup from the cluster into it. The backup holds every write acknowledged before it began,\n' +
+        "and is verified by a replay that must give the cluster's state hash. It needs the nodes' admin ports and an admin token.\n" +
+        'With --follow, keep archiving the committed log, so that a restore can reach any position or time within the retention.\n\n' +
+        "With two directories, copy a node's data directory, then verify the copy by checking every byte and replaying the log.\n" +
+        'The node may be running. If it was up to date, the backup holds every write acknowledged before the copy began.\n\n' +
         'Use `kimberlite verify` to check a backup and `kimberlite restore` to create a new cluster from it.',
     )
-    .argument('<dir>', 'copy this data directory')
-    .argument('<backup>', 'write the backup here; the path must not exist yet')
+    .argument('<dir>', 'write the backup here; or, with a second argument, copy this data directory')
+    .argument('[backup]', 'write the copy here; the path must not exist yet')
+    .option('--follow', 'keep archiving the log until interrupted; continue the archive if it exists')
+    .option('--retain <duration>', "keep this much history (default: the archive's last setting, else 7d)", (text) =>
+      parseTtl(text, '--retain'),
+    )
+    .option(
+      '--base-every <duration>',
+      'fetch a new base this often (default: 1d, or the retention if shorter)',
+      (text) => parseTtl(text, '--base-every'),
+    )
     .option(...machineOption)
-    .action(async (from: string, to: string, options: { json?: boolean; machine?: string }) =>
-      backup(context, from, to, options.json === true, await machineFrom(context, options.machine)),
-    );
+    .action(async (directory: string, to: string | undefined, flags: BackupFlags) => {
+      expectUsable(flags, to !== undefined);
+      if (to === undefined) return networkBackup(context, resolve(context.directory, directory), flags);
+      return backup(context, directory, to, flags.json === true, await machineFrom(context, flags.machine));
+    });
   examples(command, [
-    ['back up a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
+    ['back up a cluster over the network', 'kimberlite backup --endpoints ws://127.0.0.1:7001 backup-today'],
+    ['archive 30 days of history', 'kimberlite backup --follow --retain 30d archive'],
+    ['copy a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
     ['check the backup', 'kimberlite verify backup-today'],
   ]);
+}
+
+function expectUsable({ endpoints, tokenFile, ca, follow, retain, baseEvery }: BackupFlags, isCopy: boolean): void {
+  if (isCopy && (endpoints ?? tokenFile ?? ca ?? follow) !== undefined) {
+    throw new UsageFailure(
+      'A backup over the network takes one directory. Remove the data directory, or --endpoints, --token-file, --ca and --follow.',
+    );
+  }
+  if (follow !== true && (retain ?? baseEvery) !== undefined)
+    throw new UsageFailure('--retain and --base-every need --follow.');
 }
 
 async function backup(

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { LoadedMachine } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
 import type { Command } from 'commander';
 import { type Context, examples, wholeNumber } from '../context.ts';
@@ -9,40 +10,30 @@ import { type DevCluster, nodesOf, planStart, wipeUnfinished, writeCluster, writ
 import { takeLock } from '../dev/lock.ts';
 import { requireFreePorts } from '../dev/ports.ts';
 import { runDev } from '../dev/run-dev.ts';
-import { fail, UsageFailure } from '../failure.ts';
+import { fail } from '../failure.ts';
 import { onInterrupt } from '../interrupt.ts';
+import { machineFrom } from '../machine-option.ts';
 import { configOfFile, formatFrom } from '../node-process.ts';
+import { type TargetFlags, targetOf, withTarget } from '../offline/target.ts';
 import { withReplay } from '../offline/whole-replay.ts';
 import { line } from '../terminal.ts';
 
-interface Flags {
-  readonly at?: Until;
+interface Flags extends TargetFlags {
+  readonly machine?: string;
   readonly dataDir?: string;
   readonly basePort: number;
 }
 
-/** A position is a whole number, a moment is ISO 8601 text. */
-export function parseMoment(text: string): Until {
-  if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
-  // Date.parse alone finds a year in "position 4711" too.
-  const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms))
-    throw new UsageFailure(`--at must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`);
-  // To the end of the millisecond that was named.
-  return { type: 'timestamp', timestamp: ms * 1000 + 999 };
-}
-
 export function addFork(program: Command, context: Context): void {
-  const command = program
-    .command('fork')
+  const command = withTarget(program.command('fork'))
     .summary('run a temporary copy of current or past data')
     .description(
       "Start a separate local cluster from a node's data at a given position or time, to inspect it or try commands.\n" +
         'The source node may be running and is not affected. Ctrl-C stops the copy and, unless --data-dir is set, deletes it.\n' +
-        'The oldest retained checkpoint limits how far back you can go.',
+        'A data directory reaches back to its oldest checkpoint, and an archive of `backup --follow` to its retention.',
     )
-    .argument('<dir>', 'copy this data directory or backup')
-    .option('--at <position|time>', 'copy the state after this position, or at this time (default: now)', parseMoment)
+    .argument('<dir>', 'copy this data directory, backup or archive')
+    .option('--machine <module>', 'replay and run this state machine, if the cluster runs one')
     .option('--data-dir <dir>', 'keep the copy here; restart it with `kimberlite dev --data-dir`')
     .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 8001)
     .action(async (path: string, flags: Flags) => {
@@ -52,10 +43,13 @@ export function addFork(program: Command, context: Context): void {
     ['try commands on a copy', 'kimberlite fork .kimberlite/node-0'],
     ['inspect the data at an earlier position', 'kimberlite fork .kimberlite/node-0 --at 4711'],
     ['inspect a backup at an earlier time', 'kimberlite fork backup-today --at 2026-01-31T08:00Z'],
+    ['inspect an archive just before a deletion', 'kimberlite fork archive --before 4712'],
   ]);
 }
 
-async function fork(context: Context, from: string, { at, dataDir, basePort }: Flags): Promise<0 | 1> {
+async function fork(context: Context, from: string, flags: Flags): Promise<0 | 1> {
+  const { dataDir, basePort } = flags;
+  const machine = await machineFrom(context, flags.machine);
   const kept = dataDir === undefined ? null : resolve(context.directory, dataDir);
   // Whoever else prepares a cluster there would take this half one for an interrupted one, and delete it; and we theirs.
   const lock = kept === null ? null : takeLock(kept);
@@ -72,7 +66,7 @@ async function fork(context: Context, from: string, { at, dataDir, basePort }: F
     lock?.release();
   };
   try {
-    await prepare(context, { from, at, directory, basePort });
+    await prepare(context, { from, at: targetOf(flags), directory, basePort, machine });
   } catch (error) {
     giveUp();
     throw error;
@@ -88,6 +82,7 @@ async function fork(context: Context, from: string, { at, dataDir, basePort }: F
       fresh: false,
       restart: true,
       verbose: false,
+      machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
       afterwards: dataDir === undefined ? 'the copy is then deleted' : 'the data is kept',
     });
   } finally {
@@ -105,9 +100,10 @@ async function prepare(
     readonly at: Until | undefined;
     readonly directory: string;
     readonly basePort: number;
+    readonly machine: LoadedMachine | null;
   },
 ): Promise<void> {
-  const { from, at, directory, basePort } = options;
+  const { from, at, directory, basePort, machine } = options;
   if (planStart(directory, undefined).type !== 'format') {
     throw fail('DirectoryInUse', `${directory} already contains a cluster.`, 'Choose another --data-dir.');
   }
@@ -117,14 +113,18 @@ async function prepare(
   await requireFreePorts(nodes, false);
   const clusterId = randomBytes(16).toString('hex');
   const cluster: DevCluster = { clusterId, nodes: nodes.length, basePort, formatted: false };
-  await withReplay(from, { until: at, expect: () => undefined, terminal: context.terminal }, async (replay) => {
-    writeCluster(directory, cluster);
-    writeConfigs(cluster, nodes);
-    for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
-      await formatFrom(config, replay.foundation(config.clusterId, 'new'));
-    }
-    writeCluster(directory, { ...cluster, formatted: true });
-    const when = new Date(replay.timestamp() / 1000).toISOString();
-    line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
-  });
+  await withReplay(
+    from,
+    { until: at, machine, expect: () => undefined, terminal: context.terminal },
+    async (replay) => {
+      writeCluster(directory, cluster);
+      writeConfigs(cluster, nodes);
+      for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
+        await formatFrom(config, replay.foundation(config.clusterId, 'new'), machine?.machine.name);
+      }
+      writeCluster(directory, { ...cluster, formatted: true });
+      const when = new Date(replay.timestamp() / 1000).toISOString();
+      line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
+    },
+  );
 }

@@ -13,20 +13,26 @@ import {
 import { decodeBatch, decodeDurableState } from '@kimberlite/vsr';
 import { decodeCommands, toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import { type Context, examples, printJson, withJson } from '../context.ts';
+import { isArchive } from '../backup/catalog.ts';
+import { showArchive } from '../backup/show-archive.ts';
+import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { fail, UsageFailure } from '../failure.ts';
+import { machineOption } from '../machine-option.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
+import { type CommandFilter, showCommands } from '../offline/show-commands.ts';
+import { parseMoment } from '../offline/target.ts';
 import { table } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 
-interface Flags {
+interface Flags extends CommandFilter {
+  readonly machine?: string;
   readonly json?: boolean;
   readonly last?: string;
 }
 
 type Subject =
   | { readonly type: 'wal'; readonly path: string; readonly last: number }
-  | { readonly type: 'superblock' | 'checkpoint'; readonly path: string }
+  | { readonly type: 'superblock' | 'checkpoint' | 'archive' | 'commands'; readonly path: string }
   | { readonly type: 'op'; readonly op: number; readonly path: string };
 
 export function addInspect(program: Command, context: Context): void {
@@ -35,12 +41,20 @@ export function addInspect(program: Command, context: Context): void {
     .description(
       "Show the contents of a node's data directory. `wal` lists the ops in the log, `superblock` shows the durable replica\n" +
         'state, `op N` shows one prepare with its commands, and `checkpoint` lists the checkpoints.\n' +
+        '`archive` shows what a network backup can restore. `commands` replays a data directory, backup or archive and lists\n' +
+        'its commands with their positions.\n' +
         'The command is read-only, and the node may be running.',
     )
-    .usage('[options] wal|superblock|checkpoint|op N <dir>')
-    .argument('<what>', 'select wal, superblock, checkpoint or op')
-    .argument('<rest...>', 'give the op number (only for op), then the data directory')
-    .option('--last <n>', 'show only the last n ops of wal (default: 50; all with --json)')
+    .usage('[options] wal|superblock|checkpoint|op N|archive|commands <dir>')
+    .argument('<what>', 'select wal, superblock, checkpoint, op, archive or commands')
+    .argument('<rest...>', 'give the op number (only for op), then the directory')
+    .option('--last <n>', 'show only the last n ops or commands (default: 50; all ops with --json)')
+    .option('--type <type>', 'list only commands of this type, such as DeleteTenant')
+    .option('--tenant <n>', 'list only commands for this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
+    .option('--since <position|time>', 'list only commands from here on, which shortens the replay', (text) =>
+      parseMoment(text, '--since'),
+    )
+    .option(...machineOption)
     .action(async (what: string, rest: string[], flags: Flags) =>
       show(context, parseSubject(context, what, rest, flags), flags),
     );
@@ -48,6 +62,7 @@ export function addInspect(program: Command, context: Context): void {
     ["list the ops in a node's log", 'kimberlite inspect wal .kimberlite/node-0'],
     ['show the commands of op 12', 'kimberlite inspect op 12 .kimberlite/node-0'],
     ['show the view, log view and commit number', 'kimberlite inspect superblock .kimberlite/node-0'],
+    ['find a deletion in an archive', 'kimberlite inspect commands archive --type DeleteTenant'],
   ]);
 }
 
@@ -59,6 +74,9 @@ function parseSubject(context: Context, what: string, rest: readonly string[], f
       `Wrong number of arguments. Example: kimberlite inspect ${what}${what === 'op' ? ' 12' : ''} .kimberlite/node-0`,
     );
   }
+  if (what !== 'commands' && (flags.type ?? flags.tenant ?? flags.since ?? flags.machine) !== undefined) {
+    throw new UsageFailure('--type, --tenant, --since and --machine apply only to `inspect commands`.');
+  }
   switch (what) {
     case 'wal':
       return {
@@ -68,11 +86,15 @@ function parseSubject(context: Context, what: string, rest: readonly string[], f
       };
     case 'superblock':
     case 'checkpoint':
+    case 'archive':
+    case 'commands':
       return { type: what, path };
     case 'op':
       return { type: 'op', path, op: natural('The op', rest[0] ?? '') };
     default:
-      throw new UsageFailure(`Cannot inspect "${what}". Choose wal, superblock, checkpoint or op N.`);
+      throw new UsageFailure(
+        `Cannot inspect "${what}". Choose wal, superblock, checkpoint, op N, archive or commands.`,
+      );
   }
 }
 
@@ -82,7 +104,14 @@ function natural(what: string, text: string): number {
 }
 
 async function show(context: Context, subject: Subject, flags: Flags): Promise<void> {
+  if (subject.type !== 'archive' && subject.type !== 'commands' && isArchive(subject.path)) {
+    throw new UsageFailure(`${subject.path} is a network backup. Use \`inspect archive\` or \`inspect commands\`.`);
+  }
   switch (subject.type) {
+    case 'archive':
+      return showArchive(context, subject.path, flags.json === true);
+    case 'commands':
+      return showCommands(context, subject.path, { ...flags, last: natural('--last', flags.last ?? '50') });
     case 'wal':
       return showWal(context, subject.path, subject.last, flags);
     case 'superblock':

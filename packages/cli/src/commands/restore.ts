@@ -5,23 +5,27 @@ import { type Context, examples, printJson, withJson } from '../context.ts';
 import { fail } from '../failure.ts';
 import { machineFrom } from '../machine-option.ts';
 import { configFrom, formatFrom, type NodeFlags } from '../node-process.ts';
+import { type TargetFlags, targetOf, withTarget } from '../offline/target.ts';
 import { withReplay } from '../offline/whole-replay.ts';
 import { line } from '../terminal.ts';
 import { isEmptyDirectory } from './recover.ts';
 import { withConfigFlags } from './start.ts';
 
+type Flags = NodeFlags & TargetFlags & { readonly json?: boolean };
+
 export function addRestore(program: Command, context: Context): void {
-  const command = withConfigFlags(withJson(program.command('restore')))
+  const command = withConfigFlags(withTarget(withJson(program.command('restore'))))
     .summary('create a new cluster from a backup')
     .description(
       'Initialize one node of a new cluster from a backup. Run this for each node with the same backup, then start them all.\n' +
         'The new cluster needs its own clusterId, so that it refuses clients of the old cluster: they may have seen writes\n' +
         'that the backup lacks.',
     )
-    .argument('<backup>', 'restore this backup, or the data directory of a stopped node')
-    .action((path: string, flags: NodeFlags & { json?: boolean }) => restore(context, path, flags));
+    .argument('<backup>', 'restore this backup or archive, or the data directory of a stopped node')
+    .action((path: string, flags: Flags) => restore(context, path, flags));
   examples(command, [
     ['restore one node; repeat on each machine', 'kimberlite restore backup-today --config node-0.yaml'],
+    ['undo the command at a position', 'kimberlite restore archive --before 4712 --config node-0.yaml'],
     ['generate a new clusterId', `node -p "crypto.randomBytes(16).toString('hex')"`],
   ]);
 }
@@ -39,12 +43,14 @@ function expectOther({ clusterId, dataDir }: NodeConfig, old: string): void {
   }
 }
 
-async function restore(context: Context, path: string, flags: NodeFlags & { json?: boolean }): Promise<void> {
-  const { config } = configFrom(context, flags);
+async function restore(context: Context, path: string, flags: Flags): Promise<void> {
+  const { at: _at, before: _before, ...nodeFlags } = flags;
+  const until = targetOf(flags);
+  const { config } = configFrom(context, nodeFlags);
   const { dataDir, replica, clusterId } = config;
   const expect = (cluster: string): void => expectOther(config, cluster);
   const machine = await machineFrom(context, config.machine);
-  const options = { expect, machine, terminal: context.terminal };
+  const options = { until, expect, machine, terminal: context.terminal };
   const restored = await withReplay(resolve(context.directory, path), options, async (replay) => {
     const foundation = replay.foundation(clusterId, 'new');
     await formatFrom(config, foundation, machine?.machine.name);
@@ -57,5 +63,6 @@ async function restore(context: Context, path: string, flags: NodeFlags & { json
     `${dataDir} is ready for replica ${replica} of cluster ${clusterId}: op ${op}, state hash ${stateHash}.`,
   );
   // Backups of several nodes differ, and nodes that begin differently refuse each other.
-  if (config.replicas.length > 1) line(context.terminal.out, 'Restore the other nodes with this same backup.');
+  const same = until === undefined ? 'this same backup' : 'this same backup and target';
+  if (config.replicas.length > 1) line(context.terminal.out, `Restore the other nodes with ${same}.`);
 }

@@ -1,11 +1,13 @@
 import { resolve } from 'node:path';
 import { replayLog } from '@kimberlite/replay';
 import { checkpointFile, type InspectOptions, type LogProblem, type VerifyReport, verifyLog } from '@kimberlite/log';
-import { isDirectoryLocked, type LoadedMachine, nodeDecodeText } from '@kimberlite/node';
+import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
 import type { Command } from 'commander';
+import { isArchive } from '../backup/catalog.ts';
+import { printArchiveVerdict, verifyArchive } from '../backup/verify-archive.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { createProgressLine } from '../import-export/progress-line.ts';
-import { expectMachine, explainWrongMachine, machineFrom, machineOption, replayWith } from '../machine-option.ts';
+import { expectMachine, explainWrongMachine, machineFrom, machineOption, stateMachineOf } from '../machine-option.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
 import { openWholeLog } from '../offline/whole-log.ts';
 import { stableRead, superblockSequence } from '../offline/stable-read.ts';
@@ -45,9 +47,10 @@ export function addVerify(program: Command, context: Context): void {
     .description(
       "Check every byte of a data directory, then replay the log from the oldest checkpoint with the node's state machine.\n" +
         'The replay must reproduce later checkpoints exactly. The state hash matches `kimberlite status` at the same op.\n' +
+        'An archive is replayed from each of its bases. Its gaps are listed, but do not count as problems.\n' +
         'The command is read-only, and the node may be running. The exit code is 1 if a problem is found.',
     )
-    .argument('<dir>', 'check this data directory or backup')
+    .argument('<dir>', 'check this data directory, backup or archive')
     .option(
       '--op <n>',
       'replay only up to this op, to compare with an earlier state hash',
@@ -56,7 +59,15 @@ export function addVerify(program: Command, context: Context): void {
     .option(...machineOption)
     .action(async (path: string, options: { json?: boolean; op?: number; machine?: string }) => {
       const machine = await machineFrom(context, options.machine);
-      const { document } = await verify(context, resolve(context.directory, path), options.op, machine);
+      const directory = resolve(context.directory, path);
+      if (isArchive(directory)) {
+        const verdict = await verifyArchive(directory, { toOp: options.op, machine, terminal: context.terminal });
+        if (options.json === true) printJson(context, verdict);
+        else printArchiveVerdict(context.terminal, verdict);
+        process.exitCode = verdict.ok ? 0 : 1;
+        return;
+      }
+      const { document } = await verify(context, directory, options.op, machine);
       if (options.json === true) printJson(context, document);
       else printVerdict(context.terminal, document);
       warnOfOmittedOps(context.terminal, document.omittedOps);
@@ -107,12 +118,11 @@ async function verifyOnce(
   const to = Math.min(toOp ?? head, head);
   const replayed = await replayLog({
     inspect,
-    decodeText: nodeDecodeText,
     reader,
     durable,
     to,
     onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
-    ...replayWith(machine),
+    stateMachine: stateMachineOf(machine),
   })
     .catch(explainWrongMachine)
     .finally(progress.end);

@@ -1,10 +1,13 @@
 import { replayLog, type ReplayedLog, type Until } from '@kimberlite/replay';
 import { fileName, type InspectOptions } from '@kimberlite/log';
-import { type LoadedMachine, nodeDecodeText } from '@kimberlite/node';
-import type { Replay } from '@kimberlite/vsr';
+import type { LoadedMachine } from '@kimberlite/node';
+import type { Replay, StateMachine } from '@kimberlite/vsr';
+import { expectMachineOf, withArchive } from '../backup/archive.ts';
+import { isArchive } from '../backup/catalog.ts';
+import { replayArchive } from '../backup/replay-archive.ts';
 import { fail } from '../failure.ts';
 import { createProgressLine } from '../import-export/progress-line.ts';
-import { expectMachine, explainWrongMachine, replayWith } from '../machine-option.ts';
+import { expectMachine, explainWrongMachine, stateMachineOf } from '../machine-option.ts';
 import type { Terminal } from '../terminal.ts';
 import { withDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
@@ -29,14 +32,17 @@ export async function withReplay<T>(
   options: ReplayOptions,
   work: (replay: Replay) => Promise<T>,
 ): Promise<T> {
-  const { until } = options;
-  const replayed = await stableRead({
-    sequence: () => withDirectory(path, superblockSequence),
-    read: () => withDirectory(path, (inspect) => replayWhole(inspect, path, options)),
-    isIntact: () => true,
-  });
-  const { replay } = replayed;
-  if (until !== undefined) requireThere(replayed, until);
+  const { until, machine = null, expect, terminal } = options;
+  const stateMachine = stateMachineOf(machine);
+  const { replay, begins } = isArchive(path)
+    ? await withArchive(path, async (archive) => {
+        expectMachineOf(path, archive.catalog.origin, machine);
+        expect(archive.catalog.origin.cluster);
+        return { replay: await replayArchive(archive, { stateMachine, until }, terminal), begins: null };
+      })
+    : await replayDirectory(path, options, stateMachine);
+  if (until !== undefined && begins !== null) requireRetained(begins, until);
+  if (until !== undefined) requireThere(replay, until);
   if (replay.op() === 0)
     throw fail(
       'BackupEmpty',
@@ -46,10 +52,23 @@ export async function withReplay<T>(
   return work(replay);
 }
 
+/** Replays a data directory, or a copy of one. */
+export const replayDirectory = (
+  path: string,
+  options: ReplayOptions,
+  stateMachine: StateMachine<unknown>,
+): Promise<ReplayedLog> =>
+  stableRead({
+    sequence: () => withDirectory(path, superblockSequence),
+    read: () => withDirectory(path, (inspect) => replayWhole(inspect, path, options, stateMachine)),
+    isIntact: () => true,
+  });
+
 async function replayWhole(
   inspect: InspectOptions,
   path: string,
   { until, machine = null, expect, terminal }: ReplayOptions,
+  stateMachine: StateMachine<unknown>,
 ): Promise<ReplayedLog> {
   const { reader, durable, head, certain } = await openWholeLog(inspect);
   expectMachine(path, machine);
@@ -67,13 +86,12 @@ async function replayWhole(
   const progress = createProgressLine(terminal);
   const replayed = await replayLog({
     inspect,
-    decodeText: nodeDecodeText,
     reader,
     durable,
     to: head,
     onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
     ...(until === undefined ? {} : { until }),
-    ...replayWith(machine),
+    stateMachine,
   })
     .catch(explainWrongMachine)
     .finally(progress.end);
@@ -90,7 +108,7 @@ async function replayWhole(
   );
 }
 
-function requireThere({ begins, replay }: ReplayedLog, until: Until): void {
+function requireRetained(begins: ReplayedLog['begins'], until: Until): void {
   const isGone = until.type === 'position' ? begins.position > until.position : begins.timestamp > until.timestamp;
   if (isGone) {
     const oldest = `position ${begins.position}, ${new Date(begins.timestamp / 1000).toISOString()}`;
@@ -100,6 +118,9 @@ function requireThere({ begins, replay }: ReplayedLog, until: Until): void {
       'Set --at to a later position or time.',
     );
   }
+}
+
+function requireThere(replay: Replay, until: Until): void {
   if (replay.op() === 0) throw fail('NothingThen', 'Nothing had been written by then.', 'Set --at to a later time.');
   if (until.type !== 'position' || replay.position() === until.position) return;
   if (replay.position() > until.position) {

@@ -56,11 +56,11 @@ const unitMs: Readonly<Record<string, number>> = {
 };
 
 /** Parses a lifetime such as `15m` or `1h30m` into milliseconds. */
-export function parseTtl(text: string): number {
+export function parseTtl(text: string, flag = '--ttl'): number {
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)([smhdwy])/g)];
   const ms = parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitMs[unit] ?? 0), 0);
   if (parts.map(([part]) => part).join('') === text && ms >= 1000 && ms <= lifetimeDaysMax * dayMs) return ms;
   throw new UsageFailure(
-    `--ttl must be from 1s to 100y, with a unit (s, m, h, d, w or y), not "${text}". Example: 15m`,
+    `${flag} must be from 1s to 100y, with a unit (s, m, h, d, w or y), not "${text}". Example: 15m`,
   );
 }

@@ -1,0 +1,119 @@
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import {
+  type CheckpointManifest,
+  checkpointPartLength,
+  type CheckpointRef,
+  type Checksum,
+  decodeManifest,
+  decodePrepare,
+  decodePrepareHeader,
+  manifestBytes,
+  type Prepare,
+  prepareHeaderBytes,
+} from '@kimberlite/base';
+import { nodeHasher } from '@kimberlite/node';
+import { ByteQueue } from './byte-queue.ts';
+import { type Base, baseFileName, type LogFile, logFileName } from './catalog.ts';
+
+/** A file of an archive does not hold what the catalog says, or does not replay to the cluster's state. */
+export class ArchiveDamage extends Error {
+  override readonly name = 'ArchiveDamage';
+  readonly file: string;
+  readonly offset: number;
+
+  constructor(file: string, offset: number, message: string) {
+    super(message);
+    this.file = file;
+    this.offset = offset;
+  }
+
+  describe(): string {
+    return `${this.file} at ${this.offset}: ${this.message}`;
+  }
+}
+
+/** Reads a file in pieces of given lengths. */
+function openPieces(path: string, file: string, start: number) {
+  const stream = createReadStream(join(path, file), { start });
+  const chunks: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]();
+  const queue = new ByteQueue();
+  let offset = start;
+  const damage = (message: string): ArchiveDamage => new ArchiveDamage(file, offset, message);
+  const peek = async (bytes: number): Promise<Uint8Array> => {
+    while (queue.length < bytes) {
+      const next = await chunks.next().catch(({ code }: NodeJS.ErrnoException) => {
+        throw damage(code === 'ENOENT' ? 'the file is missing' : `the file cannot be read (${code})`);
+      });
+      if (next.done === true) throw damage('the file ends too early');
+      queue.push(next.value);
+    }
+    return queue.peek(bytes);
+  };
+  const skip = (bytes: number): void => {
+    queue.skip(bytes);
+    offset += bytes;
+  };
+  // A stream that was never read reports a missing file as an event.
+  stream.on('error', () => {});
+  return { peek, skip, damage, offset: () => offset, close: () => void stream.destroy() };
+}
+
+export interface StoredPrepare {
+  readonly prepare: Prepare;
+  readonly offset: number;
+}
+
+/** The intact prepares of a log file between two offsets. Throws `ArchiveDamage` at the first other bytes. */
+export async function* readPrepares(
+  path: string,
+  log: LogFile,
+  start = 0,
+  end = log.bytes,
+): AsyncGenerator<StoredPrepare> {
+  const pieces = openPieces(path, logFileName(log), start);
+  try {
+    while (pieces.offset() < end) {
+      const header = decodePrepareHeader(await pieces.peek(prepareHeaderBytes), nodeHasher);
+      if (!header.ok) throw pieces.damage('the header of a prepare is damaged');
+      const bytes = await pieces.peek(prepareHeaderBytes + header.value.bodyLengthBytes);
+      const prepare = decodePrepare(bytes, nodeHasher);
+      if (!prepare.ok) throw pieces.damage(`op ${header.value.op} is damaged`);
+      yield { prepare: prepare.value, offset: pieces.offset() };
+      pieces.skip(bytes.length);
+    }
+  } finally {
+    pieces.close();
+  }
+}
+
+/** Null unless the bytes are the manifest with this checksum. */
+export function checkedManifest(bytes: Uint8Array, checksum: string): CheckpointManifest | null {
+  const manifest = nodeHasher(bytes) === checksum ? decodeManifest(bytes, nodeHasher) : null;
+  return manifest?.ok === true ? manifest.value : null;
+}
+
+/** Checks a base's file, and passes its parts to the function that `begin` returns. Throws `ArchiveDamage`. */
+export async function readBase(
+  path: string,
+  base: Pick<Base, 'op' | 'checkpoint'>,
+  begin: (ref: CheckpointRef) => (part: Uint8Array) => void = () => () => {},
+): Promise<void> {
+  if (base.checkpoint === null) return;
+  const { checksum, contentBytes } = base.checkpoint;
+  const pieces = openPieces(path, baseFileName(base), 0);
+  try {
+    const manifest = checkedManifest(await pieces.peek(manifestBytes(contentBytes)), checksum);
+    if (manifest === null) throw pieces.damage('the manifest is damaged');
+    pieces.skip(manifestBytes(contentBytes));
+    const take = begin({ header: manifest.header, contentBytes, checksum: checksum as Checksum });
+    for (const [number, expected] of manifest.parts.entries()) {
+      const part = await pieces.peek(checkpointPartLength(contentBytes, number));
+      if (nodeHasher(part) !== expected) throw pieces.damage(`part ${number} is damaged`);
+      take(part);
+      pieces.skip(part.length);
+    }
+  } finally {
+    pieces.close();
+  }
+}

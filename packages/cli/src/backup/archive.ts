@@ -1,0 +1,150 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { backupProtocol, LoadedMachine } from '@kimberlite/node';
+import { fail } from '../failure.ts';
+import { requireDirectory } from '../offline/directory.ts';
+import { stableRead } from '../offline/stable-read.ts';
+import { ArchiveDamage, readPrepares } from './archive-files.ts';
+import {
+  type Catalog,
+  firstLog,
+  hasBase,
+  lastLog,
+  lastRange,
+  type LogFile,
+  logFileName,
+  type Range,
+  type ReadCatalog,
+  readCatalog,
+  type State,
+} from './catalog.ts';
+
+/** An archive as it is on disk. Its catalog includes the ops that were appended since the catalog was written. */
+export interface Archive extends ReadCatalog {
+  readonly path: string;
+  /** Bytes at the end of the last log file that hold no complete op. */
+  readonly tornBytes: number;
+}
+
+export const markOf = ({ op, id, timestamp }: backupProtocol.OpMark): backupProtocol.OpMark => ({ op, id, timestamp });
+
+export const sizeOf = (path: string, file: string): number | undefined =>
+  statSync(join(path, file), { throwIfNoEntry: false })?.size;
+
+/** Extends a log file's entry over the intact ops that follow it in the file. Returns the bytes that remain. */
+export async function extendLog(path: string, log: LogFile): Promise<number> {
+  const size = sizeOf(path, logFileName(log)) ?? 0;
+  try {
+    for await (const { prepare } of readPrepares(path, log, log.bytes, size)) {
+      if (prepare.header.parent !== log.end.id) break;
+      log.end = markOf(prepare.header);
+      log.bytes += prepare.bytes.length;
+    }
+  } catch (error) {
+    if (!(error instanceof ArchiveDamage)) throw error;
+  }
+  return Math.max(0, size - log.bytes);
+}
+
+export async function openArchive(path: string): Promise<Archive> {
+  requireDirectory(path);
+  const read = readCatalog(path);
+  return { path, ...read, tornBytes: await extendLog(path, lastLog(lastRange(read.catalog))) };
+}
+
+/** Runs `read` on an archive, and again if it fails because a follower has pruned the files meanwhile. */
+export function withArchive<T>(
+  path: string,
+  read: (archive: Archive) => Promise<T>,
+  isIntact: (found: T) => boolean = () => true,
+): Promise<T> {
+  requireDirectory(path);
+  return stableRead({
+    sequence: async () => firstLog(readCatalog(path).catalog.ranges[0] as Range).after.op,
+    read: async () => read(await openArchive(path)),
+    isIntact,
+  });
+}
+
+/** `subject` names the archive or the cluster. */
+export function expectMachineOf(subject: string, origin: backupProtocol.Origin, machine: LoadedMachine | null): void {
+  const given = machine?.machine.name ?? null;
+  if (origin.machine === given) return;
+  if (origin.machine === null)
+    throw fail('WrongMachine', `${subject} holds tables, not machine "${given}".`, 'Remove --machine.');
+  const problem = `${subject} holds machine "${origin.machine}", not ${given === null ? 'tables' : `"${given}"`}.`;
+  throw fail('WrongMachine', problem, "Pass that machine's module with --machine.");
+}
+
+/** The newest state of a range that is known without a replay. */
+export function newestState({ bases, logs }: Range): State | undefined {
+  const reported = logs.findLast(({ state }) => state !== null)?.state ?? undefined;
+  const base = bases.at(-1);
+  return base !== undefined && base.op > (reported?.op ?? -1) ? base : reported;
+}
+
+/** Microseconds since 1970 up to which the range holds every op. */
+export const coveredTo = (range: Range): number => Math.max(lastLog(range).end.timestamp, range.completeTo);
+
+export const timeText = (timestamp: number): string => new Date(timestamp / 1000).toISOString();
+
+export function durationText(ms: number): string {
+  const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000 });
+  const [unit, unitMs] = units.find(([, each]) => ms % each === 0) ?? ['s', 1000];
+  return `${ms / unitMs}${unit}`;
+}
+
+/** What a restore can reach, as `--json` prints it. */
+export interface RangeRow {
+  readonly firstOp: number;
+  readonly lastOp: number;
+  readonly firstPosition: number;
+  /** A lower bound if `positionOp` is below `lastOp`: the ops after it must be replayed to count their positions. */
+  readonly lastPosition: number;
+  readonly positionOp: number;
+  /** Null if the range starts with the cluster. */
+  readonly from: string | null;
+  readonly to: string;
+}
+
+export function rangeRows({ ranges }: Catalog): readonly RangeRow[] {
+  return ranges.flatMap((range) => {
+    const [first] = range.bases;
+    if (first === undefined) return [];
+    const newest = newestState(range) ?? first;
+    return {
+      firstOp: first.op,
+      lastOp: lastLog(range).end.op,
+      firstPosition: first.position,
+      lastPosition: newest.position,
+      positionOp: newest.op,
+      from: first.op === 0 ? null : timeText(first.timestamp),
+      to: timeText(coveredTo(range)),
+    };
+  });
+}
+
+export const describeRange = (row: RangeRow): string =>
+  `positions ${row.firstPosition} to ${row.positionOp < row.lastOp ? 'at least ' : ''}${row.lastPosition}, ` +
+  `from ${row.from ?? "the cluster's start"} to ${row.to}`;
+
+/** Ops that no restore can reach. The end is null while the ops after the gap have no base. */
+export interface GapRow {
+  readonly afterOp: number;
+  readonly beforeOp: number | null;
+  readonly from: string;
+  readonly to: string | null;
+}
+
+export function gapRows(catalog: Catalog): readonly GapRow[] {
+  const usable = catalog.ranges.filter(hasBase);
+  return usable.flatMap((range, i) => {
+    if (range === lastRange(catalog)) return [];
+    const next = usable[i + 1]?.bases[0];
+    const to = next === undefined ? null : timeText(next.timestamp);
+    return { afterOp: lastLog(range).end.op, beforeOp: next?.op ?? null, from: timeText(coveredTo(range)), to };
+  });
+}
+
+export const describeGap = ({ afterOp, beforeOp, from, to }: GapRow): string =>
+  `gap after op ${afterOp} (${from}), ${beforeOp === null ? 'with no base after it yet' : `until op ${beforeOp} (${to})`}`;

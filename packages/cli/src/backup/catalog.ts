@@ -1,0 +1,108 @@
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { err, ok, type Result } from '@kimberlite/base';
+import { z } from '@kimberlite/machine';
+import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
+import { fail } from '../failure.ts';
+import { syncPath } from '../offline/sync-path.ts';
+
+// The catalog lists an archive's files. docs/internals/archive.md describes the format.
+
+const format = 1;
+/** Two copies, because every restore needs the catalog. The first is read unless it is damaged. */
+export const catalogFiles = ['archive.json', 'archive.copy.json'] as const;
+/** Exists from before the first file of a new archive until its catalog does. */
+export const unfinishedMarker = 'unfinished-backup';
+
+const { opMark, checkpointName, origin } = backupProtocol;
+const count = z.number().int().nonnegative();
+const state = z.object({ op: count, position: count, stateHash: z.string() });
+
+/** A verified state to replay from. The base of op 0 has no checkpoint. */
+const base = opMark.extend({ ...state.shape, checkpoint: checkpointName.nullable(), verifiedAtMs: count });
+/** The ops after `after` up to `end`, in `bytes` that are durable. `state` is the cluster's last report within them. */
+const logFile = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
+/** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
+const range = z.object({ bases: z.array(base), logs: z.array(logFile).min(1), completeTo: count });
+const catalog = z.object({ origin, retainMs: count.nullable(), ranges: z.array(range).min(1) });
+const envelope = z.object({ format: count, checksum: z.string(), catalog: z.unknown() });
+
+export type State = z.infer<typeof state>;
+export type Base = z.infer<typeof base>;
+export type LogFile = z.infer<typeof logFile>;
+export type Range = z.infer<typeof range>;
+export type Catalog = z.infer<typeof catalog>;
+
+const padded = (op: number): string => String(op).padStart(16, '0');
+export const baseFileName = ({ op }: { readonly op: number }): string => `base-${padded(op)}.bin`;
+export const logFileName = ({ after }: Pick<LogFile, 'after'>): string => `log-${padded(after.op + 1)}.bin`;
+/** Whether the archive may delete a file of this name. */
+export const isDataFile = (name: string): boolean =>
+  /^((base|log)-\d{16}\.bin|unfinished-(base|log|catalog))$/.test(name);
+
+export const lastRange = ({ ranges }: Catalog): Range => ranges.at(-1) as Range;
+export const firstLog = ({ logs }: Range): LogFile => logs[0] as LogFile;
+export const lastLog = ({ logs }: Range): LogFile => logs.at(-1) as LogFile;
+export const hasBase = ({ bases }: Range): boolean => bases.length > 0;
+
+export const hasCatalog = (path: string): boolean => catalogFiles.some((name) => existsSync(join(path, name)));
+/** Also true for an interrupted one, so that its error names the cause. */
+export const isArchive = (path: string): boolean => hasCatalog(path) || existsSync(join(path, unfinishedMarker));
+
+const checksumOf = (content: unknown): string => nodeHasher(Buffer.from(JSON.stringify(content) ?? ''));
+
+function readCopy(file: string): Result<Catalog, string> {
+  let parsed: z.infer<typeof envelope>;
+  try {
+    parsed = envelope.parse(JSON.parse(decodeTextFile(readFileSync(file))));
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return err(code === undefined ? 'is not a catalog' : `cannot be read (${code})`);
+  }
+  if (parsed.format !== format) return err(`has format ${parsed.format}, which needs another release`);
+  const content = catalog.safeParse(parsed.catalog).data;
+  return content !== undefined && checksumOf(parsed.catalog) === parsed.checksum
+    ? ok(content)
+    : err('does not match its checksum');
+}
+
+export interface ReadCatalog {
+  readonly catalog: Catalog;
+  /** The copies that exist and cannot be used. */
+  readonly damaged: readonly { readonly file: string; readonly message: string }[];
+}
+
+export function readCatalog(path: string): ReadCatalog {
+  if (!hasCatalog(path)) {
+    throw fail('BackupIncomplete', `${path} is a backup that has not finished.`, 'Wait for it, or take it again.');
+  }
+  const copies = catalogFiles
+    .filter((file) => existsSync(join(path, file)))
+    .map((file) => ({ file, read: readCopy(join(path, file)) }));
+  const damaged = copies.flatMap(({ file, read }) => (read.ok ? [] : { file, message: `it ${read.error}` }));
+  for (const { read } of copies) if (read.ok) return { catalog: read.value, damaged };
+  const reasons = damaged.map(({ file, message }) => `${file}: ${message}`).join('; ');
+  throw fail('BackupDamaged', `The catalog of ${path} cannot be used. ${reasons}.`, 'Use another backup.');
+}
+
+/** Replaces both copies, each atomically. Durable when it returns. */
+export function writeCatalog(path: string, content: Catalog): void {
+  const text = `${JSON.stringify({ format, checksum: checksumOf(content), catalog: content })}\n`;
+  const [first, second] = catalogFiles;
+  const replace = (name: string): void => {
+    const temporary = join(path, 'unfinished-catalog');
+    writeFileSync(temporary, text, { flush: true, mode: 0o600 });
+    renameSync(temporary, join(path, name));
+    syncPath(path);
+  };
+  try {
+    replace(second);
+    replace(first);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOSPC' || !readCopy(join(path, first)).ok) throw error;
+    // Pruning must write the catalog before it can free space, so the second copy makes way.
+    rmSync(join(path, second), { force: true });
+    replace(first);
+    replace(second);
+  }
+}

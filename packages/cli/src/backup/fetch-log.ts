@@ -1,0 +1,77 @@
+import { backupProtocol } from '@kimberlite/node';
+import type { ArchiveWriter } from './archive-writer.ts';
+import { CommittedOps } from './committed-ops.ts';
+import { requestFrames, requestOffer, SourceError, type SourceNode } from './node-requests.ts';
+import { type Sources, Trimmed } from './sources.ts';
+
+/** Received ops share a sync until the stream has caught up, or this much is waiting. */
+const unsyncedBytesMax = 16_777_216;
+
+export interface Fetching {
+  readonly writer: ArchiveWriter;
+  readonly sources: Sources;
+  readonly signal: AbortSignal;
+}
+
+export interface LogEvents {
+  /** The archive durably holds all that its source had applied. */
+  readonly onCurrent: () => void;
+  /** The ops between these two are lost to the archive. */
+  readonly onGap: (last: backupProtocol.OpMark, next: backupProtocol.OpMark) => void;
+}
+
+async function fetchStream({ writer, signal }: Fetching, node: SourceNode, events: LogEvents): Promise<void> {
+  const { end } = writer.log;
+  const ops = new CommittedOps(end);
+  let progress: backupProtocol.Progress | null = null;
+  const store = (): void => {
+    const [committed, noted] = [ops.take(), progress];
+    progress = null;
+    writer.append(committed);
+    if (noted === null) return;
+    writer.noteProgress(noted);
+    events.onCurrent();
+  };
+  try {
+    for await (const frames of requestFrames(node, backupProtocol.paths.log, { after: end.op }, signal)) {
+      for (const frame of frames) {
+        if (frame instanceof Uint8Array) ops.add(frame);
+        else if (ops.confirm(frame)) progress = frame;
+      }
+      if (progress !== null || ops.bytes >= unsyncedBytesMax) store();
+    }
+  } catch (error) {
+    // After a failed write, nothing more may be appended.
+    if (error instanceof SourceError) store();
+    throw error;
+  }
+  store();
+}
+
+/** Asks for a start at or after `op`. */
+export const offerFrom = ({ sources, signal }: Fetching, op: number): Promise<backupProtocol.Offer> =>
+  sources.use(signal, async (node) => {
+    const offer = await requestOffer(node, signal);
+    if (offer.start.op < op) throw new SourceError('Unavailable', `it has no checkpoint at or after op ${op} yet`);
+    return offer;
+  });
+
+/** Appends the committed log until the signal aborts. Where the cluster has trimmed it, continues after a checkpoint. */
+export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<never> {
+  const { writer, sources, signal } = fetching;
+  for (;;) {
+    try {
+      await sources.use(
+        signal,
+        (node) => fetchStream(fetching, node, events),
+        () => writer.log.end.op,
+      );
+    } catch (error) {
+      if (!(error instanceof Trimmed)) throw error;
+      const last = writer.log.end;
+      const { start } = await offerFrom(fetching, last.op + 1);
+      writer.skipTo(start);
+      events.onGap(last, start);
+    }
+  }
+}

@@ -1,0 +1,138 @@
+import { type IncomingMessage, request as httpRequest } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { frameBytesMax } from '@kimberlite/base';
+import { actionHeader, backupProtocol } from '@kimberlite/node';
+import { parseJson } from '@kimberlite/wire';
+import type { Endpoints } from '../endpoints.ts';
+import { ByteQueue } from './byte-queue.ts';
+
+/** An idle log stream sends a note every second. */
+const silenceMsMax = 5000;
+/** Far above any JSON answer. */
+const answerBytesMax = 65_536;
+
+/** One node could not serve a request. Another may. */
+export class SourceError extends Error {
+  override readonly name = 'SourceError';
+  readonly code: backupProtocol.Refusal['code'] | 'OldRelease' | 'OtherHistory';
+
+  constructor(code: SourceError['code'], reason: string) {
+    super(reason);
+    this.code = code;
+  }
+}
+
+/** A node's admin port, and how to log in to it. */
+export interface SourceNode {
+  readonly replica: number;
+  readonly adminUrl: string;
+  readonly cluster: string;
+  readonly endpoints: Endpoints;
+}
+
+export type Parameters = Readonly<Record<string, string | number | undefined>>;
+
+const unavailable = (error: unknown): SourceError =>
+  new SourceError('Unavailable', `the connection failed (${error instanceof Error ? error.message : String(error)})`);
+
+function jsonOf(bytes: Uint8Array): unknown {
+  const json = parseJson(Buffer.from(bytes).toString());
+  return json.ok ? json.value : undefined;
+}
+
+async function* chunksOf(response: IncomingMessage): AsyncGenerator<Buffer> {
+  try {
+    yield* response;
+  } catch (error) {
+    throw unavailable(error);
+  }
+}
+
+async function bodyOf(response: IncomingMessage): Promise<Uint8Array> {
+  const body = new ByteQueue();
+  for await (const chunk of chunksOf(response)) {
+    body.push(chunk);
+    if (body.length > answerBytesMax) break;
+  }
+  return body.peek(body.length);
+}
+
+/** Rejects with a `SourceError` unless the node accepts the request. */
+async function post(
+  node: SourceNode,
+  path: string,
+  parameters: Parameters,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  const token = node.endpoints.token?.();
+  const headers = { [actionHeader]: node.cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
+  const options = { method: 'POST', headers, ca: node.endpoints.tls?.ca, agent: false, signal, timeout: silenceMsMax };
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(parameters)) if (value !== undefined) query.set(name, String(value));
+  const send = /^https:/i.test(node.adminUrl) ? httpsRequest : httpRequest;
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const request = send(`${node.adminUrl}${path}?${query}`, options, resolve);
+    request.on('timeout', () => request.destroy(new Error(`no data for ${silenceMsMax} ms`)));
+    request.on('error', (error) => reject(unavailable(error))).end();
+  });
+  if (response.statusCode === 200) return response;
+  const body = await bodyOf(response);
+  const text = Buffer.from(body).toString().trim().slice(0, 200);
+  if (response.statusCode === 404 && text.startsWith('unknown action')) {
+    throw new SourceError('OldRelease', 'it runs a release without network backups');
+  }
+  const refusal = backupProtocol.refusal.safeParse(jsonOf(body)).data;
+  throw new SourceError(refusal?.code ?? 'Unavailable', refusal?.reason ?? `HTTP ${response.statusCode}: ${text}`);
+}
+
+export async function requestOffer(node: SourceNode, signal: AbortSignal): Promise<backupProtocol.Offer> {
+  const body = await bodyOf(await post(node, backupProtocol.paths.offer, {}, signal));
+  const offer = backupProtocol.offer.safeParse(jsonOf(body)).data;
+  if (offer === undefined) throw new SourceError('Unavailable', 'its answer is not that of a Kimberlite node');
+  return offer;
+}
+
+export async function sendReport(node: SourceNode, report: backupProtocol.Report): Promise<void> {
+  await bodyOf(await post(node, backupProtocol.paths.report, { ...report }, AbortSignal.timeout(silenceMsMax)));
+}
+
+export type Frame = Uint8Array | backupProtocol.Progress;
+
+/** Removes the next frame from the queue. Returns null if it is incomplete, and throws a refusal. */
+function takeFrame(queue: ByteQueue): Frame | null {
+  const { frameHeadBytes, frameKinds, note } = backupProtocol;
+  if (queue.length < frameHeadBytes) return null;
+  const head = Buffer.from(queue.peek(frameHeadBytes));
+  const end = frameHeadBytes + head.readUInt32LE(1);
+  const malformed = (): SourceError => new SourceError('Unavailable', 'it sent a malformed frame');
+  if (end > frameBytesMax) throw malformed();
+  if (queue.length < end) return null;
+  const payload = queue.peek(end).subarray(frameHeadBytes);
+  queue.skip(end);
+  if (head[0] === frameKinds.data) return payload;
+  const parsed = head[0] === frameKinds.note ? note.safeParse(jsonOf(payload)).data : undefined;
+  if (parsed === undefined) throw malformed();
+  if (!parsed.ok) throw new SourceError(parsed.code, parsed.reason);
+  return parsed;
+}
+
+function* takeFrames(queue: ByteQueue): Generator<Frame> {
+  for (let frame = takeFrame(queue); frame !== null; frame = takeFrame(queue)) yield frame;
+}
+
+/** Yields the frames of a stream in the groups in which they arrive, until the node ends it. */
+export async function* requestFrames(
+  node: SourceNode,
+  path: string,
+  parameters: Parameters,
+  signal: AbortSignal,
+): AsyncGenerator<Iterable<Frame>> {
+  const queue = new ByteQueue();
+  let isEmpty = true;
+  for await (const chunk of chunksOf(await post(node, path, parameters, signal))) {
+    queue.push(chunk);
+    isEmpty = false;
+    yield takeFrames(queue);
+  }
+  if (isEmpty || queue.length > 0) throw new SourceError('Unavailable', 'its stream ended early');
+}

@@ -1,0 +1,115 @@
+import { isDirectoryLocked } from '@kimberlite/node';
+import type { Until } from '@kimberlite/replay';
+import type { Replay } from '@kimberlite/vsr';
+import { type CliFailure, fail } from '../failure.ts';
+import { createProgressLine } from '../import-export/progress-line.ts';
+import { line, type Terminal } from '../terminal.ts';
+import { ArchiveDamage } from './archive-files.ts';
+import {
+  type Archive,
+  coveredTo,
+  describeGap,
+  describeRange,
+  gapRows,
+  newestState,
+  rangeRows,
+  timeText,
+} from './archive.ts';
+import { type Base, hasBase, lastLog, type Range } from './catalog.ts';
+import { loadBase, type Replaying, replayLogs } from './replay-range.ts';
+
+/** Rethrows damage as the failure of a command. */
+export function explainDamage(error: unknown): never {
+  if (!(error instanceof ArchiveDamage)) throw error;
+  const fix =
+    'Run `kimberlite verify` for details. Use another backup, or a position or time that does not need this file.';
+  throw fail('BackupDamaged', `${error.describe()}.`, fix);
+}
+
+/** The bases of a range from which a replay reaches `until`, best first. */
+export function basesFor({ bases }: Range, until: Until | undefined): readonly Base[] {
+  const newestFirst = bases.toReversed();
+  if (until === undefined) return newestFirst;
+  if (until.type === 'timestamp') return newestFirst.filter(({ timestamp }) => timestamp <= until.timestamp);
+  // A position can last for several ops. An earlier base ends at the first of them, whichever bases are added later.
+  return [
+    ...newestFirst.filter(({ position }) => position < until.position),
+    ...bases.filter(({ position }) => position === until.position),
+  ];
+}
+
+function outOfReach({ catalog }: Archive, until: Until, range: Range | undefined): CliFailure {
+  const target = until.type === 'position' ? `Position ${until.position}` : timeText(until.timestamp);
+  const [code, where] =
+    range === undefined
+      ? ['PositionGone', 'before the start of']
+      : range === catalog.ranges.at(-1)
+        ? ['PositionAhead', 'after the end of']
+        : ['PositionInGap', 'in a gap of'];
+  const available = rangeRows(catalog).map(describeRange).join('\n');
+  return fail(
+    code,
+    `${target} is ${where} the archive, which holds:\n${available}`,
+    'Choose a position or time in it.',
+  );
+}
+
+async function loadFirstIntact(options: Replaying, bases: readonly Base[], terminal: Terminal): Promise<Replay> {
+  const [base, ...others] = bases as [Base, ...Base[]];
+  try {
+    return await loadBase(options, base);
+  } catch (error) {
+    if (!(error instanceof ArchiveDamage) || others.length === 0) throw error;
+    line(terminal.err, `Warning: ${error.describe()}. Using another base.`);
+    return loadFirstIntact(options, others, terminal);
+  }
+}
+
+/** Names what a replay to the end of the archive leaves out, or what may change its result. */
+async function warnOfEnd({ path, catalog, tornBytes }: Archive, terminal: Terminal): Promise<void> {
+  const open = gapRows(catalog).find(({ beforeOp }) => beforeOp === null);
+  if (open !== undefined) line(terminal.err, `Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
+  if (await isDirectoryLocked(path)) {
+    line(
+      terminal.err,
+      'Warning: a follower is extending this archive. Stop it or use --at, so that all copies get the same state.',
+    );
+  } else if (tornBytes > 0) {
+    line(terminal.err, `Warning: omitted ${tornBytes} bytes of an unfinished write at the end of the archive.`);
+  }
+}
+
+/** Replays an archive up to `until`, or to its end. Fails unless the archive holds that point. */
+export async function replayArchive(
+  archive: Archive,
+  { stateMachine, until }: Pick<Replaying, 'stateMachine' | 'until'>,
+  terminal: Terminal,
+): Promise<Replay> {
+  const { path, catalog } = archive;
+  const range = catalog.ranges.filter(hasBase).findLast((each) => basesFor(each, until).length > 0);
+  if (until === undefined) await warnOfEnd(archive, terminal);
+  else if (range === undefined || isKnownToEndBefore(range, until)) throw outOfReach(archive, until, range);
+  if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
+  const last = lastLog(range);
+  const progress = createProgressLine(terminal);
+  const onProgress = (op: number): void => progress.update(() => `replaying op ${op} of ${last.end.op}`);
+  const options = { path, origin: catalog.origin, stateMachine, until, onProgress };
+  try {
+    const replay = await loadFirstIntact(options, basesFor(range, until), terminal);
+    await replayLogs(options, replay, range.logs);
+    if (until?.type !== 'position' || replay.position() >= until.position) return replay;
+    last.state = { op: replay.op(), position: replay.position(), stateHash: replay.stateHash() };
+    throw outOfReach(archive, until, range);
+  } catch (error) {
+    return explainDamage(error);
+  } finally {
+    progress.end();
+  }
+}
+
+function isKnownToEndBefore(range: Range, until: Until): boolean {
+  // Times are given and printed in milliseconds.
+  if (until.type === 'timestamp') return Math.floor(coveredTo(range) / 1000) < Math.floor(until.timestamp / 1000);
+  const newest = newestState(range);
+  return newest?.op === lastLog(range).end.op && newest.position < until.position;
+}

@@ -1,0 +1,86 @@
+import type { ClusterId } from '@kimberlite/base';
+import { type backupProtocol, nodeHasher } from '@kimberlite/node';
+import { stopAt, type Until } from '@kimberlite/replay';
+import { createReplay, type Replay, type Restoring, type StateMachine } from '@kimberlite/vsr';
+import { explainWrongMachine } from '../machine-option.ts';
+import { ArchiveDamage, readBase, readPrepares } from './archive-files.ts';
+import { type Base, baseFileName, type LogFile, logFileName, type State } from './catalog.ts';
+
+export interface Replaying {
+  readonly path: string;
+  readonly origin: backupProtocol.Origin;
+  readonly stateMachine: StateMachine<unknown>;
+  readonly until?: Until | undefined;
+  /** Called after each op and each part of a base. It may throw to end the replay. */
+  readonly onProgress?: (op: number) => void;
+}
+
+/** Starts a replay at a base. Throws `ArchiveDamage`. */
+export async function loadBase(options: Replaying, base: Pick<Base, 'op' | 'checkpoint'>): Promise<Replay> {
+  const { path, origin, stateMachine, until, onProgress } = options;
+  const replay = createReplay({
+    cluster: origin.cluster as ClusterId,
+    hasher: nodeHasher,
+    stateMachine: until?.type === 'position' ? stopAt(stateMachine, until.position) : stateMachine,
+    checkpointInterval: origin.checkpointInterval,
+    foundedIn: origin.foundedIn,
+  });
+  const expectOk = (result: ReturnType<Restoring['finish']> | undefined): void => {
+    if (result?.ok === false) throw new ArchiveDamage(baseFileName(base), 0, `it cannot be loaded: ${result.error}`);
+  };
+  let restoring: Restoring | undefined;
+  try {
+    await readBase(path, base, (ref) => {
+      restoring = replay.restore(ref);
+      return (part) => {
+        expectOk(restoring?.push(part));
+        onProgress?.(base.op);
+      };
+    });
+    expectOk(restoring?.finish());
+  } catch (error) {
+    explainWrongMachine(error);
+  }
+  return replay;
+}
+
+/** Throws `ArchiveDamage` if the replay is at the op of `state` and differs from it. */
+export function expectState(replay: Replay, state: State | null, file: string): void {
+  if (state?.op !== replay.op() || replay.stateHash() === state.stateHash) return;
+  const hashes = `${replay.stateHash()}, but the cluster had ${state.stateHash}`;
+  throw new ArchiveDamage(file, 0, `the replay's state hash at op ${state.op} is ${hashes}`);
+}
+
+/**
+ * Continues a replay through a range's log files, up to `toOp` or `until`, and compares it with the states that the
+ * cluster reported. Throws `ArchiveDamage`.
+ */
+export async function replayLogs(
+  options: Replaying,
+  replay: Replay,
+  logs: readonly LogFile[],
+  toOp = Number.POSITIVE_INFINITY,
+): Promise<void> {
+  const { path, until, onProgress } = options;
+  const isAtPosition = (): boolean => until?.type === 'position' && replay.position() >= until.position;
+  const isDone = (): boolean => replay.op() >= toOp || isAtPosition();
+  const replayFile = async (log: LogFile): Promise<'more' | 'done'> => {
+    for await (const { prepare, offset } of readPrepares(path, log)) {
+      if (prepare.header.op <= replay.op()) continue;
+      if (until?.type === 'timestamp' && prepare.header.timestamp > until.timestamp) return 'done';
+      const applied = replay.apply(prepare);
+      if (!applied.ok) throw new ArchiveDamage(logFileName(log), offset, applied.error);
+      // At the target position, the rest of the op was left out.
+      if (!isAtPosition()) expectState(replay, log.state, logFileName(log));
+      onProgress?.(replay.op());
+      if (isDone()) return 'done';
+    }
+    if (replay.id() === log.end.id) return 'more';
+    throw new ArchiveDamage(logFileName(log), 0, `it does not end with op ${log.end.op} of this archive`);
+  };
+  for (const log of logs) {
+    expectState(replay, log.state, logFileName(log));
+    if (isDone()) return;
+    if (log.end.op > replay.op() && (await replayFile(log).catch(explainWrongMachine)) === 'done') return;
+  }
+}

@@ -1,0 +1,67 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ArchiveWriter } from './archive-writer.ts';
+import { hasBase } from './catalog.ts';
+import { SourceError, sendReport } from './node-requests.ts';
+import type { Sources } from './sources.ts';
+
+/** Each report is a line in a node's audit log. */
+const reportEveryMs = 30_000;
+const pollMs = 250;
+
+/** Reports an archive's successes and gaps to every reachable node, for its metrics. */
+export class Reporter {
+  private readonly writer: ArchiveWriter;
+  private readonly sources: Sources;
+  private currentAtMs: number | null = null;
+  private gaps = 0;
+  /** By replica, how many of the gaps it has counted. */
+  private readonly counted = new Map<number, number>();
+
+  constructor(writer: ArchiveWriter, sources: Sources) {
+    this.writer = writer;
+    this.sources = sources;
+  }
+
+  /** Ops without a base before them cannot be restored, so they are no success. */
+  noteCurrent(): void {
+    if (hasBase(this.writer.range)) this.currentAtMs = performance.now();
+  }
+
+  noteGap(): void {
+    this.gaps += 1;
+  }
+
+  private get verifiedAtMs(): number | undefined {
+    return this.writer.catalog.ranges.findLast(hasBase)?.bases.at(-1)?.verifiedAtMs;
+  }
+
+  /** A node that misses a report gets the next. */
+  async send(): Promise<void> {
+    const { gaps, verifiedAtMs, currentAtMs } = this;
+    const ages = {
+      ...(verifiedAtMs !== undefined && { backupAgeMs: Math.max(0, Date.now() - verifiedAtMs) }),
+      ...(currentAtMs !== null && { archiveAgeMs: Math.round(performance.now() - currentAtMs) }),
+    };
+    const reports = this.sources.nodes.map(async (node) => {
+      try {
+        await sendReport(node, { gaps: gaps - (this.counted.get(node.replica) ?? 0), ...ages });
+        this.counted.set(node.replica, gaps);
+      } catch (error) {
+        if (!(error instanceof SourceError)) throw error;
+      }
+    });
+    await Promise.all(reports);
+  }
+
+  /** Reports news at once, and otherwise periodically. */
+  async run(signal: AbortSignal): Promise<never> {
+    const news = (): string => `${this.gaps} ${this.verifiedAtMs} ${this.currentAtMs === null}`;
+    for (;;) {
+      const sent = news();
+      await this.send();
+      const dueMs = performance.now() + reportEveryMs;
+      while (news() === sent && performance.now() < dueMs) await sleep(pollMs, undefined, { signal });
+      await this.sources.refresh();
+    }
+  }
+}

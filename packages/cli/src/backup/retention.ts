@@ -1,0 +1,64 @@
+import { createReadStream } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { syncPath } from '../offline/sync-path.ts';
+import { readBase, readPrepares } from './archive-files.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
+import { markOf } from './archive.ts';
+import { type Base, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
+
+/** The base that a restore to `cutoff` would use, or the oldest one. */
+function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range; base: Base } | undefined {
+  const all = ranges.flatMap((range) => range.bases.map((base) => ({ range, base })));
+  return all.findLast(({ base }) => base.timestamp <= cutoff) ?? all[0];
+}
+
+/** Copies the ops after `after` to a file of their own. The earlier ones may hold erased data. */
+async function copyTail(path: string, log: LogFile, after: LogFile['after']): Promise<LogFile> {
+  let start = log.bytes;
+  for await (const { prepare, offset } of readPrepares(path, log)) {
+    if (prepare.header.op <= after.op) continue;
+    start = offset;
+    break;
+  }
+  const bytes = log.bytes - start;
+  const content = bytes === 0 ? '' : createReadStream(join(path, logFileName(log)), { start, end: log.bytes - 1 });
+  const temporary = join(path, 'unfinished-log');
+  await writeFile(temporary, content, { flush: true, mode: 0o600 });
+  await rename(temporary, join(path, logFileName({ after })));
+  syncPath(path);
+  return { after, end: log.end, bytes, state: log.state !== null && log.state.op >= after.op ? log.state : null };
+}
+
+/**
+ * Deletes what no restore to `cutoff` (microseconds since 1970) or later needs. Returns whether it deleted a base.
+ * Throws `ArchiveDamage` instead of deleting the bases before a damaged one.
+ */
+export async function prune(writer: ArchiveWriter, cutoff: number): Promise<boolean> {
+  const { path, catalog } = writer;
+  const needed = oldestNeeded(catalog.ranges, cutoff);
+  if (needed === undefined) return false;
+  const { range, base } = needed;
+  const dropsBase = base !== catalog.ranges.find(hasBase)?.bases[0];
+  if (dropsBase) await readBase(path, base);
+  // Whole files go first, because that needs no space.
+  const later = catalog.ranges.slice(catalog.ranges.indexOf(range));
+  catalog.ranges = later.filter((each) => hasBase(each) || each === later.at(-1));
+  range.bases = range.bases.filter(({ op }) => op >= base.op);
+  const dropLogs = (): void => {
+    range.logs = range.logs.filter((log) => log.end.op > base.op || log === range.logs.at(-1));
+    writer.save();
+    writer.removeUnlisted();
+  };
+  dropLogs();
+  if (firstLog(range) === writer.log && writer.log.after.op < base.op) {
+    writer.startFile();
+    dropLogs();
+  }
+  if (firstLog(range).after.op < base.op) {
+    const tail = await copyTail(path, firstLog(range), markOf(base));
+    range.logs[0] = tail;
+    dropLogs();
+  }
+  return dropsBase;
+}

@@ -1,0 +1,139 @@
+import { manifestBytes } from '@kimberlite/base';
+import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
+import type { Replay } from '@kimberlite/vsr';
+import { fail } from '../failure.ts';
+import { createProgressLine } from '../import-export/progress-line.ts';
+import { stateMachineOf } from '../machine-option.ts';
+import { line, type Terminal } from '../terminal.ts';
+import { ArchiveDamage } from './archive-files.ts';
+import {
+  type Archive,
+  describeGap,
+  describeRange,
+  expectMachineOf,
+  type GapRow,
+  gapRows,
+  type RangeRow,
+  rangeRows,
+  sizeOf,
+  withArchive,
+} from './archive.ts';
+import { baseFileName, lastLog, lastRange, logFileName, type Range } from './catalog.ts';
+import { expectState, loadBase, type Replaying, replayLogs } from './replay-range.ts';
+
+interface Problem {
+  readonly file: string;
+  readonly offset: number;
+  readonly message: string;
+}
+
+/** What `verify --json` prints for an archive. */
+export interface ArchiveVerdict {
+  /** No file is damaged. An archive with gaps can be intact. */
+  readonly ok: boolean;
+  readonly cluster: string;
+  /** The last state that was replayed. The hash is empty if there is none. */
+  readonly stateHash: string;
+  readonly stateHashOp: number;
+  readonly position: number;
+  /** A follower had the directory open. */
+  readonly running: boolean;
+  readonly tornBytes: number;
+  readonly ranges: readonly RangeRow[];
+  readonly gaps: readonly GapRow[];
+  readonly problems: readonly Problem[];
+}
+
+/** Finds missing files and extra bytes, also where a replay does not read. */
+function sizeProblems({ path, catalog }: Archive): Problem[] {
+  const growing = logFileName(lastLog(lastRange(catalog)));
+  const files = catalog.ranges.flatMap(({ bases, logs }) => [
+    ...bases.flatMap(({ op, checkpoint }) =>
+      checkpoint === null
+        ? []
+        : { file: baseFileName({ op }), bytes: manifestBytes(checkpoint.contentBytes) + checkpoint.contentBytes },
+    ),
+    ...logs.map((log) => ({ file: logFileName(log), bytes: log.bytes })),
+  ]);
+  return files.flatMap(({ file, bytes }) => {
+    const size = sizeOf(path, file);
+    if (size === undefined) return { file, offset: 0, message: 'the file is missing' };
+    if (size === bytes || (size > bytes && file === growing)) return [];
+    return { file, offset: Math.min(size, bytes), message: `the file has ${size} bytes instead of ${bytes}` };
+  });
+}
+
+/** Loads each base and replays to the next, so that damage hides nothing after that. Returns the last replay's state. */
+async function replayBases(options: Replaying, { bases, logs }: Range, toOp: number, problems: Problem[]) {
+  let reached: Pick<ArchiveVerdict, 'stateHash' | 'stateHashOp' | 'position'> | undefined;
+  for (const [i, base] of bases.entries()) {
+    if (base.op > toOp) break;
+    const next = bases[i + 1];
+    let replay: Replay | undefined;
+    try {
+      replay = await loadBase(options, base);
+      expectState(replay, base, baseFileName(base));
+      await replayLogs(options, replay, logs, Math.min(next?.op ?? toOp, toOp));
+      if (next !== undefined) expectState(replay, next, baseFileName(next));
+    } catch (error) {
+      if (!(error instanceof ArchiveDamage)) throw error;
+      const { file, offset, message } = error;
+      if (!problems.some((known) => known.file === file)) problems.push({ file, offset, message });
+    }
+    if (replay) reached = { stateHash: replay.stateHash(), stateHashOp: replay.op(), position: replay.position() };
+  }
+  return reached;
+}
+
+interface VerifyOptions {
+  readonly toOp: number | undefined;
+  readonly machine: LoadedMachine | null;
+  readonly terminal: Terminal;
+}
+
+async function verifyOnce(archive: Archive, { toOp, machine, terminal }: VerifyOptions): Promise<ArchiveVerdict> {
+  const { path, catalog, damaged, tornBytes } = archive;
+  const { origin } = catalog;
+  expectMachineOf(path, origin, machine);
+  const ranges = rangeRows(catalog);
+  if (toOp !== undefined && !ranges.some(({ firstOp, lastOp }) => firstOp <= toOp && toOp <= lastOp)) {
+    const held = ranges.map(({ firstOp, lastOp }) => `${firstOp} to ${lastOp}`).join(', ');
+    throw fail('OpNotFound', `Op ${toOp} is not in the archive, which holds ops ${held}.`);
+  }
+  const running = await isDirectoryLocked(path);
+  const problems = [...damaged.map((copy) => ({ offset: 0, ...copy })), ...sizeProblems(archive)];
+  const progress = createProgressLine(terminal);
+  const onProgress = (op: number): void => progress.update(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
+  const options = { path, origin, stateMachine: stateMachineOf(machine), onProgress };
+  let reached = { stateHash: '', stateHashOp: 0, position: 0 };
+  for (const range of catalog.ranges) {
+    reached =
+      (await replayBases(options, range, toOp ?? Number.POSITIVE_INFINITY, problems).finally(progress.end)) ?? reached;
+  }
+  const gaps = gapRows(catalog);
+  return { ok: problems.length === 0, cluster: origin.cluster, ...reached, running, tornBytes, ranges, gaps, problems };
+}
+
+export const verifyArchive = (path: string, options: VerifyOptions): Promise<ArchiveVerdict> =>
+  withArchive(
+    path,
+    (archive) => verifyOnce(archive, options),
+    ({ ok }) => ok,
+  );
+
+export function printArchiveVerdict({ out, colors }: Terminal, verdict: ArchiveVerdict): void {
+  const { cluster, running, stateHash, stateHashOp, position, tornBytes, ranges, gaps, problems } = verdict;
+  line(out, `archive of cluster ${cluster}${running ? ' (a follower is running on it)' : ''}`);
+  for (const range of ranges) line(out, describeRange(range));
+  if (stateHash !== '') line(out, `replayed to op ${stateHashOp} (position ${position}), state hash ${stateHash}`);
+  if (tornBytes > 0 && !running)
+    line(out, `${tornBytes} bytes of an unfinished write at the end; a follower clears them`);
+  for (const gap of gaps) line(out, colors.yellow(`! ${describeGap(gap)}: no restore can reach the states in between`));
+  for (const { file, offset, message } of problems) line(out, `${colors.red('✗')} ${file} at ${offset}: ${message}`);
+  if (verdict.ok) line(out, colors.green('✓ No damage found.'));
+  else
+    line(
+      out,
+      colors.red(`${problems.length} problem(s). Restores that need the damaged data fail; take a new backup.`),
+    );
+}

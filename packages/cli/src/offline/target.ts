@@ -1,0 +1,39 @@
+import type { Until } from '@kimberlite/replay';
+import { type Command, Option } from 'commander';
+import { wholeNumber } from '../context.ts';
+import { UsageFailure } from '../failure.ts';
+
+export interface TargetFlags {
+  readonly at?: Until;
+  readonly before?: number;
+}
+
+/** A position is a whole number, a moment is ISO 8601 text. */
+export function parseMoment(text: string, flag = '--at'): Until {
+  if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
+  // Date.parse alone finds a year in "position 4711" too.
+  const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
+  if (Number.isNaN(ms))
+    throw new UsageFailure(
+      `${flag} must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`,
+    );
+  // To the end of the millisecond that was named.
+  return { type: 'timestamp', timestamp: ms * 1000 + 999 };
+}
+
+/** Adds the flags that choose the state to copy. */
+export const withTarget = (command: Command): Command =>
+  command
+    .option(
+      '--at <position|time>',
+      'copy the state after this position, or at this time (default: the latest)',
+      (text) => parseMoment(text),
+    )
+    .addOption(
+      new Option('--before <position>', 'copy the state just before the command at this position')
+        .argParser(wholeNumber('--before', 1, Number.MAX_SAFE_INTEGER))
+        .conflicts('at'),
+    );
+
+export const targetOf = ({ at, before }: TargetFlags): Until | undefined =>
+  before === undefined ? at : { type: 'position', position: before - 1 };
