@@ -32,8 +32,20 @@ const v1 = defineMachine({
   queries: { state: (state) => state },
 });`;
 
-/** Writes the modules of two versions of a counter, and of a machine with another name. */
-export function writeModules(directory: string): Readonly<Record<'v1' | 'v2' | 'other', string>> {
+/** Keeps empty objects, which take far more heap than their size as JSON. */
+const hoard = `
+import { defineMachine, z } from '${machineEntry}';
+export default defineMachine({
+  name: 'counter',
+  version: 1,
+  initial: () => [],
+  commands: { keep: z.object({ count: z.int() }), clear: z.object({}) },
+  apply: (state, { type, count }) => ({ state: type === 'clear' ? [] : [...state, Array.from({ length: count }, () => ({}))] }),
+  queries: { state: (state) => ({ count: state.length }) },
+});`;
+
+/** Writes the modules of two versions of a counter, of a machine with another name, and of one that fills the heap. */
+export function writeModules(directory: string): Readonly<Record<'v1' | 'v2' | 'other' | 'hoard', string>> {
   const write = (name: string, text: string): string => {
     writeFileSync(join(directory, name), text);
     return join(directory, name);
@@ -42,6 +54,7 @@ export function writeModules(directory: string): Readonly<Record<'v1' | 'v2' | '
   return {
     v1: write('v1.mjs', `${counter('counter')}\nexport default v1;`),
     v2: write('v2.mjs', `${counter('counter')}\nexport default defineMachine({ ...v1, version: 2, ${upgrade} });`),
+    hoard: write('hoard.mjs', hoard),
     other: write('other.mjs', `${counter('other')}\nexport default v1;`),
   };
 }

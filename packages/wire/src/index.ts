@@ -32,6 +32,7 @@ export {
   joinCommands,
   readCommands,
 } from './client/commands.ts';
+export { ByteReader } from './compact/byte-reader.ts';
 export { encodeCompactCommand, encodeCompactGet } from './compact/encode-calls.ts';
 export { unpack } from './encoding/msgpack.ts';
 export { packStable } from './encoding/stable-msgpack.ts';

@@ -63,7 +63,7 @@ export class HeapMeter<State> implements Meter<State> {
   }
 
   growth(state: State, request: ClientRequest): RequestGrowth {
-    return this.options.model.growth(state, request);
+    return this.options.model.growth(state, request, this.isFull);
   }
 
   /** An upper bound on the heap that the state needs. Starts a collection when that bound is too high to rely on. */
@@ -116,7 +116,8 @@ export class HeapMeter<State> implements Meter<State> {
     const problem = this.isFull ? `${heap} is full` : `${heap} cannot hold ${mebibytes(neededBytes)} MiB more`;
     const percent = Math.round(100 * (this.isFull ? heapShares.full : heapShares.ceiling));
     const use = `data takes ${mebibytes(this.last.liveBytes)} of ${mebibytes(this.smallest.bytes)} MiB, and growth stops at ${percent}%`;
-    return `${problem}: ${use}; delete rows, drop projections or restart the nodes with a larger --max-old-space-size`;
+    const { shrinkAdvice = 'delete rows, drop projections' } = this.options.model;
+    return `${problem}: ${use}; ${shrinkAdvice} or restart the nodes with a larger --max-old-space-size`;
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

@@ -3,8 +3,9 @@ import type { KernelState } from '@kimberlite/kernel';
 import { type AccessPolicy, type ClientMessage, clusterDenial } from '@kimberlite/wire';
 import { versionsOf } from '../define-machine.ts';
 import type { AnyMachine } from '../definition.ts';
+import { type Call, readCalls } from './calls.ts';
 import type { MachineState } from './machine-state.ts';
-import { type Call, readAsk, readCalls, readSubscribe } from './requests.ts';
+import { readAsk, readSubscribe } from './requests.ts';
 
 type Verdict = ReturnType<AccessPolicy<MachineState>['authorize']>;
 

@@ -1,10 +1,11 @@
 import { utf8Length } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import type { Applied, AppliedRequest } from '@kimberlite/vsr';
+import type { Applied } from '@kimberlite/vsr';
 import { packStable } from '@kimberlite/wire';
 import type { MachineCaller } from '../definition.ts';
+import { type Call, inputOf } from './calls.ts';
 import type { Entries } from './entries.ts';
-import { intact } from './held-state.ts';
+import { detached, intact } from './held-state.ts';
 import { type History, withMessage } from './history.ts';
 import { rejectionLengthMax, resultBytesMax, timersPerOpMax, timersSizeMax } from './limits.ts';
 import {
@@ -15,7 +16,6 @@ import {
   type MachineState,
   type Program,
 } from './machine-state.ts';
-import type { Call } from './requests.ts';
 import { type CheckedEffect, type CommandRun, parseInput, runCommand } from './run-command.ts';
 import { nextTimer, withoutTimer, withTimer } from './timers.ts';
 
@@ -27,7 +27,7 @@ export interface ChannelNews {
 
 export type HostEffect = ChannelNews | MachineAlert;
 
-type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
+type When = Pick<KernelState, 'op' | 'timestamp'>;
 
 /** The session table stores only these texts. The details come from V8 and zod, so they may differ between replicas. */
 const storedMessages = {
@@ -57,12 +57,12 @@ export const movedTo = (kernel: KernelState, position: number, { op, timestamp }
 /** Applies the commands of one request. Each takes a position, even if it is rejected. */
 class Run {
   position: number;
+  installed: Installed;
   timers: Entries;
   readonly effects: HostEffect[] = [];
   private readonly program: Program;
   private readonly before: MachineState;
   private readonly when: When;
-  private installed: Installed;
   private history: History;
   private resultBytes = 0;
 
@@ -76,15 +76,15 @@ class Run {
     this.history = state.history;
   }
 
-  call({ name, input, caller }: Call): Accepted | Rejected {
+  call(call: Call): Accepted | Rejected {
     this.position += 1;
     let fields: unknown;
     try {
-      fields = parseInput(input);
+      fields = parseInput(inputOf(call));
     } catch (error) {
       return { type: 'invalid', problem: describeThrown(error, 'message') };
     }
-    const run = this.attempt(name, fields, { id: caller });
+    const run = this.attempt(call.name, fields, { id: call.caller });
     if (run.type !== 'applied' && run.type !== 'declined') return run;
     const bytes = utf8Length(run.json ?? '');
     if (this.resultBytes + bytes > resultBytesMax) return { type: 'reply-full', problem: storedMessages['reply-full'] };
@@ -178,6 +178,21 @@ export function applyCalls(
   }
   const reply = packStable(sent);
   return run.finish(reply, hasRejections ? packStable(stored) : reply);
+}
+
+/** By how much a call would enlarge the application's state and timers now. Changes nothing. */
+export function trialGrowth(program: Program, state: MachineState, call: Call): number {
+  const { installed, kernel, timers } = state;
+  if (installed === null) return 0;
+  const { machine, held } = installed;
+  try {
+    const run = new Run(program, state, { machine, held: detached(machine, held) }, kernel);
+    run.call(call);
+    return run.installed.held.size - held.size + run.timers.size - timers.size;
+  } catch {
+    // Only a codec throws here, and it will reject the command too.
+    return 0;
+  }
 }
 
 /** The reply to a command of the primary, which has no client. */

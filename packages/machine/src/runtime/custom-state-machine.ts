@@ -6,16 +6,19 @@ import {
   type ChangeFeed,
   createKernelStateMachine,
   decodeCommands,
+  type HeapModel,
   type KernelStateMachine,
   packStable,
 } from '@kimberlite/wire';
 import { machineAccessPolicy } from './access.ts';
 import { answerAsk } from './answer-ask.ts';
 import { applyCalls, fireTimers, type HostEffect } from './apply-commands.ts';
+import { readCalls } from './calls.ts';
 import { Entries } from './entries.ts';
+import { machineHeapModel } from './heap-model.ts';
 import { emptyHistory, inboxChannel, readMessages, topicChannel } from './history.ts';
-import { type MachineState, type Program, WrongMachineError } from './machine-state.ts';
-import { readAsk, readCalls, readSubscribe, readSystemCommand } from './requests.ts';
+import { type MachineState, type Program, sizeOfState, WrongMachineError } from './machine-state.ts';
+import { readAsk, readSubscribe, readSystemCommand } from './requests.ts';
 import { encodeState, hashState, MachineDecoder } from './state-codec.ts';
 import { nextTimer } from './timers.ts';
 import { applySetMachine, createUpgrader, type Rollout } from './upgrades.ts';
@@ -25,6 +28,7 @@ export interface CustomStateMachine extends StateMachine<MachineState>, ChangeFe
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
   readonly needsUpgrade: (body: Uint8Array, versionInForce: number) => boolean;
   readonly access: AccessPolicy<MachineState>;
+  readonly heapModel: HeapModel<MachineState>;
 }
 
 /** Only a primary uses these. The default describes a single replica. */
@@ -108,6 +112,7 @@ export function createCustomStateMachine(program: Program, options: CustomOption
   return {
     initial,
     access: machineAccessPolicy(program.machine, tables.access),
+    heapModel: machineHeapModel(program),
     admit: (body, checksum) => {
       if (readCalls(body) !== null) return ok(undefined);
       return isForOperators(body) ? tables.admit(body, checksum) : err({ message: advice });
@@ -122,7 +127,7 @@ export function createCustomStateMachine(program: Program, options: CustomOption
     },
     position: ({ kernel }) => kernel.position,
     stateHash: (state) => hashState(state, tables.stateHash(state.kernel)),
-    sizeBytes: ({ installed, timers, history }) => (installed?.held.size ?? 0) + timers.size + history.entries.size,
+    sizeBytes: sizeOfState,
     encode: (state) => encodeState(state, tables.encode(state.kernel)),
     decoder: () => new MachineDecoder(program, initial(), tables.decoder()),
     due: ({ timers }) => {

@@ -55,6 +55,10 @@ export function decodeHeld(machine: AnyMachine, bytes: Uint8Array): HeldState {
 export const intact = (machine: AnyMachine, held: HeldState): HeldState =>
   wasMutated(machine, held) ? decodeHeld(machine, encodeHeld(held)) : held;
 
+/** A state that code may run on without reaching the replicated one. Plain data is frozen, so it needs no copy. */
+export const detached = (machine: AnyMachine, held: HeldState): HeldState =>
+  held.encoded === null ? held : decodeHeld(machine, held.encoded);
+
 const copies = new WeakMap<Uint8Array, HeldState>();
 
 /** The state for queries. They run on one replica only, so a state that is not frozen must be out of their reach. */

@@ -31,6 +31,9 @@ export interface MachineState {
   readonly history: History;
 }
 
+export const sizeOfState = ({ installed, timers, history }: MachineState): number =>
+  (installed?.held.size ?? 0) + timers.size + history.entries.size;
+
 /** Reports a mistake in the application's code. The primary logs it like an alert of the table kernel. */
 export interface MachineAlert {
   readonly type: 'TriggerAlert';

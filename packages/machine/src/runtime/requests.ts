@@ -1,18 +1,10 @@
-import { commandsPerRequestMax, isNatural, isWellFormed, requestBodyBytesMax } from '@kimberlite/base';
+import { isNatural, isWellFormed, requestBodyBytesMax } from '@kimberlite/base';
 import { isRecord } from '@kimberlite/kernel';
 import { unpack } from '@kimberlite/wire';
 import { nameLengthMax } from './limits.ts';
 
 // The bodies that a machine adds to those of the table kernel. All are MessagePack, with the application's values as JSON text.
-
-/** A client's command. A request is a list of calls, or a list of the table kernel's commands. */
-export interface Call {
-  readonly type: 'Call';
-  readonly name: string;
-  readonly input: string;
-  /** Claimed by the client, and checked against its token before it enters the log. */
-  readonly caller: string;
-}
+// Calls are in calls.ts.
 
 /** A client's query. Without a name, it asks for the machine's name and the version in force. */
 export interface Ask {
@@ -40,19 +32,7 @@ function decoded(body: Uint8Array): unknown {
   return value?.ok === true ? value.value : null;
 }
 
-const isCall = (value: unknown): value is Call =>
-  isRecord(value) &&
-  value['type'] === 'Call' &&
-  typeof value['name'] === 'string' &&
-  typeof value['input'] === 'string' &&
-  isName(value['caller']);
-
 /** Each of these readers returns null for any other body. */
-export function readCalls(body: Uint8Array): readonly Call[] | null {
-  const list = decoded(body);
-  return Array.isArray(list) && list.length <= commandsPerRequestMax && list.every(isCall) ? list : null;
-}
-
 export function readAsk(body: Uint8Array): Ask | null {
   const value = decoded(body);
   if (!isRecord(value)) return null;

@@ -23,6 +23,8 @@ export interface RequestGrowth {
 type Growth<State> = (
   state: State,
   request: { readonly body: Uint8Array; readonly checksum: Checksum },
+  /** Whether growth is stopped, which justifies a slower and more exact estimate. */
+  isFull?: boolean,
 ) => RequestGrowth;
 
 /** What admission control needs to know about a state machine's memory. None of it is replicated. */
@@ -41,6 +43,8 @@ export interface HeapModel<State> {
   readonly budgetGrowth: Growth<State>;
   /** Frees caches, so that a measurement of the heap does not count them. */
   readonly dropCaches: () => void;
+  /** Tells the operator how to make the state smaller. @default advice for tables */
+  readonly shrinkAdvice?: string;
 }
 
 export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelState> {
