@@ -1,4 +1,4 @@
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createToken } from '@kimberlite/auth';
 import { connect } from '@kimberlite/client';
@@ -93,6 +93,12 @@ test('a machine survives a failover and state sync, upgrades, and is restored fr
   const [clientAddress, peer, admin] = [0, 10, 20].map((offset) => `127.0.0.1:${port + offset}`);
   const keys = { clusterId: 'a'.repeat(32), replica: 0, dataDir: 'restored', machine: 'v2.mjs' };
   writeFileSync(config, JSON.stringify({ client: clientAddress, replicas: [peer], admin, ...keys }));
+  // The restore fails at the point where it writes the machine's name.
+  const obstacle = pathOf('restored/machine-name.new');
+  mkdirSync(obstacle, { recursive: true });
+  await failureOf(['restore', backup, '--config', config]);
+  rmdirSync(obstacle);
+  expect(await failureOf(['start', '--config', config])).toContain('has no superblock');
   expect(await cli(['restore', backup, '--config', config])).toMatchObject({ code: 0 });
   const node = kimberlite(['start', '--config', config]);
   onTestFinished(async () => {
@@ -106,6 +112,78 @@ test('a machine survives a failover and state sync, upgrades, and is restored fr
   const resumed = collect(restored.subscribe('counts', { from: position }));
   await until('the subscription of the old cluster ends', () => resumed.length > 0);
   expect(resumed).toMatchObject([{ code: 'Resync' }]);
+});
+
+test('an added node fetches the state and the messages, and goes on alone', async () => {
+  const cluster = await createCluster('grown', 1, modules.v1);
+  cluster.startAll();
+  await cluster.converged();
+  const client = await open(cluster.endpoints);
+  for (let round = 0; round < 100; round++) await client.call('add', { by: 1 });
+  const db = await connect({ endpoints: cluster.endpoints });
+  onTestFinished(() => db.close());
+  await db.exec({ type: 'Compact' });
+
+  const port = await freeBasePort(1);
+  const [address, peer, admin] = [0, 10, 20].map((offset) => `127.0.0.1:${port + offset}`);
+  const first = JSON.parse(readFileSync(cluster.members[0]?.config ?? '', 'utf8'));
+  const config = pathOf('added.json');
+  const own = {
+    replica: 1,
+    dataDir: pathOf('added'),
+    client: address,
+    peer,
+    admin,
+    replicas: [...first.replicas, peer],
+  };
+  writeFileSync(config, JSON.stringify({ ...first, ...own }));
+  const operate = async (...args: string[]): Promise<void> =>
+    expect(await cli([...args, '--endpoints', cluster.endpoints.join()])).toMatchObject({ code: 0 });
+  await operate('member', 'add', '--config', config);
+  const node = kimberlite(['start', '--config', config]);
+  onTestFinished(async () => {
+    node.child.kill('SIGKILL');
+    await node.ended;
+  });
+  await node.says('is up');
+  await operate('member', 'promote', '1');
+  await operate('transfer');
+  await operate('member', 'remove', '0');
+  expect(node.err).toContain('state sync: fetching a checkpoint');
+
+  const added = await open([`ws://${address}`]);
+  const counts = collect(added.subscribe('counts', { from: 0 }));
+  await added.call('add', { by: 1 });
+  await until('the messages arrive', () => counts.length > 100);
+  expect(counts).toEqual(Array.from({ length: 101 }, (_, i) => i + 1));
+});
+
+test('a full heap refuses commands that enlarge the state, and accepts those that shrink it', async () => {
+  const cluster = await ProcessCluster.create({
+    bin,
+    nodes: 1,
+    directory: pathOf('full'),
+    settings: { machine: modules.hoard },
+    environment: () => ({ NODE_OPTIONS: '--max-old-space-size=96' }),
+  });
+  onTestFinished(() => cluster.close());
+  cluster.startAll();
+  await cluster.converged();
+  const client = await open(cluster.endpoints);
+  let count = 0;
+  const fill = async (): Promise<void> => {
+    for (; count < 1000; count++) await client.call('keep', { count: 5000 });
+  };
+  await expect(fill()).rejects.toMatchObject({
+    code: 'QuotaExceeded',
+    outcome: 'not-applied',
+    message: expect.stringContaining("remove data from the machine's state"),
+  });
+  expect(count).toBeGreaterThan(10);
+  expect((await client.query('state')).value).toEqual({ count });
+  await client.call('clear', {});
+  await client.call('keep', { count: 5000 });
+  expect((await client.query('state')).value).toEqual({ count: 1 });
 });
 
 test('a node with the wrong machine is refused by its data directory and by its peers', async () => {

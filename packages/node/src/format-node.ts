@@ -22,7 +22,7 @@ import {
 import type { NodeConfig } from './config/config.ts';
 import { createDirectory, type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { createMemoryDisk } from './storage/memory-disk.ts';
-import { writeMachineMarker } from './machine/machine-marker.ts';
+import { claimUnformatted } from './machine/machine-marker.ts';
 import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { StartError } from './start-error.ts';
 
@@ -98,10 +98,14 @@ export async function formatRestored(
   const interval = config.checkpointInterval ?? checkpointIntervalOpsDefault;
   const durable = restoredDurableState(ref, interval);
   const versionInForce = version ?? durable.versionInForce;
-  await prepare(config, { ...durable, versionInForce }, (disk) => {
-    if (machineName !== undefined) writeMachineMarker(config.dataDir, machineName);
-    return storeFoundation(config, disk, ref, content);
-  });
+  await prepare(
+    config,
+    { ...durable, versionInForce },
+    {
+      before: () => claimUnformatted(config.dataDir, machineName ?? null),
+      after: (disk) => storeFoundation(config, disk, ref, content),
+    },
+  );
 }
 
 function storeFoundation(
@@ -129,14 +133,15 @@ function storeFoundation(
 async function prepare(
   config: NodeConfig,
   durable: DurableState,
-  fill: (disk: Disk) => Promise<void> = async () => {},
+  steps?: { readonly before: () => void; readonly after: (disk: Disk) => Promise<void> },
 ): Promise<void> {
   const { dataDir } = config;
   await makeDirectory(dataDir);
   const directory = await openDataDirectory(dataDir);
   try {
+    steps?.before();
     await format(config, durable, { disk: directory.disk });
-    await fill(directory.disk);
+    await steps?.after(directory.disk);
   } finally {
     await directory.close();
   }

@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { machineNamePattern } from '@kimberlite/machine/runtime';
 import { StartError } from '../start-error.ts';
@@ -63,4 +63,12 @@ export function claimForMachine(directory: string, name: string | null, isEmpty:
   if (name !== null) return writeMachineMarker(directory, name);
   rmSync(join(directory, fileName));
   syncDirectory(directory);
+}
+
+/**
+ * Names the machine before a restore formats the directory, because a superblock with a checkpoint and no name stands for tables.
+ * A formatted directory keeps its name: formatting will refuse it.
+ */
+export function claimUnformatted(directory: string, name: string | null): void {
+  if (!existsSync(join(directory, 'superblock'))) claimForMachine(directory, name, true);
 }
