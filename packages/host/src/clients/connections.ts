@@ -134,7 +134,8 @@ export class Connections {
       const { outbox: messages, version } = connection;
       connection.outbox = [];
       connection.answerBytes = 0;
-      connection.outcomes.clear();
+      // Clearing allocates a new table, even for an empty map.
+      if (connection.outcomes.size > 0) connection.outcomes.clear();
       if (messages.length > 0) send(id, messages, version);
     }
     this.waiting.clear();

@@ -24,6 +24,8 @@ const lookMs = 1_000;
 /** Looks in a row at which this replica did not keep up, before its watchers are sent elsewhere. */
 const looksBehindMax = 3;
 
+const noChanges = new Uint8Array(0);
+
 interface Watch<State> {
   readonly connection: ConnectionId;
   readonly number: number;
@@ -152,9 +154,14 @@ export class Watches<State> {
     if (state === null) return this.awake.clear();
     const readings = new Map<string, ChangesOnWire>();
     let toldBytes = 0;
+    let last: { readonly place: ChangePlace; readonly wants: Checksum; readonly key: string } | undefined;
     for (const watch of [...this.awake]) {
       if (toldBytes >= toldPerTurnBytesMax) break;
-      const key = `${watch.place.through}/${watch.place.taken}/${watch.wants}`;
+      const { place, wants } = watch;
+      // Watches that shared a reading share its place object, and need not each build and hash a key.
+      if (last?.place !== place || last.wants !== wants)
+        last = { place, wants, key: `${place.through}/${place.taken}/${wants}` };
+      const { key } = last;
       const known = readings.get(key);
       if (known === undefined && readings.size >= readingsPerTurnMax) continue;
       this.awake.delete(watch);
@@ -229,7 +236,7 @@ export class Watches<State> {
       type: 'changes',
       watch: watch.number,
       through,
-      body: body ?? new Uint8Array(0),
+      body: body ?? noChanges,
     });
   }
 

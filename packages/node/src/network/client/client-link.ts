@@ -6,6 +6,7 @@ import { closeReason } from '../close-codes.ts';
 import { cork } from '../cork-socket.ts';
 import { plainBytes } from '../peer/peer-link.ts';
 import { clientSilentTicksMax, closeGraceMs } from '../socket-limits.ts';
+import { copiedBytesMax, webSocketFrame } from './websocket-frame.ts';
 
 export interface ClientLinkEvents {
   readonly frame: (link: ClientLink, frame: Uint8Array) => void;
@@ -76,7 +77,9 @@ export class ClientLink {
     if (waiting > this.queueBytesMax) return false;
     cork(this.raw);
     this.sentBytes += frame.length;
-    this.socket.send(frame);
+    // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
+    if (frame.length <= copiedBytesMax) this.raw.write(webSocketFrame(frame));
+    else this.socket.send(frame);
     if (waiting + frame.length > this.queueBytesMax / 4) this.socket.pause();
     return true;
   }
