@@ -23,6 +23,8 @@ export interface Link {
   readonly endpoint: string;
   /** Dialled with a request to forward it. */
   readonly isForwarded: boolean;
+  /** What was known of the primary when it was dialled. */
+  readonly known: Connections['known'];
   phase: 'dialling' | 'greeting' | 'ready';
   /** When the phase began. */
   sinceMs: number;
@@ -175,6 +177,7 @@ export class Connections {
     if (view === 0 && primary !== 0) return false;
     if (this.known !== null && view <= this.known.view) return false;
     this.known = { view, primary };
+    this.policy.newPrimary(primary);
     return true;
   }
 
@@ -383,8 +386,8 @@ export class Connections {
       this.shortcutMs = nowMs;
       return true;
     }
-    // It is no better; after a while somebody else may know more.
-    if (nowMs - scout.sinceMs > this.timing.dwellMs) this.releaseScout();
+    // It is no better. Make way at once for a dial to a new primary, and after a while for a node that may know more.
+    if (scout.known !== this.known || nowMs - scout.sinceMs > this.timing.dwellMs) this.releaseScout();
     return false;
   }
 
@@ -436,6 +439,17 @@ export class Connections {
     };
     const isForwarded = this.policy.viaOf(endpoint) !== null;
     this.emit({ type: 'connect', connection: number, endpoint });
-    return { number, endpoint, isForwarded, phase: 'dialling', replica: null, version: 0, isAsked: false, ...times };
+    const { known } = this;
+    return {
+      number,
+      endpoint,
+      isForwarded,
+      known,
+      phase: 'dialling',
+      replica: null,
+      version: 0,
+      isAsked: false,
+      ...times,
+    };
   }
 }

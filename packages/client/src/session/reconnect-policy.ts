@@ -179,6 +179,17 @@ export class ReconnectPolicy {
     entry.nextTryMs = nowMs + pauseMs * (0.5 + randomFloat(this.random));
   }
 
+  /**
+   * A new primary is up, so its earlier failures must not delay a dial. The role passes on in order of id, so `next`
+   * starts with its successor: in the next failover that connection is ready when the view starts.
+   */
+  newPrimary(primary: ReplicaId): void {
+    for (const entry of this.withRoutes()) if (entry.replica === primary) entry.nextTryMs = 0;
+    const successor = this.members.find(({ replica }) => replica > primary) ?? this.members[0];
+    const turn = this.entries.findIndex(({ replica }) => replica === successor?.replica);
+    if (turn >= 0) this.turns.all = turn;
+  }
+
   /** True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong clock. */
   mayRetryLogin(credential: object, nowMs: number): boolean {
     const before = this.refusedLogin;
