@@ -103,6 +103,23 @@ export const liveness: readonly Canary[] = [
   },
   {
     ...plain,
+    id: '32a.2',
+    name: 'a replica whose primary is reported down enters the next view without a quorum',
+    patches: [
+      importing(
+        ['enterView'],
+        vsr(
+          '    voteToLeave(r);\n',
+          "    if (r.status !== 'recovering-head') enterView(r, r.view + 1);\n",
+          'function voteIfPrimaryDown(',
+        ),
+      ),
+    ],
+    caughtBy: { kind: 'orderly-views' },
+    world: faults('flapping'),
+  },
+  {
+    ...plain,
     id: '32b',
     name: 'clients are sent a view that is not durable',
     patches: [vsr('const view = toView(r.durable.logView);', 'const view = toView(r.view);')],

@@ -170,6 +170,11 @@ export class Host<State> {
     this.post({ type: 'message', message: message.value, incarnation });
   }
 
+  /** Reports that a peer's process appears to have ended. A false report costs at most one vote for a view change. */
+  peerDown(replica: ReplicaId): void {
+    this.post({ type: 'peer-down', replica });
+  }
+
   clientOpened(connection: ConnectionId): void {
     this.clients.open(connection);
   }

@@ -6,9 +6,9 @@ import { membersOf } from '@kimberlite/vsr';
 import { createCodec, describeDivergence, type MemberAddress } from '@kimberlite/wire';
 import type { OriginCheck } from './network/origin-check.ts';
 import { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
-import { type Address, formatAddress } from './network/address.ts';
+import { formatAddress } from './network/address.ts';
 import { type AdminActions, runAction } from './admin/admin-actions.ts';
-import { AdminHttp, type Pages } from './admin/admin-http.ts';
+import { AdminHttp } from './admin/admin-http.ts';
 import { diagnosticRoutes } from './admin/diagnostics/routes.ts';
 import type { NodeParts } from './admin/node-parts.ts';
 import { overviewRoutes } from './admin/overview/routes.ts';
@@ -32,6 +32,7 @@ import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { ProcessHeap } from './platform/process-heap.ts';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './admin/readiness.ts';
 import { createAppliedEffects } from './replica-effects.ts';
+import type { RunningNode, StartOptions } from './running-node.ts';
 import { SocketBudget } from './network/socket-budget.ts';
 import { NodeTimers } from './platform/timers.ts';
 import { version } from './version.ts';
@@ -49,54 +50,7 @@ import { unauthenticatedMax } from './network/socket-limits.ts';
 import { loadSecurityFiles, NodeSecurity, type SecurityFiles } from './security/node-security.ts';
 import { expire } from './platform/expire.ts';
 
-/** Options for {@link startNode}. */
-export interface StartOptions {
-  readonly config: NodeConfig;
-  /**
-   * HTML pages that the admin port serves, by path. The dashboard is at `/`.
-   * @default a placeholder page
-   */
-  readonly pages?: Pages;
-  /**
-   * The logger.
-   * @default JSON lines on stderr
-   */
-  readonly journal?: Journal;
-  /**
-   * Starts a new, empty single node whose data stays in memory and ends with it. `dataDir` is not used.
-   * @default false
-   */
-  readonly inMemory?: boolean;
-  /**
-   * Whether `/metrics` describes the process too. Those collectors cannot be stopped, so they outlive the node.
-   * @default true
-   */
-  readonly processMetrics?: boolean;
-}
-
-/** A node whose ports are open. Await `opened` for its replica to start. */
-export interface RunningNode {
-  /** The bound client address. As in `peer` and `admin`, port 0 is replaced by the actual port. */
-  readonly client: Address;
-  readonly peer: Address;
-  readonly admin: Address;
-  /** The advertised client URL. */
-  readonly endpoint: string;
-  /** The advertised admin URL. */
-  readonly adminUrl: string;
-  readonly journal: Journal;
-  /** Resolves when the log is open and the replica is running. Never rejects; see `failed`. */
-  readonly opened: Promise<void>;
-  /** Resolves when the replica has been removed from the cluster. The process should then exit. */
-  readonly left: Promise<void>;
-  /** Resolves with the error if the replica cannot continue. The process should then exit. */
-  readonly failed: Promise<Error>;
-  /**
-   * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
-   * directory.
-   */
-  readonly stop: () => Promise<void>;
-}
+export type { RunningNode, StartOptions };
 
 /**
  * Starts a node in this process. On failure, closes what it opened and rejects with a `StartError` or `ListenError`
@@ -347,6 +301,7 @@ class Node {
         this.host.receivePeer(from, frame);
         this.timers.fireBackground();
       },
+      exited: (peer) => this.host.peerDown(peer),
       disagreed: (message) => {
         if (this.fatal === null) this.identity.refuseToFound(message);
       },

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { clusterId, seedRandom, protocolVersion, type ReplicaId, replicaId } from '@kimberlite/base';
 import { createCodec, type PeerHello } from '@kimberlite/wire';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import type { Address } from '../src/network/address.ts';
 import { PeerNetwork } from '../src/network/peer/peer-network.ts';
@@ -9,11 +9,16 @@ import { SocketBudget } from '../src/network/socket-budget.ts';
 import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingJournal, sample } from './records.ts';
+import { refusingPort } from './refusing-port.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';
 
 const codec = createCodec();
 const cluster = clusterId('0123456789abcdef0123456789abcdef');
-const nowhere: Address = { host: '127.0.0.1', port: 1 };
+const [unused, alsoUnused] = [await refusingPort(), await refusingPort()];
+const nowhere: Address = unused.at;
+afterAll(() => {
+  for (const { release } of [unused, alsoUnused]) release();
+});
 
 interface Node {
   readonly network: PeerNetwork;
@@ -126,7 +131,7 @@ describe('two replicas that belong together', () => {
 
   it('find each other where the log is right, and where the configuration is: a machine may have moved', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
-    const [there, gone] = [`127.0.0.1:${zero.at.port}`, '127.0.0.1:2'];
+    const [there, gone] = [`127.0.0.1:${zero.at.port}`, `127.0.0.1:${alsoUnused.at.port}`];
     const moved = await node(1, [zero.at, nowhere, nowhere]);
     moved.network.meet([gone, '', '']);
     moved.network.dial();

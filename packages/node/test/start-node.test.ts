@@ -4,8 +4,9 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
+import { Host } from '@kimberlite/host';
 import { createCodec, type ServerMessage, type StatusRow } from '@kimberlite/wire';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { checkConfig, type NodeConfig } from '../src/config/config.ts';
 import { explainProblems } from '../src/config/config-problem.ts';
@@ -98,6 +99,20 @@ const failureOf = async (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe('a cluster of three nodes', () => {
+  it('reports a node that has stopped to the replica that dialled it and to the one that it dialled', async () => {
+    const peerDown = vi.spyOn(Host.prototype, 'peerDown');
+    closing.push(() => peerDown.mockRestore());
+    const all = await configs(3);
+    for (const config of all) await formatNode(config);
+    const nodes = await Promise.all(all.map(start));
+    await eventually('all have met', () =>
+      nodes.every(({ lines }) => lines.text().match(/connected to a replica/g)?.length === 2),
+    );
+    await nodes[1]?.stop();
+    await eventually('both have reported it', () => peerDown.mock.calls.length === 2);
+    expect(peerDown.mock.calls).toEqual([[1], [1]]);
+  });
+
   it('elects a primary, serves, hands over when that stops, and comes back', async () => {
     const all = await configs(3);
     for (const config of all) await formatNode(config);

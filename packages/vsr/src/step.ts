@@ -6,6 +6,7 @@ import { readClock } from './clock/read-clock.ts';
 import { onAuditTimer } from './divergence/audit-handlers.ts';
 import { checkDivergence } from './divergence/quarantine.ts';
 import { watchWaiting } from './failure-detection/abdication.ts';
+import { notePeerDown, notePeerUp } from './failure-detection/down-peers.ts';
 import {
   onAbdicateTimer,
   onHeartbeat,
@@ -39,7 +40,7 @@ import type { Replica } from './replica.ts';
 import { onPrepare, onPrepareOk, onPrepareTimer } from './replication/handlers.ts';
 import { dropWaiting } from './requests/admission.ts';
 import { onClientRequests, onDueTimer } from './requests/handlers.ts';
-import { handOver, onStop, onTransfer } from './shutdown/handlers.ts';
+import { handOver, handOverIfDrained, onStop, onTransfer } from './shutdown/handlers.ts';
 import {
   onCheckpointOffer,
   onCheckpointPart,
@@ -64,7 +65,9 @@ export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading):
   readClock(replica, clock);
   replica.out = [];
   replica.reading.answering.examined = 0;
+  const { commit } = replica;
   onEvent(replica, event);
+  if (replica.commit > commit) handOverIfDrained(replica);
   enterNextEpoch(replica);
   checkDivergence(replica);
   considerErasure(replica);
@@ -116,6 +119,8 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return dropWaiting(r, event.client);
     case 'queries-cancelled':
       return cancelQueries(r, event.client, event.queries);
+    case 'peer-down':
+      return notePeerDown(r, event.replica);
     case 'transfer':
       return onTransfer(r);
     case 'stop':
@@ -128,6 +133,7 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
 function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
   if (m.from === r.self || m.from >= replicasMax) return;
   if (isFenced(r, m.from, incarnation)) return answerOldIncarnation(r, m.from, incarnation);
+  notePeerUp(r, m.from);
   if ('view' in m) {
     const epoch = epochOf(m.view);
     if (epoch < r.group.epoch) return answerOldEpoch(r, m.from);

@@ -25,7 +25,7 @@ import { type PendingWork, TestDisk } from './test-disk.ts';
 
 // Runs the little language of test/transcripts: one command a block, its output below `----`.
 //
-//   cluster N                        N replicas with empty disks, started
+//   cluster N [version V]            N replicas with empty disks, started; default: the newest version
 //   register C to R                  client C registers a session at replica R
 //   request C BODY to R              the client's next request
 //   resend C NUMBER BODY to R        a request again
@@ -36,6 +36,7 @@ import { type PendingWork, TestDisk } from './test-disk.ts';
 //   restart R
 //   rot R OP body|header             damages a slot of a crashed replica
 //   stop R                           asks it to stop
+//   down R to R                      reports to the second replica that the first is down
 //   tick MS                          time passes, timers fire; nothing is delivered
 //   run MS                           time passes, and all that happens is delivered and finished at once
 //   stabilize [without R]            delivers and finishes until all is quiet; no time passes
@@ -76,6 +77,7 @@ export class Transcript {
   private bag: Envelope[] = [];
   private readonly clients = new Map<string, Client>();
   private nowUs = 1_000_000;
+  private version: number = protocolVersion;
   private out: string[] = [];
 
   /** Runs one command line and returns its output lines. */
@@ -94,7 +96,7 @@ export class Transcript {
     const to = Number(named('to'));
     switch (command) {
       case 'cluster':
-        return this.form(Number(words[0]));
+        return this.form(Number(words[0]), Number(named('version') ?? protocolVersion));
       case 'register':
         return this.send(words[0] ?? '', 0, '', to);
       case 'request': {
@@ -122,6 +124,8 @@ export class Transcript {
       }
       case 'stop':
         return this.event(this.node(words[0]), { type: 'stop' });
+      case 'down':
+        return this.event(this.node(String(to)), { type: 'peer-down', replica: replicaId(Number(words[0])) });
       case 'tick':
         return this.tick(Number(words[0]));
       case 'run':
@@ -147,11 +151,12 @@ export class Transcript {
     return known;
   }
 
-  private form(count: number): void {
+  private form(count: number, version: number): void {
+    this.version = version;
     this.nodes = Array.from({ length: count }, (_, id) => ({
       id,
-      // Start in the newest version, so that no upgrade op interleaves with the script.
-      disk: new TestDisk({ ...initialDurableState(), foundedIn: protocolVersion, versionInForce: protocolVersion }),
+      // Start in the replicas' newest version, so that no upgrade op interleaves with the script.
+      disk: new TestDisk({ ...initialDurableState(), foundedIn: version, versionInForce: version }),
       replica: null,
       boots: 0,
       timers: new Map(),
@@ -169,6 +174,7 @@ export class Transcript {
       seed: node.id * 100 + node.boots,
       nonce: `${node.id}.${node.boots}`,
       stateMachine: byteMachine,
+      versions: { oldest: 1, newest: this.version },
       durable: node.disk.superblock,
       recovered: node.disk.recover(),
     });

@@ -34,6 +34,7 @@ import { Observer } from '../checkers/observer.ts';
 import { ClientLinks } from '../clients/client-links.ts';
 import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
+import { DownReports } from './down-reports.ts';
 import { Flips } from '../nemesis/memory-flips.ts';
 import { simCluster } from './format-machines.ts';
 import type { Call } from '../clients/history.ts';
@@ -76,6 +77,7 @@ export class Cluster {
   readonly trace: Trace;
   readonly network: SimNetwork;
   readonly links: ClientLinks;
+  readonly downReports: DownReports;
   readonly machines: Machine[] = [];
   /** Reads what any machine writes: that of clients, and of whoever looks on. */
   readonly codec: Codec;
@@ -145,6 +147,7 @@ export class Cluster {
       },
     });
     this.links = new ClientLinks({ scheduler, trace, observer: watcher, nodeEnd: this.nodeEnd() });
+    this.downReports = new DownReports(this);
     for (let index = 0; index < setup.nodes; index++) this.addMachine();
   }
 

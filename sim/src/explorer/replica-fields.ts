@@ -196,6 +196,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     r.detector.waitingSinceUs = null;
   }),
   'detector.silent': state,
+  'detector.down': same('no world reports a peer down, which only casts a vote like those of the timers'),
   'detector.progress': reset('time: read only to forfeit, which is a vote like those of the other timers', (r) => {
     r.detector.progress = { applied: r.applied, atUs: stillUs };
   }),

@@ -58,6 +58,7 @@ export function flap({ cluster, later }: FaultWorld, { links, periodUs, forUs }:
   const set = (cut: boolean, passedUs: number): void => {
     const last = passedUs + periodUs >= forUs;
     for (const [from, to] of there) cluster.network.cut(from, to, cut && !last);
+    if (cut && !last) for (const [from, to] of there) cluster.downReports.refused(from, to);
     if (!last) later(periodUs, () => set(!cut, passedUs + periodUs));
   };
   set(true, 0);
@@ -70,7 +71,9 @@ export function sendOldMessages({ cluster }: FaultWorld, { count }: ActionOf<'ol
   for (let i = 0; i < count; i++) {
     const from = i % nodes;
     const to = (from + 1 + (Math.floor(i / nodes) % Math.max(1, nodes - 1))) % nodes;
-    if (from !== to && network.sendOld(from, to)) sent += 1;
+    if (from === to || !network.sendOld(from, to)) continue;
+    sent += 1;
+    cluster.downReports.repeat(from, to);
   }
   return sent > 0 ? 'struck' : 'nothing';
 }

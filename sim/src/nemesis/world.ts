@@ -46,6 +46,7 @@ export function takeDown(
   if (machine === undefined || machine.power === 'off') return false;
   machine.platter.nextCrashKeeps = keeps;
   cluster.crash(replica);
+  if (keeps === 'everything') cluster.downReports.exited(replica);
   later(forUs, () => cluster.boot(replica));
   return true;
 }

@@ -1,4 +1,5 @@
 import { replicasMax } from '@kimberlite/base';
+import type { ReplicaSet } from '../protocol/replica-set.ts';
 
 export interface FailureDetector {
   heartbeatNumber: number;
@@ -22,6 +23,8 @@ export interface FailureDetector {
   heartbeatDueUs: number;
   /** Decaying maximum of the gaps between heartbeats, microseconds. */
   heartbeatGapUs: number;
+  /** Peers that the host reported down and that have sent nothing since. It outlasts views. */
+  down: ReplicaSet;
 }
 
 export const createFailureDetector = (): FailureDetector => ({
@@ -36,6 +39,7 @@ export const createFailureDetector = (): FailureDetector => ({
   caughtUpUs: null,
   heartbeatDueUs: 0,
   heartbeatGapUs: 0,
+  down: 0,
 });
 
 export const cloneFailureDetector = (detector: FailureDetector): FailureDetector => ({

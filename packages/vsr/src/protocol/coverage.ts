@@ -18,6 +18,8 @@ export const replicaMarks = [
   'vote-expired',
   'slept-through-heartbeats',
   'hand-over',
+  'primary-reported-down',
+  'next-primary-reported-down',
   // Receiving start_view (Table C).
   'late-start-view-ignored',
   'start-view-extends',

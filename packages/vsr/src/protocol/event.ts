@@ -90,6 +90,8 @@ export type Event =
   | { readonly type: 'client-left'; readonly client: ClientRequest['client'] }
   /** A client no longer wants the answers to these queries, or to any if `queries` is omitted. */
   | { readonly type: 'queries-cancelled'; readonly client: ClientQuery['client']; readonly queries?: readonly number[] }
+  /** A peer's process appears to have ended. The report may be false, late or repeated. */
+  | { readonly type: 'peer-down'; readonly replica: ReplicaId }
   /** The operator wants another replica to be the primary. */
   | { readonly type: 'transfer' }
   /** The operator wants this replica to stop: refuse new work and, as primary, hand over first. */

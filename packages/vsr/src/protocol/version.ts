@@ -26,6 +26,8 @@ export const features = {
   'quiet-heartbeats': 2,
   /** The interval between regular checkpoints grows with the state. */
   'scaled-checkpoints': 2,
+  /** A replica votes at once against a primary that is reported down, and a stopping primary after its last commit. */
+  'early-votes': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

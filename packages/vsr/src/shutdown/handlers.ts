@@ -1,5 +1,7 @@
 import { isNormalPrimary, isSoleVoter } from '../core/role.ts';
 import { setTimer } from '../core/timers.ts';
+import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
+import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { refuseQueued } from '../requests/admission.ts';
 import { voteToLeave } from '../view-change/votes.ts';
@@ -24,6 +26,15 @@ export function handOver<S>(r: Replica<S>): void {
   if (!isNormalPrimary(r) || r.head > r.commit) return;
   if (isSoleVoter(r)) return emitStopped(r);
   voteToLeave(r);
+}
+
+/** After a commit: a stopping primary refuses writes, so it votes without waiting for its timer. */
+export function handOverIfDrained<S>(r: Replica<S>): void {
+  if (!r.shutdown.stopping || !isNormalPrimary(r) || isSoleVoter(r) || r.head > r.commit) return;
+  if (!isInForce('early-votes', r.versions.inForce)) return;
+  // Announce the commit first, so that the next primary need not commit these ops again.
+  sendHeartbeat(r);
+  handOver(r);
 }
 
 /** Votes once to leave the view. The operator can check the result and retry. */

@@ -2,6 +2,7 @@ import { finishCompaction } from '../checkpoint/compaction.ts';
 import { forgetDamaged } from '../checkpoint/retention.ts';
 import { afterCheckpointDurable, recordCheckpoint } from '../checkpoint/stability.ts';
 import { reportedMark } from '../checkpoint/state.ts';
+import { voteIfPrimaryDown } from '../failure-detection/down-peers.ts';
 import { writeWaiting } from '../log/writes.ts';
 import type { Replica } from '../replica.ts';
 import { ackOnceEpochPrefixDurable } from '../replication/commit.ts';
@@ -24,4 +25,5 @@ export function onSuperblockWritten<S>(r: Replica<S>, sequence: number): void {
   onSyncDurable(r);
   onViewDurable(r);
   ackOnceEpochPrefixDurable(r);
+  voteIfPrimaryDown(r);
 }

@@ -9,6 +9,7 @@ import { type Address, formatAddress, parseAddress } from '../address.ts';
 import { reconnectDelayMs } from './reconnect-backoff.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
+import { ExitProbe } from './exit-probe.ts';
 import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
 import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
 import type { HandshakeSide } from './peer-handshake.ts';
@@ -37,6 +38,8 @@ export interface PeerNetworkOptions {
   /** Jitter. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
+  /** A peer's process appears to have ended: its connection closed, and its port refuses new ones. */
+  readonly exited?: (peer: ReplicaId) => void;
   /** A node of this cluster was met that lists other replicas. */
   readonly disagreed?: (message: string) => void;
   readonly journal: Journal;
@@ -52,6 +55,7 @@ interface Peer {
   /** Where it may be as well: the log and the configuration say different things, and either may be out of date. */
   elsewhere: Address | null;
   link: PeerLink | null;
+  readonly probe: ExitProbe;
   /** From the last handshake that succeeded. */
   hello: PeerHello | null;
   /** What was agreed on then. */
@@ -65,6 +69,9 @@ interface Peer {
 }
 
 const addressText = ({ address }: Peer): string | null => (address === null ? null : formatAddress(address));
+
+const addressesOf = (peer: Peer | undefined): readonly Address[] =>
+  [peer?.address, peer?.elsewhere].flatMap((address) => address ?? []);
 
 /** False: it was said already. */
 function shouldLog(peer: Peer, text: string): boolean {
@@ -102,6 +109,7 @@ export class PeerNetwork implements Network {
       address: options.addresses[index] ?? null,
       elsewhere: null,
       link: null,
+      probe: this.makeProbe(replicaId(index)),
       hello: null,
       version: ownVersions.newest,
       failures: 0,
@@ -200,6 +208,7 @@ export class PeerNetwork implements Network {
     this.closed = true;
     for (const peer of this.peers) {
       clearTimeout(peer.redial);
+      peer.probe.cancel();
       peer.link?.refuse({ code: 'stopping', message: `replica ${this.options.replica} is stopping` });
     }
     for (const link of this.strangers) link.terminate();
@@ -213,6 +222,14 @@ export class PeerNetwork implements Network {
   private others(): readonly Peer[] {
     const known = ({ address, hello }: Peer): boolean => address !== null || hello !== null;
     return this.peers.filter((peer) => peer.replica !== this.options.replica && known(peer));
+  }
+
+  private makeProbe(peer: ReplicaId): ExitProbe {
+    const exited = (): void => {
+      this.options.journal.write('info', 'a replica refuses connections and is presumed down', { peer });
+      this.options.exited?.(peer);
+    };
+    return new ExitProbe({ names: this.names, addresses: () => addressesOf(this.peers[peer]), exited });
   }
 
   private onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
@@ -313,8 +330,8 @@ export class PeerNetwork implements Network {
     peer.failures = 0;
     peer.said.clear();
     peer.problem = '';
-    const addresses = (): readonly Address[] => [peer.address, peer.elsewhere].filter((address) => address !== null);
-    this.forwarding.connected(peer.replica, { addresses, version, key });
+    peer.probe.connected();
+    this.forwarding.connected(peer.replica, { addresses: () => addressesOf(peer), version, key });
     const { endpoint } = hello;
     this.options.journal.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     // Only the other end can know that the old one is dead: the newest connection is the true one.
@@ -329,8 +346,10 @@ export class PeerNetwork implements Network {
     if (peer.link === link) {
       peer.link = null;
       this.forwarding.disconnected(peer.replica);
-      if (!this.closed)
+      if (!this.closed) {
         this.options.journal.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });
+        peer.probe.disconnected();
+      }
       if (refusal?.code === 'replaced') this.onReplaced(peer);
     } else if (peer.link !== null) return;
     this.onFailed(peer, why);

@@ -1,0 +1,55 @@
+import type { Journal } from '@kimberlite/host';
+import type { Pages } from './admin/admin-http.ts';
+import type { NodeConfig } from './config/config.ts';
+import type { Address } from './network/address.ts';
+
+// What `startNode` takes and returns.
+
+/** Options for `startNode`. */
+export interface StartOptions {
+  readonly config: NodeConfig;
+  /**
+   * HTML pages that the admin port serves, by path. The dashboard is at `/`.
+   * @default a placeholder page
+   */
+  readonly pages?: Pages;
+  /**
+   * The logger.
+   * @default JSON lines on stderr
+   */
+  readonly journal?: Journal;
+  /**
+   * Starts a new, empty single node whose data stays in memory and ends with it. `dataDir` is not used.
+   * @default false
+   */
+  readonly inMemory?: boolean;
+  /**
+   * Whether `/metrics` describes the process too. Those collectors cannot be stopped, so they outlive the node.
+   * @default true
+   */
+  readonly processMetrics?: boolean;
+}
+
+/** A node whose ports are open. Await `opened` for its replica to start. */
+export interface RunningNode {
+  /** The bound client address. As in `peer` and `admin`, port 0 is replaced by the actual port. */
+  readonly client: Address;
+  readonly peer: Address;
+  readonly admin: Address;
+  /** The advertised client URL. */
+  readonly endpoint: string;
+  /** The advertised admin URL. */
+  readonly adminUrl: string;
+  readonly journal: Journal;
+  /** Resolves when the log is open and the replica is running. Never rejects; see `failed`. */
+  readonly opened: Promise<void>;
+  /** Resolves when the replica has been removed from the cluster. The process should then exit. */
+  readonly left: Promise<void>;
+  /** Resolves with the error if the replica cannot continue. The process should then exit. */
+  readonly failed: Promise<Error>;
+  /**
+   * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
+   * directory.
+   */
+  readonly stop: () => Promise<void>;
+}

@@ -1,0 +1,26 @@
+import { primaryOf } from '../core/role.ts';
+import { hasReplica, withoutReplica, withReplica } from '../protocol/replica-set.ts';
+import { isInForce } from '../protocol/version.ts';
+import type { Replica } from '../replica.ts';
+import { voteToLeave } from '../view-change/votes.ts';
+
+// The host may know that a peer's process has ended long before a timeout would show it. Such a report can be false,
+// late or repeated, so it only brings forward a vote that a timer could cast as well.
+
+export function notePeerDown<S>(r: Replica<S>, peer: number): void {
+  if (peer === r.self || !isInForce('early-votes', r.versions.inForce)) return;
+  r.detector.down = withReplica(r.detector.down, peer);
+  voteIfPrimaryDown(r);
+}
+
+/** Any message from a peer outweighs an earlier report. */
+export function notePeerUp<S>(r: Replica<S>, peer: number): void {
+  r.detector.down = withoutReplica(r.detector.down, peer);
+}
+
+/** Votes to leave a view whose primary was reported down, whether or not the view has started. Timers repeat the vote. */
+export function voteIfPrimaryDown<S>(r: Replica<S>): void {
+  if (r.viewChange.voted || !hasReplica(r.detector.down, primaryOf(r, r.view))) return;
+  r.mark(r.status === 'normal' ? 'primary-reported-down' : 'next-primary-reported-down');
+  voteToLeave(r);
+}
