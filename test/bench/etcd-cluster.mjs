@@ -10,7 +10,7 @@ export async function startEtcd(directory) {
   mkdirSync(directory, { recursive: true });
   const names = clientPorts.map((_, i) => `e${i}`);
   const initial = names.map((name, i) => `${name}=http://127.0.0.1:${peerPorts[i]}`).join(',');
-  const processes = names.map((name, i) =>
+  const start = (name, i) =>
     spawn(
       'etcd',
       [
@@ -32,11 +32,16 @@ export async function startEtcd(directory) {
         'new',
       ],
       { stdio: 'ignore' },
-    ),
-  );
+    );
+  const processes = names.map(start);
   const running = {
     endpoints: clientPorts.map((port) => `127.0.0.1:${port}`).join(','),
     pids: processes.map((child) => child.pid),
+    /** Ends one member with the signal, and resolves when it is gone. */
+    end: (i, signal) => new Promise((resolve) => processes[i].once('exit', resolve).kill(signal)),
+    restart: (i) => {
+      processes[i] = start(names[i], i);
+    },
     stop: async () => {
       const gone = processes.map(
         (child) =>
