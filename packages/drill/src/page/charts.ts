@@ -87,6 +87,7 @@ const stateLabels: Record<NodeState, string> = {
   recovering: 'recovering',
   quarantined: 'quarantined',
   unreachable: 'unreachable',
+  removed: 'removed',
 };
 
 const key = (style: string, label: string): Html => html`<li><i class="${style}"></i>${label}</li>`;

@@ -12,7 +12,8 @@ export type NodeState =
   | 'view-change'
   | 'recovering'
   | 'quarantined'
-  | 'unreachable';
+  | 'unreachable'
+  | 'removed';
 
 /** Times are on the clock of `performance.now()`. */
 export interface NodeChange {
@@ -30,7 +31,7 @@ export interface ViewChange {
   readonly primary: number;
 }
 
-export const isHealthy = (state: NodeState): boolean => ['primary', 'backup', 'standby'].includes(state);
+export const isHealthy = (state: NodeState): boolean => ['primary', 'backup', 'standby', 'removed'].includes(state);
 
 export function stateOf({ status, role, health }: Pick<StatusRow, 'status' | 'role' | 'health'>): NodeState {
   if (status !== 'normal') return status === 'recovering-head' ? 'recovering' : status;
@@ -97,6 +98,10 @@ export class NodeWatch {
         const row = rows.find((each) => each?.replica === replica);
         if (row !== undefined) this.saw(row);
         else this.enter(replica, 'unreachable', this.sightings.get(replica)?.silentSince ?? askedAt, false);
+      }
+      for (const replica of this.states.keys()) {
+        if (!cluster.members.some((member) => member.replica === replica))
+          this.enter(replica, 'removed', askedAt, false);
       }
       await sleep(askEveryMs);
       if (silent.length > 0) await sleep(silenceMs);

@@ -48,7 +48,8 @@ figcaption { display: flex; flex-wrap: wrap; justify-content: space-between; gap
 .writes { color: var(--writes); } .reads { color: var(--reads); } .failed { color: var(--fail); }
 .fault { background: var(--fault); fill: var(--fault); }
 .paused { background: var(--paused); fill: var(--paused); }
-.primary { background: var(--writes); } .backup { background: var(--backup); } .standby { background: var(--rule); }
+.primary { background: var(--writes); } .backup { background: var(--backup); } .standby { background: var(--quiet); }
+.removed { background: linear-gradient(var(--quiet), var(--quiet)) center / 100% 1px no-repeat; }
 .view-change { background: var(--view); } .recovering { background: var(--reads); } .quarantined { background: var(--text); }
 .no-quorum { background: repeating-linear-gradient(90deg, var(--fault-edge) 0 3px, var(--fault) 3px 5px); }
 .unreachable { background: repeating-linear-gradient(135deg, var(--fail) 0 3px, var(--fail-back) 3px 5px); }
