@@ -75,7 +75,7 @@ function faultTable(report: CheckedReport, faults: readonly NumberedFault[], ori
   if (faults.length === 0) return html`<p class="quiet">No fault was recorded.</p>`;
   const columns = [
     { title: 'Fault' },
-    { title: 'Nodes' },
+    { title: 'Nodes', isNumber: true },
     { title: 'At', isNumber: true },
     { title: 'Lasted', isNumber: true },
     { title: 'Write gap', isNumber: true },

@@ -32,8 +32,9 @@ export function disturbancesIn({ from, to }: Span, { changes, views, writtenAt }
   const found: Disturbance[] = [];
   for (const { at, to: end, replica, state, isRestart } of stateSpans(changes, to)) {
     if (isRestart) found.push({ from: at, to: at, replica, text: `node ${replica} restarted` });
-    // Every node takes part in a view change, so the new view stands for all of them.
-    if (isHealthy(state) || (state === 'view-change' && end - at < stallMsMin)) continue;
+    // Every node passes through these two states in a view change, so the new view stands for all of them.
+    const isPassing = (state === 'view-change' || state === 'no-quorum') && end - at < stallMsMin;
+    if (isHealthy(state) || isPassing) continue;
     const length = end >= to ? 'until the end' : `for ${((end - at) / 1000).toFixed(1)} s`;
     found.push({ from: at, to: Math.min(end, to), replica, text: `${describeState(replica, state)} ${length}` });
   }

@@ -150,6 +150,8 @@ export class Observation {
       const rows = await stage.cluster.statuses();
       return rows.every((row) => row !== undefined && isHealthy(stateOf(row))) || undefined;
     };
+    if (await all()) return;
+    this.say(`waiting for every node to be healthy ${when}`);
     await waitFor(`every node to be healthy ${when}`, all, { ...stage, timeoutMs: recoverMsMax, everyMs: 250 });
   }
 
