@@ -55,6 +55,11 @@ test.each([
   expect(await read(contents)).toMatchObject({ otherLines: 0, events: [{ msg: 'stopped' }] });
 });
 
+test("V8's last words become an event", () => {
+  const text = 'FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory';
+  expect(logEventOf(text)).toEqual({ level: 'error', msg: 'JavaScript heap out of memory' });
+});
+
 test('other lines are only counted', async () => {
   const others = ['PLANTED', '{"id":"PLANTED"}', '{"msg":"cut', 'null', '} {', line('x', { level: 1 })];
   expect(await read(others.join('\n'))).toEqual({ file: 'node.log', otherLines: 6, events: [] });

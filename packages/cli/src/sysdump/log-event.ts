@@ -54,13 +54,16 @@ function parseObject(text: string): LogEvent | null {
   }
 }
 
+/** V8 prints this as plain text when it aborts the process. */
+const heapAbort = 'JavaScript heap out of memory';
+
 /** Returns the part of a node's log line that is safe to share, or null if the text is not such a line. */
 export function logEventOf(text: string): LogEvent | null {
   const outer = parseObject(text);
   // Docker's log files and `journalctl -o json` wrap each line.
   const wrapped = outer?.['log'] ?? outer?.['MESSAGE'];
   const line = typeof wrapped === 'string' ? parseObject(wrapped) : outer;
-  if (line === null) return null;
+  if (line === null) return String(wrapped ?? text).includes(heapAbort) ? { level: 'error', msg: heapAbort } : null;
   const { msg, level, stack, alert } = line;
   if (typeof msg !== 'string' || typeof level !== 'string') return null;
   const fields = Object.entries(line).filter(([name, value]) => keptFields.get(name)?.(value));
