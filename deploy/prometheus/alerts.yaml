@@ -287,7 +287,10 @@ groups:
           runbook_url: deploy/runbook.md#frequent-failovers
       - alert: KimberliteBackupOld
         # Assumes a daily backup. A node forgets the time when it restarts, so the rule looks back a week.
-        expr: time() - max(max_over_time(kimberlite_backup_last_success_timestamp_seconds[7d])) > 26 * 3600
+        # A current archive counts as a backup: on a quiet cluster it may not need a new base for days.
+        expr: >-
+          time() - max(max_over_time(kimberlite_backup_last_success_timestamp_seconds[7d])) > 26 * 3600
+          unless time() - max(kimberlite_archive_last_success_timestamp_seconds) < 300
         for: 10m
         labels: { severity: ticket }
         annotations:

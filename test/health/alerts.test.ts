@@ -127,6 +127,16 @@ const scenarios: readonly (readonly [string, readonly Node[], readonly string[],
     [],
     ['BackupOld'],
   ],
+  ['a backup of yesterday', withBackup({ backup_last_success_timestamp_seconds: -23 * hour }), [], []],
+  [
+    'a current archive with an old base',
+    withBackup({
+      backup_last_success_timestamp_seconds: -90 * hour,
+      archive_last_success_timestamp_seconds: rising(0, 60),
+    }),
+    [],
+    [],
+  ],
   ['a stopped archive', withBackup({ archive_last_success_timestamp_seconds: 0 }), [], ['ArchiveBehind']],
   ['a gap in the archive', withBackup({ archive_gaps_total: '0 0 1+0x40' }), [], ['ArchiveGap']],
   [

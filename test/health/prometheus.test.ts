@@ -8,7 +8,7 @@ import { freePorts } from '../bad-input/kimberlite.ts';
 import { bin, temporaryDirectory } from '../support/dev-cluster.ts';
 import { alertRules, panelQueries, prometheus, rulesFile } from './deployment.ts';
 
-/** Set ALERTS_UNCHANGED=1 to run the shipped file with its own waiting times, which takes 90 seconds. */
+/** Set ALERTS_UNCHANGED=1 to run the shipped file with its own waiting times, which add over a minute. */
 const isUnchanged = process.env.ALERTS_UNCHANGED === '1';
 const within = { timeout: 120_000, interval: 250 };
 
@@ -63,7 +63,6 @@ const conditional = [
   'kimberlite_peer_frames_dropped_total',
   'kimberlite_backup_last_success_timestamp_seconds',
   'kimberlite_archive_last_success_timestamp_seconds',
-  'kimberlite_archive_gaps_total',
 ];
 
 test('Prometheus pages when quorum is lost, and not when one backup is', { timeout: 480_000 }, async (context) => {
