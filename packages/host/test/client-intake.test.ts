@@ -20,6 +20,7 @@ function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
   const sent = new Map<number, ServerMessage[]>();
   const closed: number[] = [];
   const lines: string[] = [];
+  const gauges = new Map<string, () => number>();
   const ports = {
     clients: {
       waitingBytes: () => 0,
@@ -29,7 +30,7 @@ function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
       },
       close: (connection: number) => closed.push(connection),
     },
-    metrics: {},
+    metrics: { watchGauge: (name: string, read: () => number) => gauges.set(name, read) },
     timers: { defer: () => {}, set: () => {}, cancel: () => {} },
     journal: { write: (level: string, message: string) => lines.push(`${level} ${message}`) },
   };
@@ -59,8 +60,15 @@ function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
     tell(connection, { type: 'hello', protocolVersion, client: clientOf(connection), cluster: null });
   }
   const heard = (connection: number): readonly string[] => (sent.get(connection) ?? []).map(({ type }) => type);
-  return { intake, tell, sent, heard, closed, lines, posted };
+  return { intake, tell, sent, heard, closed, lines, posted, ports, gauges };
 }
+
+test('the send queues of open connections are summed', () => {
+  const { intake, ports, gauges } = intakeWithThree();
+  ports.clients.waitingBytes = () => 100;
+  intake.close(2);
+  expect(gauges.get('client_queue_bytes')?.()).toBe(200);
+});
 
 // Such a client goes to the next node with the same question: were it the end of the process, no node would be left.
 test('what cannot be told to one client costs that one its connection, and the others nothing', () => {

@@ -14,17 +14,24 @@ const samples = async (metrics: NodeMetrics, name: string): Promise<string[]> =>
   (await metrics.registry.metrics()).match(new RegExp(`(?<=^kimberlite_${name})[ {].*`, 'gm')) ?? [];
 
 /** A node whose replica reports `status`, which the test may change. */
-function watched(status: object | undefined, connected = new Map<number, boolean>()): NodeMetrics {
+function watched(status: object | undefined, connected = new Map<number, boolean>(), replica?: object): NodeMetrics {
   const metrics = quietMetrics();
   const host = {
     status: () => status,
     health: () => undefined,
-    inspect: () => undefined,
+    inspect: () => replica,
     statusRow: () => ({}),
     group: () => foundingGroup(3),
   };
   const heap = { limitBytes: 3, liveBytes: 2, memoryLimitBytes: 4 };
-  watchNode({ metrics, host, heap, directory: {}, peers: { connections: () => connected } } as unknown as NodeParts);
+  watchNode({
+    metrics,
+    host,
+    heap,
+    config: {},
+    directory: {},
+    peers: { connections: () => connected },
+  } as unknown as NodeParts);
   return metrics;
 }
 
@@ -42,6 +49,18 @@ test('a replica that has not booted is down, and has no state size', async () =>
   const metrics = watched(undefined);
   expect(await samples(metrics, 'replica_up')).toEqual([' 0']);
   expect(await samples(metrics, 'state_bytes')).toEqual([]);
+});
+
+test('waiting requests are counted at every stage, and reclaimable bytes apart from the state', async () => {
+  const answering = { count: 4, running: { size: 8 } };
+  const metrics = watched(backup, undefined, {
+    execution: { stateLoaded: true },
+    intake: { queuedCount: 7 },
+    reading: { queries: { size: 1 }, positionQueries: { size: 2 }, answering },
+    state: { accounting: 2, budgetBytes: 100, usedBytes: 60, spareOutcomeBytes: 40, changeBytes: 0 },
+  });
+  expect(await samples(metrics, 'requests_waiting')).toEqual(['{kind="write"} 7', '{kind="read"} 15']);
+  expect(await samples(metrics, 'state(_reclaimable)?_bytes')).toEqual([' 60', ' 40']);
 });
 
 test('a removed member does not show as disconnected', async () => {
