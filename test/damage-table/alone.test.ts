@@ -10,7 +10,7 @@ import {
   until,
   write,
 } from '../disk-trouble/trouble-cluster.ts';
-import { rot } from './rot.ts';
+import { rot } from '../../packages/drill/src/rig/rot.ts';
 
 // One node alone, whose state cannot be read: nobody else has it.
 

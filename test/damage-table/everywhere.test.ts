@@ -11,7 +11,7 @@ import {
   until,
   write,
 } from '../disk-trouble/trouble-cluster.ts';
-import { rot } from './rot.ts';
+import { rot } from '../../packages/drill/src/rig/rot.ts';
 
 // The only checkpoint of every node is damaged, each in another place, and the log does not go back to the first op.
 

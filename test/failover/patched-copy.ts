@@ -1,9 +1,9 @@
-import { host } from '../../sim/canaries/canary.ts';
+import { host, vsr } from '../../sim/canaries/canary.ts';
 import { readsWithoutRound } from '../../sim/canaries/execution.ts';
 import { type Patch, shippedBin as findShippedBin } from '../../sim/canaries/patched-copy.ts';
 
-// The bugs of these drills are canaries of the simulator too (`sim/canaries`), which owns how they are planted.
-export { executedTwice } from '../../sim/canaries/execution.ts';
+// The simulator's canaries (`sim/canaries`) own how bugs are planted, and most of these bugs are among them.
+export { executedTwice, readsWithoutRound } from '../../sim/canaries/execution.ts';
 export { patchedCopy } from '../../sim/canaries/patched-copy.ts';
 
 export const shippedBin: string = findShippedBin();
@@ -18,4 +18,9 @@ export const readsAtOnce: readonly Patch[] = [
     'this.asked.push(queryOf(client, message.query));\n                return this.scheduleTurn();',
     'this.asked.push(queryOf(client, message.query));\n                return this.endTurn();',
   ),
+];
+
+/** The primary commits an op as soon as any one replica has it, which may be the primary itself. */
+export const acknowledgesEarly: readonly Patch[] = [
+  vsr('acks.get(commit + 1) ?? 0) >= r.quorums.replication', 'acks.get(commit + 1) ?? 0) >= 1'),
 ];

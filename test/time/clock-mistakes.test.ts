@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { connect, type Database } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { Machines } from '../../packages/drill/src/rig/machines.ts';
 import { bin, cli, temporaryDirectory, until } from '../support/dev-cluster.ts';
-import { shiftedClock } from './shifted-clock.ts';
 
 // One cluster goes through a clock mistake of ten years and is then restored. The tests run in order.
 
@@ -12,15 +12,19 @@ vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
 
 const decadeMs = 10 * 365 * 86_400_000;
 const directory = temporaryDirectory();
-const clock = shiftedClock(directory.path);
+const machines = new Machines(directory.path);
 let cluster: ProcessCluster;
 let db: Database;
 
 const create = (name: string, nodes: number) =>
-  ProcessCluster.create({ bin, nodes, directory: join(directory.path, name), environment: clock.environment });
+  ProcessCluster.create({ bin, nodes, directory: join(directory.path, name), environment: machines.environment });
 const open = () => connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
 const rows = () => db.tenant(1).table('t');
 const isInFuture = async () => (await rows().upsert({ id: 0 })).timestamp / 1000 > Date.now() + decadeMs / 2;
+
+function shiftClocks(clockShiftMs: number): void {
+  for (const { replica } of cluster.members) machines.set(replica, { clockShiftMs });
+}
 
 async function close(): Promise<void> {
   await db?.close();
@@ -68,7 +72,7 @@ async function outwaitLock(meanwhile?: () => Promise<void>): Promise<number> {
 
 test('a jump of all clocks is reported and ends no lease', async () => {
   await rows().insert({ id: 1 }, { ttlMs: 3_600_000 });
-  clock.set(decadeMs);
+  shiftClocks(decadeMs);
   await expectReported('clock_jump_seconds', 'is being ignored');
   expect(await isInFuture()).toBe(false);
   expect(await rows().get({ id: 1 })).not.toBeNull();
@@ -86,7 +90,7 @@ test('restarting a majority accepts the jump', async () => {
 });
 
 test('after the clocks are corrected, a rate quota refills', async () => {
-  clock.set(0);
+  shiftClocks(0);
   await expectReported('log_time_ahead_seconds', 'the log is ahead of the clock');
   await db.createTenant({ tenantId: 2, name: 'two', quotaCommandsPerSecond: 1 });
   await db.tenant(2).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });

@@ -1,3 +1,4 @@
+import type { Recorded } from './load.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
@@ -17,6 +18,16 @@ export function demand(holds: boolean, missing: string): asserts holds {
   if (!holds) throw new Error(`the fault did not take effect: ${missing}`);
 }
 
+/** Waits for a sign of the fault, and fails the drill if none comes. */
+export async function awaitSign<T>(stage: Watched, sign: string, look: () => Promise<T | undefined>): Promise<T> {
+  try {
+    return await waitFor(sign, look, { timeoutMs: answerMsMax, everyMs: 50, ...stage });
+  } catch (error) {
+    stage.signal?.throwIfAborted();
+    throw new Error(`the fault did not have its expected effect: ${error instanceof Error ? error.message : error}`);
+  }
+}
+
 /** Waits until every node answers, and returns their statuses. */
 export function answering(stage: Watched): Promise<NodeStatus[]> {
   const all = async (): Promise<NodeStatus[] | undefined> => {
@@ -33,6 +44,21 @@ export async function viewChanged(stage: Watched, before: readonly NodeStatus[])
   const [from, to] = [highestView(before), highestView(await answering(stage))];
   demand(to > from, `the cluster is still in view ${from}`);
   return `the view rose from ${from} to ${to}`;
+}
+
+/** Counts the views since `before`, for faults that need not cause any. */
+export async function viewChanges(stage: Watched, before: readonly NodeStatus[]): Promise<string> {
+  return `view changes: ${highestView(await answering(stage)) - highestView(before)}`;
+}
+
+/** The median latency in milliseconds of the acknowledged writes that began and ended in the interval. */
+export function medianWriteMs(history: readonly Recorded[], from: number, to: number): number {
+  const latencies = history
+    .filter(({ kind, outcome }) => kind !== 'read' && outcome === 'ok')
+    .filter(({ invokedAt, returnedAt }) => invokedAt >= from && returnedAt <= to)
+    .map(({ invokedAt, returnedAt }) => returnedAt - invokedAt)
+    .sort((a, b) => a - b);
+  return latencies[latencies.length >> 1] ?? 0;
 }
 
 export async function newProcesses(

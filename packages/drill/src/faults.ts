@@ -1,24 +1,30 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { answering, newProcesses, viewChanged } from './evidence.ts';
+import { answering, newProcesses, viewChanged, viewChanges } from './evidence.ts';
 import type { Load } from './load.ts';
 import type { MixedWorkload } from './mixed/mixed-workload.ts';
 import { type Probe, probeEveryMs } from './probe.ts';
+import type { Rig } from './rig/rig.ts';
+import type { ScenarioName } from './scenario-table.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
 
-// What a round does to the cluster, from outside: signals to its processes.
+// The parts of a round, and the faults that are signals to processes. `scenarios/` has the faults that need a rig.
 
-export type FaultKind = 'kill-primary' | 'kill-all' | 'kill-two' | 'pause-primary';
+export type FaultKind = ScenarioName;
 
 export interface Stage {
   readonly cluster: StruckCluster;
+  /** Present if the drill started the cluster itself. */
+  readonly rig?: Rig;
   readonly load: Load;
+  /** The tenant of the load. */
+  readonly tenantId: number;
   /** Beside the load; null: only that. */
   readonly mixed: MixedWorkload | null;
   /** One a node, in the order of the nodes. */
   readonly probes: readonly Probe[];
   readonly registers: number;
-  /** How long a stopped primary stays stopped at least; each scenario has its own default. */
+  /** How long a pause or a partition lasts at least; each scenario has its own default. */
   readonly pauseMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -30,11 +36,23 @@ export interface Injected {
   /** The moment it hit them. */
   readonly at: number;
   readonly repair: () => Promise<void>;
+  /** Whether the write gap also covers the repair and the time right after it. */
+  readonly measuresRepair?: boolean;
   /** Called after the repair. Describes what shows that the fault took effect, and throws if nothing does. */
   readonly evidence: () => Promise<string>;
 }
 
-export type Inject = (stage: Stage) => Promise<Injected>;
+export interface Round {
+  readonly isLast: boolean;
+}
+
+export type Inject = (stage: Stage, round: Round) => Promise<Injected>;
+
+/** The replicas other than `primary`, in the order in which they would succeed it. */
+export function successors({ cluster }: Stage, primary: number): number[] {
+  const all = cluster.members.map((member) => member.replica);
+  return [...all.filter((replica) => replica > primary), ...all.filter((replica) => replica < primary)];
+}
 
 /** Kill -9 of the primary; it is started again once the others have gone on without it. */
 const killPrimary: Inject = async (stage) => {
@@ -46,6 +64,17 @@ const killPrimary: Inject = async (stage) => {
   const replicas = [primary];
   const evidence = () => newProcesses(stage, before, replicas);
   return { kind: 'kill-primary', replicas, at, repair: () => cluster.restart(replicas), evidence };
+};
+
+/** Kill -9 of the backup that is next in line to become primary. */
+export const killBackup: Inject = async (stage) => {
+  const { cluster } = stage;
+  const before = await answering(stage);
+  const replicas = successors(stage, await cluster.primary()).slice(0, 1);
+  const at = performance.now();
+  await Promise.all(replicas.map((replica) => cluster.signal(replica, 'SIGKILL')));
+  const evidence = async () => `${await newProcesses(stage, before, replicas)}; ${await viewChanges(stage, before)}`;
+  return { kind: 'kill-backup', replicas, at, repair: () => cluster.restart(replicas), measuresRepair: true, evidence };
 };
 
 /** Kill -9 of every node at once; all are started again at once. */
@@ -70,20 +99,21 @@ export const killTwo: Inject = async (stage) => {
   const { cluster } = stage;
   const before = await answering(stage);
   const primary = await cluster.primary();
-  const all = cluster.members.map((member) => member.replica);
-  const next = all[(all.indexOf(primary) + 1) % all.length] ?? primary;
-  const replicas = [primary, next];
+  const replicas = [primary, ...successors(stage, primary).slice(0, 1)];
   const at = performance.now();
   await Promise.all(replicas.map((replica) => cluster.signal(replica, 'SIGKILL')));
   const evidence = () => newProcesses(stage, before, replicas);
   return { kind: 'kill-two', replicas, at, repair: () => cluster.restart(replicas), evidence };
 };
 
-function probeAt({ cluster, probes }: Stage, replica: number): Probe {
+export function probeAt({ cluster, probes }: Stage, replica: number): Probe {
   const probe = probes[cluster.members.findIndex((member) => member.replica === replica)];
   if (probe === undefined) throw new Error(`node ${replica} has no probe`);
   return probe;
 }
+
+export const sleepUntil = ({ signal }: Stage, at: number): Promise<void> =>
+  sleep(Math.max(0, at - performance.now()), undefined, signal === undefined ? {} : { signal });
 
 const pauseMsDefault = 10_000;
 
@@ -93,8 +123,7 @@ export const pausePrimary: Inject = async (stage) => {
   const before = await answering(stage);
   const { primary, at } = await stopPrimary(stage);
   const repair = async (): Promise<void> => {
-    const leftMs = at + (stage.pauseMs ?? pauseMsDefault) - performance.now();
-    await sleep(Math.max(0, leftMs), undefined, stage.signal === undefined ? {} : { signal: stage.signal });
+    await sleepUntil(stage, at + (stage.pauseMs ?? pauseMsDefault));
     await everyRegisterWritten(stage, at);
     // From here on every answer that shows the woken node's own last state is stale.
     const probe = probeAt(stage, primary);
@@ -110,11 +139,11 @@ export const pausePrimary: Inject = async (stage) => {
 };
 
 /** Before the kill, a pause: a woken primary with queries in its sockets is where stale reads would come from. */
-export const pauseThenKill: Inject = async (stage) => {
-  const paused = await pausePrimary({ ...stage, pauseMs: stage.pauseMs ?? 0 });
+export const pauseThenKill: Inject = async (stage, round) => {
+  const paused = await pausePrimary({ ...stage, pauseMs: stage.pauseMs ?? 0 }, round);
   await paused.repair();
   await acknowledgedMore(stage, 100);
-  return killPrimary(stage);
+  return killPrimary(stage, round);
 };
 
 /** Primaries that lose their office just before they would have been stopped. */
@@ -170,7 +199,7 @@ async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: 
 }
 
 /** Nobody but a later primary can have acknowledged a write that began while this one stood still. */
-const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
+export const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
   waitFor(
     'an acknowledged write of every register since the primary was stopped',
     async () => (stage.load.writtenSince(at) >= stage.registers ? true : undefined),
@@ -180,26 +209,15 @@ const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
 /** Between a stall and a machine that has much else to do. */
 const progressMsMax = 120_000;
 
-const countOk = (load: Load): { writes: number; reads: number } => {
-  let writes = 0;
-  let reads = 0;
-  for (const call of load.history) {
-    if (call.outcome !== 'ok') continue;
-    if (call.kind === 'read') reads++;
-    else writes++;
-  }
-  return { writes, reads };
-};
-
 /** Waits until that many more writes and reads have been acknowledged. */
 export async function acknowledgedMore(stage: Stage, more: number): Promise<void> {
   const { load, cluster } = stage;
-  const start = countOk(load);
+  const start = load.counts;
   try {
     await waitFor(
       `${more} more acknowledged writes and reads`,
       async () => {
-        const now = countOk(load);
+        const now = load.counts;
         return now.writes - start.writes >= more && now.reads - start.reads >= more ? true : undefined;
       },
       { timeoutMs: progressMsMax, ...stage },
@@ -207,7 +225,7 @@ export async function acknowledgedMore(stage: Stage, more: number): Promise<void
   } catch (error) {
     stage.signal?.throwIfAborted();
     const rows = await cluster.statuses();
-    const seen = { from: start, to: countOk(load), statuses: rows };
+    const seen = { from: start, to: load.counts, statuses: rows };
     throw new Error(`${String(error)}; ${JSON.stringify(seen)}`);
   }
 }

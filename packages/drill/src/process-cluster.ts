@@ -1,13 +1,22 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
+import { type Credentials, createCredentials } from './rig/credentials.ts';
+import { nodeEnvironment, runCli } from './rig/run-cli.ts';
 import { waitFor } from './wait.ts';
 import { Waker } from './waker.ts';
+
+/** The loopback ports to dial in place of a node's own, which puts a proxy in between. */
+export interface Routes {
+  readonly peer?: (from: number, to: number, port: number) => Promise<number>;
+  readonly client?: (port: number) => Promise<number>;
+}
 
 export interface ProcessClusterOptions {
   /** Path of the `kimberlite.js` that formats and starts the nodes. */
@@ -19,16 +28,24 @@ export interface ProcessClusterOptions {
   readonly settings?: Readonly<Record<string, string | number>>;
   /** Returns additional environment variables for a node. */
   readonly environment?: (replica: number) => Readonly<Record<string, string>>;
+  /** Requires TLS and tokens. Clients connect with `access`. */
+  readonly secure?: boolean;
+  readonly routes?: Routes;
   /** Aborts all waits. */
   readonly signal?: AbortSignal;
 }
 
-interface Member {
-  readonly replica: number;
+interface Ports {
   readonly client: number;
   readonly peer: number;
   readonly admin: number;
+}
+
+interface Member extends Ports {
+  readonly replica: number;
+  readonly endpoint: string;
   readonly config: string;
+  readonly dataDir: string;
   readonly logFile: string;
   process: ChildProcess | null;
 }
@@ -50,77 +67,95 @@ async function freePort(): Promise<number> {
   }
 }
 
-/** The files say it all; a variable meant for one node would make all of them the same node. */
-function nodeEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KIMBERLITE_')));
-}
-
-function format(bin: string, config: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const args = [bin, 'format', '--config', config];
-    execFile(process.execPath, args, { env: nodeEnvironment() }, (error, stdout, stderr) => {
-      if (error === null) resolve();
-      else reject(new Error(`a data directory cannot be formatted: ${stderr}${stdout}`));
-    });
-  });
-}
+const loopback = (port: number): string => `127.0.0.1:${port}`;
 
 /**
  * Runs a cluster of real processes on loopback through the CLI, and injects faults with signals. `close` kills all
  * its processes.
  */
 export class ProcessCluster implements StruckCluster {
-  readonly members: readonly Member[];
   private readonly options: ProcessClusterOptions;
+  private readonly clusterId: string;
+  private readonly credentials: Credentials | null;
+  /** By replica. A removed replica keeps its ports for the node that takes its place. */
+  private readonly ports: Ports[] = [];
+  private current: readonly Member[] = [];
   private readonly waker = new Waker();
   private closed = false;
 
-  private constructor(options: ProcessClusterOptions, members: readonly Member[]) {
+  private constructor(options: ProcessClusterOptions, clusterId: string, credentials: Credentials | null) {
     this.options = options;
-    this.members = members;
+    this.clusterId = clusterId;
+    this.credentials = credentials;
   }
 
   /** Writes configurations and formats the data directories; starts nothing. */
   static async create(options: ProcessClusterOptions): Promise<ProcessCluster> {
+    const { bin, directory, nodes, secure = false } = options;
     const clusterId = randomBytes(16).toString('hex');
-    const ports: number[] = [];
-    while (ports.length < options.nodes * 3) {
-      const port = await freePort();
-      if (!ports.includes(port)) ports.push(port);
-    }
-    const replicas = Array.from({ length: options.nodes }, (_, i) => `127.0.0.1:${ports[i * 3 + 1]}`);
-    mkdirSync(options.directory, { recursive: true });
-    const members = replicas.map((peerAddress, replica): Member => {
-      const [client, peer, admin] = ports.slice(replica * 3, replica * 3 + 3) as [number, number, number];
-      const config = join(options.directory, `node-${replica}.json`);
-      const contents = {
-        clusterId,
-        replica,
-        dataDir: join(options.directory, `node-${replica}`),
-        client: `127.0.0.1:${client}`,
-        peer: peerAddress,
-        admin: `127.0.0.1:${admin}`,
-        replicas,
-        ...options.settings,
-      };
-      writeFileSync(config, JSON.stringify(contents, null, 2));
-      return {
-        replica,
-        client,
-        peer,
-        admin,
-        config,
-        logFile: join(options.directory, `node-${replica}.log`),
-        process: null,
-      };
-    });
-    const cluster = new ProcessCluster(options, members);
-    await Promise.all(members.map((member) => format(options.bin, member.config)));
+    mkdirSync(directory, { recursive: true });
+    const credentials = secure ? await createCredentials(bin, directory, clusterId) : null;
+    const cluster = new ProcessCluster(options, clusterId, credentials);
+    await cluster.choosePorts(nodes);
+    for (let replica = 0; replica < nodes; replica++) await cluster.configure(replica);
+    await Promise.all(cluster.members.map(({ config }) => runCli(bin, ['format', '--config', config])));
     return cluster;
   }
 
+  /** In replica order. */
+  get members(): readonly Member[] {
+    return this.current;
+  }
+
   get endpoints(): string[] {
-    return this.members.map((member) => `ws://127.0.0.1:${member.client}`);
+    return this.members.map(({ endpoint }) => endpoint);
+  }
+
+  get access(): ClusterAccess {
+    return this.credentials?.access ?? {};
+  }
+
+  /** The flags with which a CLI command reaches this cluster. */
+  get flags(): string[] {
+    return ['--endpoints', this.endpoints.join(), ...(this.credentials?.flags ?? [])];
+  }
+
+  /** Writes the configuration of one more node and lists it in `members`. The caller prepares its data directory. */
+  async configure(replica: number): Promise<Member> {
+    const { directory, routes, settings } = this.options;
+    await this.choosePorts(replica + 1);
+    const ports = this.ports[replica];
+    if (ports === undefined || this.members.some((member) => member.replica === replica)) {
+      throw new Error(`node ${replica} cannot be added`);
+    }
+    const dialled = async ({ peer }: Ports, to: number): Promise<string> =>
+      loopback((to === replica ? undefined : await routes?.peer?.(replica, to, peer)) ?? peer);
+    const proxy = await routes?.client?.(ports.client);
+    const endpoint = `${this.credentials === null ? 'ws' : 'wss'}://${loopback(proxy ?? ports.client)}`;
+    const dataDir = join(directory, `node-${replica}`);
+    const contents = {
+      clusterId: this.clusterId,
+      replica,
+      dataDir,
+      client: loopback(ports.client),
+      peer: loopback(ports.peer),
+      admin: loopback(ports.admin),
+      replicas: await Promise.all(this.ports.map(dialled)),
+      ...(proxy === undefined ? {} : { advertisedClient: endpoint }),
+      ...this.credentials?.settings,
+      ...settings,
+    };
+    const files = { dataDir, config: `${dataDir}.json`, logFile: `${dataDir}.log` };
+    writeFileSync(files.config, JSON.stringify(contents, null, 2));
+    const member = { replica, endpoint, process: null, ...ports, ...files };
+    this.current = [...this.current, member].sort((a, b) => a.replica - b.replica);
+    return member;
+  }
+
+  /** Drops a stopped node from `members`, after the cluster has removed it. */
+  forget(replica: number): void {
+    if (this.member(replica).process !== null) throw new Error(`node ${replica} is still running`);
+    this.current = this.current.filter((member) => member.replica !== replica);
   }
 
   /** Starts a node. Pass `bin` to run a different build from the rest of the cluster. */
@@ -149,6 +184,12 @@ export class ProcessCluster implements StruckCluster {
     for (const replica of replicas) this.start(replica);
   }
 
+  member(replica: number): Member {
+    const member = this.members.find((each) => each.replica === replica);
+    if (member === undefined) throw new Error(`there is no node ${replica}`);
+    return member;
+  }
+
   pid(replica: number): number | undefined {
     return this.member(replica).process?.pid;
   }
@@ -168,7 +209,8 @@ export class ProcessCluster implements StruckCluster {
 
   /** Returns the node's status, or undefined if it does not answer. */
   async status(replica: number): Promise<NodeStatus | undefined> {
-    return askStatus(`http://127.0.0.1:${this.member(replica).admin}`);
+    const scheme = this.credentials === null ? 'http' : 'https';
+    return askStatus(`${scheme}://${loopback(this.member(replica).admin)}`, this.access);
   }
 
   async statuses(): Promise<(NodeStatus | undefined)[]> {
@@ -177,11 +219,11 @@ export class ProcessCluster implements StruckCluster {
 
   /** Waits for a primary in normal status, and returns the one with the highest view. */
   async primary(timeoutMs = 30_000): Promise<number> {
-    return waitFor(
-      'a primary in normal status',
-      async () => primaryAmong(await this.statuses()),
-      this.patience(timeoutMs),
-    );
+    const find = async (): Promise<number | undefined> => {
+      const rows = await this.statuses();
+      return rows[primaryAmong(rows) ?? -1]?.replica;
+    };
+    return waitFor('a primary in normal status', find, this.patience(timeoutMs));
   }
 
   /**
@@ -235,9 +277,15 @@ export class ProcessCluster implements StruckCluster {
     return signal === undefined ? { timeoutMs } : { timeoutMs, signal };
   }
 
-  private member(replica: number): Member {
-    const member = this.members[replica];
-    if (member === undefined) throw new Error(`there is no node ${replica}`);
-    return member;
+  private async choosePorts(replicas: number): Promise<void> {
+    const taken = new Set(this.ports.flatMap(({ client, peer, admin }) => [client, peer, admin]));
+    const next = async (): Promise<number> => {
+      let port = await freePort();
+      while (taken.has(port)) port = await freePort();
+      taken.add(port);
+      return port;
+    };
+    while (this.ports.length < replicas)
+      this.ports.push({ client: await next(), peer: await next(), admin: await next() });
   }
 }

@@ -1,4 +1,18 @@
-import { type Inject, killAll, killTwo, pausePrimary, pauseThenKill } from './faults.ts';
+import { type Inject, killAll, killBackup, killTwo, pausePrimary, pauseThenKill } from './faults.ts';
+import type { Setup } from './rig/rig.ts';
+import { overload, reconnectStorm } from './scenarios/clients.ts';
+import { clockJump } from './scenarios/clock.ts';
+import { bitRot, failedSync, fullDisk, slowDisk } from './scenarios/disk.ts';
+import { growAndShrink, lostMachine } from './scenarios/membership.ts';
+import {
+  flappingLink,
+  oneWayPartition,
+  partitionMinority,
+  partitionPrimary,
+  slowNetwork,
+} from './scenarios/network.ts';
+import { rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
+import type { RiggedInject } from './scenarios/rigged.ts';
 
 export interface Scenario {
   readonly inject: Inject;
@@ -6,6 +20,7 @@ export interface Scenario {
   readonly nodesMin: 3 | 5;
   /** Whether the drill must start the nodes itself, so that the scenario cannot run on an existing cluster. */
   readonly needsOwnCluster: boolean;
+  readonly setup: Setup;
   readonly about: string;
 }
 
@@ -13,14 +28,60 @@ const signals = (inject: Inject, about: string, nodesMin: 3 | 5 = 3): Scenario =
   inject,
   nodesMin,
   needsOwnCluster: false,
+  setup: {},
   about,
 });
+
+/** Returns the table entry of a scenario whose fault has the scenario's name as its kind. */
+function rigged<Name extends string>(kind: Name, fault: RiggedInject, setup: Setup, about: string) {
+  const inject: Inject = async (stage, round) => {
+    const { rig } = stage;
+    if (rig === undefined) throw new Error(`${kind} needs a cluster that the drill starts itself`);
+    const injected = await fault({ ...stage, rig, signal: rig.halted }, round);
+    const repair = () => injected.repair().then(() => rig.disconnect());
+    return { ...injected, kind, repair, measuresRepair: true };
+  };
+  const scenario: Scenario = { inject, nodesMin: 3, needsOwnCluster: true, setup, about };
+  return { [kind]: scenario } as Record<Name, Scenario>;
+}
+
+const links: Setup = { proxies: 'peers' };
+const machine: Setup = { preload: true };
+/** The log is trimmed soon, so that a new node has to fetch a checkpoint. */
+const shortLog: Setup = { settings: { checkpointInterval: 512 } };
 
 export const scenarios = {
   'kill-primary': signals(pauseThenKill, 'depose the primary by pausing it, then kill -9 its successor'),
   'kill-all': signals(killAll, 'kill -9 all nodes at once'),
   'kill-two': signals(killTwo, 'kill -9 the primary and the next node (needs five nodes)', 5),
   'pause-primary': signals(pausePrimary, 'pause the primary for ten seconds'),
+  'kill-backup': signals(killBackup, 'kill -9 a backup'),
+  ...rigged(
+    'partition-primary',
+    partitionPrimary,
+    links,
+    'cut the primary off from the other nodes, but not from clients',
+  ),
+  ...rigged('partition-minority', partitionMinority, links, 'cut off as many backups as the cluster can lose'),
+  ...rigged('one-way-partition', oneWayPartition, links, 'let the primary send to the other nodes, but not receive'),
+  ...rigged('flapping-link', flappingLink, links, 'break and restore the link between the primary and a backup'),
+  ...rigged('slow-network', slowNetwork, links, 'delay all traffic between nodes by 10 to 30 ms each way'),
+  ...rigged('slow-disk', slowDisk, machine, "delay each sync of the primary's disk by 500 ms"),
+  ...rigged('full-disk', fullDisk, machine, "leave no space on the primary's disk"),
+  ...rigged('failed-sync', failedSync, machine, "fail one sync of the primary's disk"),
+  ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log and checkpoint"),
+  ...rigged('lost-machine', lostMachine, shortLog, 'kill the primary, delete its data and recover it'),
+  ...rigged('clock-jump', clockJump, machine, "set the primary's clock an hour ahead, then an hour back"),
+  ...rigged('rolling-restart', rollingRestart, {}, 'restart one node at a time'),
+  ...rigged(
+    'rolling-upgrade',
+    rollingUpgrade,
+    { startsOlder: true },
+    'upgrade one node at a time from the build in --from',
+  ),
+  ...rigged('grow-and-shrink', growAndShrink, shortLog, 'add nodes, then remove as many, including the primary'),
+  ...rigged('reconnect-storm', reconnectStorm, { proxies: 'clients' }, 'close the connections of 200 clients at once'),
+  ...rigged('overload', overload, {}, 'send the primary more requests than it can queue'),
 } as const satisfies Record<string, Scenario>;
 
 export type ScenarioName = keyof typeof scenarios;

@@ -1,11 +1,10 @@
-import { mkdirSync } from 'node:fs';
-import { acknowledgedMore, type Inject, type Stage } from './faults.ts';
+import { acknowledgedMore, type Inject, type Injected, type Stage } from './faults.ts';
 import { type HashesAtOp, isDiverged } from './hashes.ts';
 import { Load, longestGap } from './load.ts';
 import type { KindVerdict } from './mixed/findings.ts';
 import { MixedWorkload } from './mixed/mixed-workload.ts';
 import { Probe } from './probe.ts';
-import { ProcessCluster } from './process-cluster.ts';
+import { Rig } from './rig/rig.ts';
 import { type ScenarioName, scenarios } from './scenario-table.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { type FinalState, judge, type Verdict } from './verdict.ts';
@@ -49,8 +48,8 @@ export interface RoundsOptions {
    */
   readonly workload?: WorkloadName;
   /**
-   * Minimum time that a process stays paused, in milliseconds.
-   * @default 10000 for `pause-primary`, 0 for `kill-primary`
+   * Minimum time that a process stays paused or a partition lasts, in milliseconds.
+   * @default 10000 for `pause-primary`, 0 for `kill-primary`, 4000 for partitions
    */
   readonly pauseMs?: number;
   /** Called with each line of progress output. */
@@ -110,16 +109,14 @@ const startMsMax = 240_000;
 
 /** Runs a scenario on a new cluster in `options.directory`. */
 export async function runScenario(name: ScenarioName, options: ScenarioOptions): Promise<DrillReport> {
-  mkdirSync(options.directory, { recursive: true });
   options.signal?.throwIfAborted();
-  const cluster = await ProcessCluster.create(options);
+  const rig = await Rig.create(scenarios[name].setup, options);
   try {
-    cluster.startAll();
-  } catch (error) {
-    await cluster.close();
-    throw error;
+    rig.cluster.startAll();
+    return await drillCluster(name, rig.cluster, { ...options, rig, tenantId: 1 });
+  } finally {
+    await rig.close();
   }
-  return drillCluster(name, cluster, { ...options, tenantId: 1 });
 }
 
 /**
@@ -129,10 +126,10 @@ export async function runScenario(name: ScenarioName, options: ScenarioOptions):
 export async function drillCluster(
   chosen: ScenarioName | CustomScenario,
   cluster: StruckCluster,
-  options: RoundsOptions & { readonly tenantId: number },
+  options: RoundsOptions & { readonly tenantId: number; readonly rig?: Rig },
 ): Promise<DrillReport> {
   const scenario = typeof chosen === 'string' ? { name: chosen, inject: scenarios[chosen].inject } : chosen;
-  const { signal, tenantId } = options;
+  const { signal, tenantId, rig } = options;
   const aborted = signal === undefined ? {} : { signal };
   const { endpoints, access = {} } = cluster;
   const { clients = 4, concurrency = 8, pauseMs } = options;
@@ -140,7 +137,7 @@ export async function drillCluster(
   const probes = endpoints.map((endpoint) => new Probe(endpoint, { access, registers, tenantId }));
   const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, access, tenantId, ...aborted }) : null;
   const pause = pauseMs === undefined ? {} : { pauseMs };
-  const stage: Stage = { cluster, load, mixed, probes, registers, ...aborted, ...pause };
+  const stage: Stage = { cluster, load, tenantId, mixed, probes, registers, ...aborted, ...pause, ...(rig && { rig }) };
   let observer: Observer | undefined;
   try {
     await untilAborted(prepare(stage), signal);
@@ -191,12 +188,13 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
   let final: FinalState | null = null;
   try {
     await runRounds(stage, scenario, options, done);
-    final = { rows: await load.readAll('rows'), registers: await load.readAll('registers') };
+    final = await readFinal(stage);
     await mixed?.settle();
   } catch (error) {
     stage.signal?.throwIfAborted();
     // A cluster that does not come back, or does not answer, is a verdict too.
     troubles.push(error instanceof Error ? error.message : String(error));
+    final ??= await readAfterFailure(stage);
     // Calls in flight may have taken effect: the history has to say so before it is judged.
     await Promise.all([load.close(), mixed?.close()]);
     await load.stop();
@@ -218,6 +216,21 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
   };
 }
 
+const readFinal = async ({ load }: Stage): Promise<FinalState> => ({
+  rows: await load.readAll('rows'),
+  registers: await load.readAll('registers'),
+});
+
+/**
+ * A node that lost acknowledged writes often stops, which ends the round. The other nodes can still show the loss.
+ * Null if the cluster does not answer, or is not the drill's own.
+ */
+async function readAfterFailure(stage: Stage): Promise<FinalState | null> {
+  if (stage.rig === undefined) return null;
+  await Promise.all([stage.rig.halt(), stage.load.stop()]);
+  return readFinal(stage).catch(() => null);
+}
+
 /** Adds to `done` as it goes. Ends early when states differ: there is no one cluster any more to go on with. */
 async function runRounds(
   stage: Stage,
@@ -228,7 +241,7 @@ async function runRounds(
   const { rounds, acknowledgedMin, onProgress } = options;
   for (let round = 1; round <= rounds; round++) {
     const say = (what: string): void => onProgress?.(`${name} ${round}/${rounds}: ${what}`);
-    const fault = await runRound(stage, inject, acknowledgedMin, say);
+    const fault = await runRound(stage, () => inject(stage, { isLast: round === rounds }), acknowledgedMin, say);
     done.faults.push(fault);
     const hashes = await stage.cluster.settled(startMsMax);
     done.hashes.push(hashes);
@@ -240,7 +253,7 @@ async function runRounds(
 
 async function runRound(
   stage: Stage,
-  inject: Inject,
+  inject: () => Promise<Injected>,
   acknowledgedMin: number,
   say: (what: string) => void,
 ): Promise<Fault> {
@@ -248,13 +261,15 @@ async function runRound(
   load.start();
   mixed?.start();
   await acknowledgedMore(stage, acknowledgedMin);
-  const { kind, replicas, at, repair, evidence } = await inject(stage);
+  const { kind, replicas, at, repair, measuresRepair = false, evidence } = await inject();
   say(`${kind} hit replica ${replicas.join(', ')}`);
   await acknowledgedMore(stage, acknowledgedMin);
-  const writeGapMs = longestGap(load.writtenAt, at, performance.now());
+  const repairBeganAt = performance.now();
   await repair();
   const endedAt = performance.now();
   await acknowledgedMore(stage, 100);
+  const writeGapMs = longestGap(load.writtenAt, at, measuresRepair ? performance.now() : repairBeganAt);
+  const observed = await evidence();
   await Promise.all([load.stop(), mixed?.stop()]);
-  return { kind, replicas, startedAt: at, endedAt, evidence: await evidence(), writeGapMs };
+  return { kind, replicas, startedAt: at, endedAt, evidence: observed, writeGapMs };
 }

@@ -1,0 +1,39 @@
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { type Hit, type MachineFaults, preloadSource } from './preload.ts';
+
+/** Controls the clock and the disk of each node that is started with `environment`, and of no other process. */
+export class Machines {
+  private readonly directory: string;
+
+  /** `directory` is the cluster's: it holds the data directories `node-N`. */
+  constructor(directory: string) {
+    this.directory = directory;
+    mkdirSync(resolve(directory, 'faults'), { recursive: true });
+  }
+
+  readonly environment = (replica: number): Readonly<Record<string, string>> => {
+    const [faults, hits, preload] = [this.file(replica, 'json'), this.file(replica, 'hits'), this.file(replica, 'cjs')];
+    if (!existsSync(faults)) this.set(replica, {});
+    writeFileSync(preload, preloadSource({ faults, hits, dataDir: resolve(this.directory, `node-${replica}`) }));
+    return { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --require ${JSON.stringify(preload)}`.trim() };
+  };
+
+  /** Replaces the node's faults. A running node notices within milliseconds. */
+  set(replica: number, faults: MachineFaults): void {
+    const file = this.file(replica, 'json');
+    writeFileSync(`${file}.new`, JSON.stringify(faults));
+    renameSync(`${file}.new`, file);
+  }
+
+  /** Returns a function that tells how many such calls the node has made since this call. */
+  meter(replica: number, hit: Hit): () => number {
+    const total = (): number => readFileSync(this.file(replica, 'hits'), 'utf8').split(`${hit}\n`).length - 1;
+    const start = total();
+    return () => total() - start;
+  }
+
+  private file(replica: number, extension: string): string {
+    return resolve(this.directory, 'faults', `node-${replica}.${extension}`);
+  }
+}

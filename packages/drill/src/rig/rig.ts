@@ -1,0 +1,121 @@
+import { setMaxListeners } from 'node:events';
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { connect, type Database } from '@kimberlite/client';
+import { ProcessCluster, type ProcessClusterOptions } from '../process-cluster.ts';
+import { Machines } from './machines.ts';
+import { Network } from './network.ts';
+import { runCli } from './run-cli.ts';
+
+/** What a scenario needs in place before the nodes start. Other scenarios do not pay for it. */
+export interface Setup {
+  /** The connections that pass through the rig's `network`. */
+  readonly proxies?: 'peers' | 'clients';
+  /** Whether the nodes load the preload that the rig's `machines` control. */
+  readonly preload?: boolean;
+  /** Whether the nodes start with the build `from`. */
+  readonly startsOlder?: boolean;
+  readonly settings?: ProcessClusterOptions['settings'];
+}
+
+export interface RigOptions extends Pick<ProcessClusterOptions, 'bin' | 'nodes' | 'directory' | 'secure' | 'signal'> {
+  readonly from?: string;
+}
+
+/** Long enough for hundreds of TLS handshakes on a loaded machine. */
+const connectMsMax = 60_000;
+
+type Parts = Pick<Rig, 'cluster' | 'network' | 'machines' | 'bin' | 'from'>;
+
+/** A cluster that the drill owns, with the means to inject faults from outside its nodes. */
+export class Rig {
+  readonly cluster: ProcessCluster;
+  readonly network: Network;
+  readonly machines: Machines;
+  readonly bin: string;
+  /** The build that the nodes started with, if that is not `bin`. */
+  readonly from: string | undefined;
+  private readonly halting = new AbortController();
+  private readonly clients = new Set<Database>();
+  private lastRowId = 0;
+
+  private constructor({ cluster, network, machines, bin, from }: Parts) {
+    this.cluster = cluster;
+    this.network = network;
+    this.machines = machines;
+    this.bin = bin;
+    this.from = from;
+    // Each of hundreds of clients listens while it connects.
+    setMaxListeners(0, this.halting.signal);
+  }
+
+  /** Formats the nodes; starts none. */
+  static async create(setup: Setup, options: RigOptions): Promise<Rig> {
+    const { bin } = options;
+    const directory = resolve(options.directory);
+    const from = setup.startsOlder === true ? options.from : undefined;
+    if (from !== undefined && !existsSync(from)) {
+      throw new Error(`${from} does not exist; pass the path of an older kimberlite.js`);
+    }
+    const network = new Network();
+    const machines = new Machines(directory);
+    const routes = { peers: { peer: network.routePeer }, clients: { client: network.routeClient } };
+    try {
+      const cluster = await ProcessCluster.create({
+        ...options,
+        directory,
+        bin: from ?? bin,
+        ...(setup.proxies && { routes: routes[setup.proxies] }),
+        ...(setup.preload && { environment: machines.environment }),
+        ...(setup.settings && { settings: setup.settings }),
+      });
+      return new Rig({ cluster, network, machines, bin, from });
+    } catch (error) {
+      network.close();
+      throw error;
+    }
+  }
+
+  /** Aborted by `halt` and `close`. Ends whatever a failed round left running. */
+  get halted(): AbortSignal {
+    return this.halting.signal;
+  }
+
+  /** Runs a CLI command against the cluster, as an operator would. */
+  operate(...args: string[]): Promise<void> {
+    return runCli(this.bin, [...args, ...this.cluster.flags], this.halted);
+  }
+
+  /** Connects an SDK client beside those of the load. The rig closes it unless `disconnect` has. */
+  async connect(): Promise<Database> {
+    const { access, endpoints } = this.cluster;
+    const db = await connect({ ...access, endpoints, connectTimeoutMs: connectMsMax, signal: this.halted });
+    this.clients.add(db);
+    return db;
+  }
+
+  /** Closes every client that `connect` has made. */
+  async disconnect(): Promise<void> {
+    const clients = [...this.clients];
+    this.clients.clear();
+    await Promise.allSettled(clients.map((db) => db.close()));
+  }
+
+  /** An id for a row that a scenario inserts. It is negative, because the load counts up from one. */
+  nextRowId(): number {
+    return --this.lastRowId;
+  }
+
+  /** Ends the scenario's own work and clients. The cluster keeps running. */
+  async halt(): Promise<void> {
+    this.halting.abort();
+    await this.disconnect();
+  }
+
+  async close(): Promise<void> {
+    this.halting.abort();
+    await this.cluster.close();
+    this.network.close();
+    await this.disconnect();
+  }
+}

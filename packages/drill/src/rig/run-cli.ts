@@ -1,0 +1,16 @@
+import { execFile } from 'node:child_process';
+
+/** The files say it all; a variable meant for one node would make all of them the same node. */
+export function nodeEnvironment(): NodeJS.ProcessEnv {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KIMBERLITE_')));
+}
+
+/** Runs a command of the `kimberlite.js` at `bin`. Rejects with its output if it fails. */
+export function runCli(bin: string, args: readonly string[], signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, [bin, ...args], { env: nodeEnvironment(), signal }, (error, stdout, stderr) => {
+      if (error === null) resolve();
+      else reject(new Error(`\`kimberlite ${args[0]}\` failed: ${`${stderr}${stdout}`.trim() || error.message}`));
+    });
+  });
+}

@@ -1,0 +1,65 @@
+import { answering, awaitSign, newProcesses, viewChanges } from '../evidence.ts';
+import { acknowledgedMore, successors } from '../faults.ts';
+import type { NodeStatus } from '../node-status.ts';
+import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
+
+// Planned restarts, by the procedure in docs/operations/upgrades.md.
+
+/** Stops each node in turn, lets the cluster work without it, and starts it with `bin`. */
+async function roll(stage: RiggedStage, replicas: readonly number[], bin: string): Promise<void> {
+  const { cluster } = stage.rig;
+  for (const replica of replicas) {
+    await cluster.signal(replica, 'SIGTERM');
+    await acknowledgedMore(stage, 100);
+    cluster.start(replica, bin);
+    await caughtUp(stage, replica);
+  }
+}
+
+async function primaryLast(stage: RiggedStage): Promise<number[]> {
+  const primary = await stage.cluster.primary();
+  return [...successors(stage, primary), primary];
+}
+
+const nothingToRepair = async (): Promise<void> => {};
+
+export const rollingRestart: RiggedInject = async (stage) => {
+  const before = await answering(stage);
+  const replicas = await primaryLast(stage);
+  const at = performance.now();
+  await roll(stage, replicas, stage.rig.bin);
+  const evidence = async () => `${await newProcesses(stage, before, replicas)}; ${await viewChanges(stage, before)}`;
+  return { replicas, at, repair: nothingToRepair, evidence };
+};
+
+const buildsOf = (rows: readonly NodeStatus[]): string =>
+  [...new Set(rows.map(({ version, versionNewest }) => `${version} (protocol ${versionNewest})`))].join(' and ');
+
+/** Upgrades all nodes but one, which keeps the old protocol in force, and rolls them back. */
+async function trialUpgrade(stage: RiggedStage, from: string): ReturnType<RiggedInject> {
+  const before = await answering(stage);
+  const replicas = (await primaryLast(stage)).slice(1);
+  const at = performance.now();
+  await roll(stage, replicas, stage.rig.bin);
+  const mixed = buildsOf(await answering(stage));
+  const evidence = async () =>
+    `the cluster ran ${mixed} and was rolled back; ${await newProcesses(stage, before, replicas)}`;
+  return { replicas, at, repair: () => roll(stage, replicas, from), evidence };
+}
+
+/** A finished upgrade cannot be undone, so only the last round finishes it. */
+export const rollingUpgrade: RiggedInject = async (stage, round) => {
+  const { from } = stage.rig;
+  if (from !== undefined && !round.isLast) return trialUpgrade(stage, from);
+  const before = await answering(stage);
+  const restarted = await rollingRestart(stage, round);
+  const after = await awaitSign(stage, 'the newest protocol version to come into force', async () => {
+    const rows = await answering(stage);
+    return rows.every(({ versionInForce, versionNewest }) => versionInForce === versionNewest) ? rows : undefined;
+  });
+  const builds =
+    from === undefined
+      ? 'no upgrade was tested: without --from, each node restarts with the same build'
+      : `upgraded from ${buildsOf(before)} to ${buildsOf(after)}, whose protocol is now in force`;
+  return { ...restarted, evidence: async () => `${builds}; ${await restarted.evidence()}` };
+};

@@ -1,0 +1,73 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { runScenario, type ScenarioName, type ScenarioOptions } from '@kimberlite/drill';
+import { afterAll, describe, expect, it, vi } from 'vitest';
+import { Rig } from '../../packages/drill/src/rig/rig.ts';
+import { drillCluster } from '../../packages/drill/src/scenario.ts';
+import { acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
+
+// One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
+
+vi.setConfig({ testTimeout: 600_000 });
+
+const scratch = mkdtempSync(join(tmpdir(), 'kimberlite-scenarios-'));
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+const short = (more: Partial<ScenarioOptions> = {}): ScenarioOptions => ({
+  bin: shippedBin,
+  // The preload's path passes through NODE_OPTIONS, which splits at spaces.
+  directory: mkdtempSync(join(scratch, 'a drill-')),
+  nodes: 3,
+  rounds: 1,
+  acknowledgedMin: 50,
+  pauseMs: 0,
+  ...more,
+});
+
+describe('a drill passes, with evidence of its fault', () => {
+  it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>([
+    ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
+    ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
+    ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
+    ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
+  ])('%s %j', async (name, options, evidence) => {
+    expect(await runScenario(name, short(options))).toMatchObject({
+      verdict: 'pass',
+      problems: [],
+      faults: [{ kind: name, evidence: expect.stringMatching(evidence) }],
+    });
+  });
+});
+
+describe('a drill fails', () => {
+  it('when the isolated primary answers reads', async () => {
+    const bin = patchedCopy(join(scratch, 'reads'), readsWithoutRound);
+    const report = await runScenario('partition-primary', short({ bin }));
+    expect(report).toMatchObject({ verdict: 'fail', linearizable: false, lost: 0 });
+  });
+
+  it('when the isolated primary acknowledges writes', async () => {
+    const bin = patchedCopy(join(scratch, 'writes'), acknowledgesEarly);
+    const report = await runScenario('partition-primary', short({ bin }));
+    expect(report.verdict).toBe('fail');
+    expect(report.lost).toBeGreaterThan(0);
+  });
+
+  it('when its fault misses the cluster', async () => {
+    const options = short();
+    // Without proxies, the delay applies to no connection.
+    const rig = await Rig.create({}, options);
+    rig.cluster.startAll();
+    const drill = drillCluster('slow-network', rig.cluster, { ...options, rig, tenantId: 1 });
+    expect(await drill.finally(() => rig.close())).toMatchObject({
+      verdict: 'fail',
+      problems: [expect.stringContaining('the fault did not take effect')],
+    });
+  });
+});
+
+it('refuses an upgrade from a build that does not exist', async () => {
+  const from = join(scratch, 'missing.js');
+  await expect(runScenario('rolling-upgrade', short({ from }))).rejects.toThrow(`${from} does not exist`);
+});
