@@ -100,8 +100,9 @@ test('without a token, a dump has only what the admin port serves to everyone', 
 
 test('a broken configuration is reported without its text', { timeout: 60_000 }, async () => {
   writeFileSync(pathOf('broken.yaml'), 'replica: planted\nplanted: 1\n');
-  const { problems, local } = await sysdump('--config', pathOf('broken.yaml'), '--endpoints', endpoint);
+  const { problems, local } = await sysdump('--config', pathOf('broken.yaml'));
   expect(local).toBeNull();
+  expect(problems).toContain('no node was asked; pass --endpoints');
   expect(problems).toContainEqual(expect.stringContaining('an error in replica'));
 });
 

@@ -66,17 +66,18 @@ async function readSources(context: Context, options: SysdumpOptions): Promise<S
   const loaded = configFile ? await open('--config', configFile, readConfig) : undefined;
   const config = loaded?.ok ? loaded.value.config : undefined;
   const configProblems = loaded?.ok ? loaded.value.warnings : (loaded?.error ?? []);
-  return { endpoints: chooseEndpoints(context, options, config), config, configProblems, logs };
+  const hasEndpoints = options.endpoints !== undefined || Boolean(context.env['KIMBERLITE_ENDPOINTS']);
+  if (hasEndpoints || loaded === undefined) {
+    return { endpoints: endpointsOf(context, options), config, configProblems, logs };
+  }
+  // An invalid configuration names no node, and the default dev cluster would be an unrelated one.
+  return { endpoints: config && endpointsOfNode(context, options, config), config, configProblems, logs };
 }
 
-/** Without given endpoints, connects to the configured node and trusts its CA. */
-function chooseEndpoints(context: Context, options: SysdumpOptions, config: NodeConfig | undefined): Endpoints {
-  const { env } = context;
-  if (config === undefined || options.endpoints !== undefined || env['KIMBERLITE_ENDPOINTS']) {
-    return endpointsOf(context, options);
-  }
+/** The configured node, with its CA unless another is given. */
+function endpointsOfNode(context: Context, options: SysdumpOptions, config: NodeConfig): Endpoints {
   const endpoints = new URL(advertisedUrls(config, config).endpoint).origin;
-  const ca = endpoints.startsWith('wss:') && !env['KIMBERLITE_CA'] ? usableCa(config) : undefined;
+  const ca = endpoints.startsWith('wss:') && !context.env['KIMBERLITE_CA'] ? usableCa(config) : undefined;
   return endpointsOf(context, { endpoints, ...(ca && { ca }), ...options });
 }
 

@@ -16,7 +16,7 @@ import { shareableStatus, withoutCredentials } from './shareable.ts';
 const statusTimeoutMs = 3000;
 
 export interface Sources {
-  readonly endpoints: Endpoints;
+  readonly endpoints: Endpoints | undefined;
   /** The configuration of a node on this machine, if one was given and is valid. */
   readonly config: NodeConfig | undefined;
   readonly configProblems: readonly ConfigProblem[];
@@ -36,6 +36,7 @@ function describeConfigProblem({ severity, key }: ConfigProblem): string {
 }
 
 async function collectCluster({ endpoints, config }: Sources) {
+  if (endpoints === undefined) return { status: null, nodes: [], problems: ['no node was asked; pass --endpoints'] };
   const { urls, token, tls } = endpoints;
   const status = await clusterStatus(urls, { token, tls, timeoutMs: statusTimeoutMs });
   const document = statusDocument(status);
