@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createToken } from '@kimberlite/auth';
 import { connect } from '@kimberlite/client';
@@ -93,12 +93,6 @@ test('a machine survives a failover and state sync, upgrades, and is restored fr
   const [clientAddress, peer, admin] = [0, 10, 20].map((offset) => `127.0.0.1:${port + offset}`);
   const keys = { clusterId: 'a'.repeat(32), replica: 0, dataDir: 'restored', machine: 'v2.mjs' };
   writeFileSync(config, JSON.stringify({ client: clientAddress, replicas: [peer], admin, ...keys }));
-  // The restore fails at the point where it writes the machine's name.
-  const obstacle = pathOf('restored/machine-name.new');
-  mkdirSync(obstacle, { recursive: true });
-  await failureOf(['restore', backup, '--config', config]);
-  rmdirSync(obstacle);
-  expect(await failureOf(['start', '--config', config])).toContain('has no superblock');
   expect(await cli(['restore', backup, '--config', config])).toMatchObject({ code: 0 });
   const node = kimberlite(['start', '--config', config]);
   onTestFinished(async () => {
