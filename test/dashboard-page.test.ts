@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { writeModules } from './machine/modules.ts';
 import { Browser, pixelsOf, requireBrowser } from './support/browser.ts';
-import { bin, temporaryDirectory } from './support/dev-cluster.ts';
+import { bin, cli, temporaryDirectory } from './support/dev-cluster.ts';
 
 // The dashboard of real nodes in a real browser. The last test stops the cluster.
 
@@ -95,14 +95,21 @@ test('the page is complete in itself, and carries the licences of its libraries'
 
 test('shows the verdict, links, load, capacity and past events, also on a dark phone', async () => {
   const page = await visit('', '#summary.good');
-  expect(await card(page, 'Verdict').textContent()).toMatch(
-    /is primary in view \d+; 3 of 3 are normal.*Can commitYesCan lose1 node/,
-  );
+  await expect
+    .poll(() => card(page, 'Verdict').textContent(), patiently)
+    .toMatch(/is primary in view \d+; 3 of 3 are normal.*Can commitYesCan lose1 node/);
   expect(await page.locator('#replicas tr').count()).toBe(3);
   expect(await page.locator('#replicas').locator('..').locator('th[scope=col]').count()).toBe(10);
-  await expect.poll(() => page.locator('.matrix td.good', { hasText: /\d m?s/ }).count(), patiently).toBe(6);
-  expect(await card(page, 'Capacity').locator('[data-label=State]').first().textContent()).toMatch(/iB of \d+ .iB/);
-  expect(await page.locator('#events').textContent()).toContain('Replica 2 started');
+  await expect.poll(() => page.locator('.matrix td', { hasText: /\d m?s/ }).count(), patiently).toBe(6);
+  await card(page, 'Capacity')
+    .locator('[data-label=State]', { hasText: /iB of \d+ .iB/ })
+    .first()
+    .waitFor();
+  await page.locator('#events', { hasText: 'Replica 2 started' }).waitFor();
+
+  await page.getByText('No network backup reported').waitFor();
+  await cli(['backup', '--endpoints', cluster.endpoints.join(), join(directory.path, 'backup')]);
+  await page.getByText('Last backup: ').waitFor();
 
   await page.locator('#replicas th span').first().selectText();
   const selected = () => page.evaluate(() => getSelection()?.toString());
@@ -132,7 +139,7 @@ test('shows a node without the newer routes, and its warning as text', async () 
   );
   await page.locator('#warnings', { hasText: `Warning from replica 1 (Test): ${markup}` }).waitFor();
   expect(await page.locator('#replicas tr').nth(1).textContent()).toContain('normal');
-  expect(await page.locator('.matrix td.unknown').count()).toBe(2);
+  await expect.poll(() => page.locator('.matrix td.unknown').count(), patiently).toBe(2);
   expect(await page.locator('img').count()).toBe(0);
 });
 
@@ -218,7 +225,7 @@ test('keeps working when the primary that served it dies, and says so when all n
   const unreachable = page.locator('#replicas tr', { hasText: 'not reachable' });
   await cluster.signal(primary, 'SIGKILL');
   await summary('2 of 3 are normal, writes will stop');
-  expect(await unreachable.allTextContents()).toEqual([expect.stringMatching(`^${primary} `)]);
+  await expect.poll(() => unreachable.allTextContents(), patiently).toEqual([expect.stringMatching(`^${primary} `)]);
   await page
     .locator('#events li', { hasText: `Lost the connection to replica ${primary}` })
     .first()

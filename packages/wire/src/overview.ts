@@ -51,6 +51,8 @@ export interface NodeCapacity {
   readonly memoryLimitBytes: number;
   /** Null if the file system does not report it in time. */
   readonly diskFreeBytes: number | null;
+  /** When a network backup last reported success to this node. Null if none has. */
+  readonly lastBackupMs: number | null;
 }
 
 /** The body of `GET /endpoints`, which any valid token may read. */

@@ -62,7 +62,7 @@ function Session({ token, onRefused, onSignOut }: SessionProps): VNode {
           Data
         </a>
       </nav>
-      {observed !== null && seesCluster(scope) && <Seen survey={observed.survey} />}
+      {observed !== null && place === null && <Seen survey={observed.survey} />}
       {token !== null && (
         <button id="sign-out" type="button" onClick={onSignOut}>
           Sign out

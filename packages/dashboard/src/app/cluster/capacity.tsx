@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { formatBytes, none } from '../format.ts';
+import { formatBytes, formatTime, none } from '../format.ts';
 import type { NodeView } from '../session/cluster-survey.ts';
 import { Card, Table } from '../widgets.tsx';
 
@@ -42,8 +42,13 @@ function CapacityRow({ node: { replica, row, overview } }: { readonly node: Node
   );
 }
 
+function lastBackupOf(nodes: readonly NodeView[]): string {
+  const timesMs = nodes.flatMap(({ overview }) => overview?.capacity.lastBackupMs ?? []);
+  return timesMs.length === 0 ? 'No network backup reported' : `Last backup: ${formatTime(Math.max(...timesMs))}`;
+}
+
 export const Capacity = ({ nodes }: { readonly nodes: readonly NodeView[] }): VNode => (
-  <Card title="Capacity" aside="Use against the budget or limit">
+  <Card title="Capacity" aside={lastBackupOf(nodes)}>
     <Table label="Capacity" class="capacity" columns={['Replica', 'State', 'Heap', 'Memory', 'Disk']}>
       {nodes.map((node) => (
         <CapacityRow key={node.replica} node={node} />

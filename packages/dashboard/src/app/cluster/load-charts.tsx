@@ -11,7 +11,9 @@ interface Props {
 }
 
 export function LoadCharts({ series, events }: Props): VNode {
-  const marksMs = events.flatMap(({ kind, level, timeMs }) => (kind === 'view' && level === 'info' ? timeMs : []));
+  const views = events.filter(({ kind, level }) => kind === 'view' && level === 'info');
+  // A replica that was away reports a view late. The list is newest first, so the earliest report wins.
+  const marksMs = [...new Map(views.map(({ message, timeMs }) => [message, timeMs])).values()];
   const shared = { timesMs: series.timesMs, marksMs };
   return (
     <div class="pair">

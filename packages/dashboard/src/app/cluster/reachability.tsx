@@ -3,12 +3,16 @@ import { formatMs } from '../format.ts';
 import type { NodeView } from '../session/cluster-survey.ts';
 import { Card, Table } from '../widgets.tsx';
 
+/** Longer than a round trip between continents. */
+const slowRoundTripMs = 400;
+
 function linkOf({ replica, row, overview }: NodeView, to: number): readonly [className: string, text: string] {
   if (replica === to) return ['self', ''];
   if (row?.health === undefined) return ['unknown', 'unknown'];
   const roundTripMs = overview?.roundTripsMs[to] ?? null;
-  if (row.health.contacts.includes(to)) return ['good', roundTripMs === null ? 'yes' : formatMs(roundTripMs)];
-  return roundTripMs === null ? ['bad', 'down'] : ['wait', 'no reply'];
+  if (!row.health.contacts.includes(to)) return roundTripMs === null ? ['bad', 'down'] : ['wait', 'no reply'];
+  if (roundTripMs === null) return ['good', 'yes'];
+  return [roundTripMs < slowRoundTripMs ? 'good' : 'wait', formatMs(roundTripMs)];
 }
 
 /** A matrix of what each node reports about its link to each other node. */

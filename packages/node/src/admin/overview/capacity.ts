@@ -1,13 +1,22 @@
 import type { NodeCapacity } from '@kimberlite/wire';
+import type { Registry } from 'prom-client';
 import type { NodeParts } from '../node-parts.ts';
 import { stateSize } from '../state-size.ts';
 
 /** How long a report waits for the free space. A node with a hung disk must still appear on the dashboard. */
 const diskWaitMs = 200;
 
+/** The later of a single backup's and a continuous archive's last success. */
+async function lastBackupMs(registry: Registry): Promise<number | null> {
+  const read = (kind: string) => registry.getSingleMetric(`kimberlite_${kind}_last_success_timestamp_seconds`)?.get();
+  const gauges = await Promise.all([read('backup'), read('archive')]);
+  const seconds = gauges.flatMap((gauge) => gauge?.values[0]?.value ?? []);
+  return seconds.length === 0 ? null : Math.max(...seconds) * 1000;
+}
+
 /** Returns a function that reads the node's capacity. At most one of its questions to the disk is pending. */
 export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
-  const { directory, heap } = parts;
+  const { directory, heap, metrics } = parts;
   let pending: Promise<number | null> | null = null;
   const askDisk = (): Promise<number | null> =>
     new Promise((resolve) => {
@@ -27,6 +36,7 @@ export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
       residentBytes: process.memoryUsage.rss(),
       memoryLimitBytes: heap.memoryLimitBytes,
       diskFreeBytes,
+      lastBackupMs: await lastBackupMs(metrics.registry),
     };
   };
 }
