@@ -1,9 +1,11 @@
 import { commandsPerRequestMax } from '@kimberlite/base';
-import { encodeCommands, packStable, unpack } from '@kimberlite/wire';
+import { decodeOutcomes, encodeCommands, joinCommands, packStable, unpack } from '@kimberlite/wire';
+import { machineCallEncoder } from '@kimberlite/wire/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { defineMachine, z } from '../src/index.ts';
 import { inputOf, readCalls } from '../src/runtime/calls.ts';
-import { callBody, unwrap } from './replica.ts';
+import { callBody, TestReplica, unwrap } from './replica.ts';
 
 const text = fc.oneof(
   fc.constantFrom('a', 'b', '\uFEFFa', ...[31, 32, 255, 256].map((length) => 'x'.repeat(length))),
@@ -43,4 +45,30 @@ test('a damaged request is refused, or read as the general reader reads it', () 
   expect(readCalls(Uint8Array.of(...body, 0))).toBeNull();
   expect(readCalls(packStable([callBody('add', 1, '')]))).toBeNull();
   expect(readCalls(packStable(Array(commandsPerRequestMax + 1).fill(calls[0])))).toBeNull();
+});
+
+test("the client's encoder writes calls of any length", () => {
+  const property = fc.property(text, text, text, (name, input, caller) => {
+    const inputs = [input, input.repeat(300)];
+    const body = joinCommands(inputs.map(machineCallEncoder(name, caller)));
+    const calls = inputs.map((each) => callOf([name, each, caller]));
+    expect([read(body), unwrap(unpack(body))]).toEqual([calls, calls]);
+  });
+  fc.assert(property, { seed: 1 });
+});
+
+test('results are the same with and without a rejection in their request', () => {
+  const echo = defineMachine({
+    name: 'echo',
+    version: 1,
+    initial: () => 0,
+    commands: { echo: z.object({ result: z.json().optional(), error: z.json().optional() }) },
+    apply: (state, { result, error }) => (error === undefined ? { state, result } : { error }),
+  });
+  const inputs = [{}, { result: '!\n' }, { error: ['\n'] }, { result: null }, { error: null }, {}];
+  const outcomesWith = (...more: object[]) => {
+    const { reply } = new TestReplica(echo).propose().send(...inputs.map((input) => callBody('echo', input)), ...more);
+    return unwrap(decodeOutcomes(reply));
+  };
+  expect(outcomesWith(callBody('unknown', {}))).toEqual([...outcomesWith(), expect.objectContaining({ ok: false })]);
 });

@@ -1,6 +1,6 @@
 import { isNatural, isWellFormed } from '@kimberlite/base';
 import type { AnyMachine } from '@kimberlite/machine';
-import { pack } from '@kimberlite/wire/client';
+import { machineCallEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions } from '../api/call-types.ts';
 import { answerOf, levelOf } from '../api/read-results.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
@@ -24,6 +24,9 @@ import type {
 
 /** For the query that starts a subscription. It outlasts a failover, and leaves time to the commands that wait for it. */
 const beginMs = 15_000;
+
+/** Command names whose encoders a client keeps. The bound matters only if names come from untrusted input. */
+const encodersMax = 256;
 
 const parse = <T>(json: unknown): T => (typeof json === 'string' ? JSON.parse(json) : undefined) as T;
 
@@ -49,6 +52,7 @@ export class MachineClient<M extends AnyMachine> {
   /** The `caller.id` that `apply` sees: the subject of the token, or `anonymous:` and a random id. */
   readonly id: string;
   private readonly driver: Driver;
+  private readonly encoders = new Map<string, ReturnType<typeof machineCallEncoder>>();
 
   constructor(driver: Driver, id: string) {
     this.driver = driver;
@@ -65,8 +69,7 @@ export class MachineClient<M extends AnyMachine> {
     input: CommandInput<M, Name>,
     options: CallOptions = {},
   ): Promise<Called<ResultOf<M>, ErrorOf<M>>> {
-    checkName('command', name);
-    const packed = pack({ type: 'Call', name, input: jsonOf(input) ?? '{}', caller: this.id });
+    const packed = this.encoderOf(name)(jsonOf(input) ?? '{}');
     const settled = orThrow(await this.driver.command(packed, options));
     if (settled.type !== 'outcome')
       throw new KimberliteError(failure('ProtocolError', 'unknown', 'Expected an outcome.'));
@@ -110,6 +113,16 @@ export class MachineClient<M extends AnyMachine> {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  private encoderOf(name: string): ReturnType<typeof machineCallEncoder> {
+    let encoder = this.encoders.get(name);
+    if (encoder === undefined) {
+      checkName('command', name);
+      encoder = machineCallEncoder(name, this.id);
+      if (this.encoders.size < encodersMax) this.encoders.set(name, encoder);
+    }
+    return encoder;
   }
 
   private async ask<Value>(packed: Uint8Array, options: ReadOptions, isBarrier = false): Promise<Answered<Value>> {

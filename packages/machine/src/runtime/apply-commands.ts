@@ -38,6 +38,8 @@ const storedMessages = {
 
 type Rejected = { readonly type: keyof typeof storedMessages; readonly problem: string };
 type Accepted = Exclude<CommandRun, { readonly type: 'invalid' }>;
+/** What a reply needs of an accepted command. It must not keep that command's state alive until the request ends. */
+type Answer = Pick<Accepted, 'type' | 'json'>;
 
 export function rejectionOf(type: Rejected['type'], text: string) {
   // The pattern replaces lone surrogates, which have no UTF-8.
@@ -76,7 +78,7 @@ class Run {
     this.history = state.history;
   }
 
-  call(call: Call): Accepted | Rejected {
+  call(call: Call): Answer | Rejected {
     this.position += 1;
     let fields: unknown;
     try {
@@ -90,7 +92,7 @@ class Run {
     if (this.resultBytes + bytes > resultBytesMax) return { type: 'reply-full', problem: storedMessages['reply-full'] };
     this.resultBytes += bytes;
     this.commit(run);
-    return run;
+    return { type: run.type, json: run.json };
   }
 
   /** Fires the earliest timer if it is due. The timer is removed even if its command fails, so it cannot fail for ever. */
@@ -151,6 +153,11 @@ class Run {
 
 const isSetTimer = ({ type }: CheckedEffect): boolean => type === 'set-timer';
 
+const isAccepted = (end: Answer | Rejected): end is Answer => end.type === 'applied' || end.type === 'declined';
+
+/** One line of a run of outcomes. JSON has no line breaks, and never starts with `!`. */
+const lineOf = ({ type, json }: Answer): string => (type === 'applied' ? (json ?? '') : `!${json ?? ''}`);
+
 /** The reply has the table kernel's form. An error from `apply` travels as a result, because it is the machine's answer. */
 export function applyCalls(
   program: Program,
@@ -160,24 +167,25 @@ export function applyCalls(
   when: When,
 ): Applied<MachineState> {
   const run = new Run(program, state, installed, when);
-  const sent: unknown[] = [];
-  const stored: unknown[] = [];
-  let hasRejections = false;
-  for (const call of calls) {
-    const end = run.call(call);
-    if (end.type === 'applied' || end.type === 'declined') {
-      const result = end.type === 'applied' ? { json: end.json } : { error: end.json };
-      const outcome = [run.position, when.op, when.timestamp, false, result];
-      sent.push(outcome);
-      stored.push(outcome);
-    } else {
-      hasRejections = true;
-      sent.push([run.position, rejectionOf(end.type, end.problem)]);
-      stored.push([run.position, rejectionOf(end.type, storedMessages[end.type])]);
-    }
+  const first = run.position + 1;
+  const { op, timestamp } = when;
+  const ends = calls.map((call) => run.call(call));
+  if (ends.length > 0 && ends.every(isAccepted)) {
+    const reply = packStable([first, op, timestamp, ends.map(lineOf).join('\n')]);
+    return run.finish(reply, reply);
   }
-  const reply = packStable(sent);
-  return run.finish(reply, hasRejections ? packStable(stored) : reply);
+  const packWith = (messageOf: (end: Rejected) => string): Uint8Array =>
+    packStable(
+      ends.map((end, i) =>
+        isAccepted(end)
+          ? [first + i, op, timestamp, false, end.type === 'applied' ? { json: end.json } : { error: end.json }]
+          : [first + i, rejectionOf(end.type, messageOf(end))],
+      ),
+    );
+  return run.finish(
+    packWith(({ problem }) => problem),
+    packWith(({ type }) => storedMessages[type]),
+  );
 }
 
 /** By how much a call would enlarge the application's state and timers now. Changes nothing. */
