@@ -4,6 +4,7 @@ import {
   createReplica,
   decodeDurableState,
   type Event,
+  type Message,
   foundingGroup,
   type Group,
   type MemberChange,
@@ -117,10 +118,7 @@ export class Host<State> {
         const isOld = replay || op <= this.headAtBoot;
         this.clients.applied({ type, op, timestamp, primary, replay, effects, isOld });
       },
-      annotate: (message) =>
-        (message.type === 'heartbeat-ok' || message.type === 'pong') && this.replica !== undefined
-          ? { vitals: this.quorumHealth.vitals(this.replica), ...message }
-          : message,
+      annotate: (message) => this.annotate(message),
       onGroup: (group) => this.progress.announceGroup(group),
       onRemoved: () => this.onRemoved(),
       onStopped: () => this.finishStop(),
@@ -296,6 +294,13 @@ export class Host<State> {
     this.phase = 'stopping';
     if (wasRunning) this.post({ type: 'stop' });
     else this.finishStop();
+  }
+
+  private annotate(message: Message): Message {
+    if (message.type === 'prepare-ok' && this.clients.watches.hasAny) return { wantsCommit: true, ...message };
+    const hasVitals = message.type === 'heartbeat-ok' || message.type === 'pong';
+    if (!hasVitals || this.replica === undefined) return message;
+    return { vitals: this.quorumHealth.vitals(this.replica), ...message };
   }
 
   private boot(opened: OpenedLog): void {

@@ -153,6 +153,8 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     stand(r.replication.sent, () => ({ firstUs: stillUs, atUs: stillUs, attempts: 0, againUs: [] })),
   ),
   'replication.inherited': state,
+  'replication.commitWanted': state,
+  'replication.commitAnnounced': state,
   'replication.stash': state,
   'intake.serving': state,
   'intake.queue': state,

@@ -74,6 +74,10 @@ export class Watches<State> {
     this.options = options;
   }
 
+  get hasAny(): boolean {
+    return this.byConnection.size > 0;
+  }
+
   open(connection: ConnectionId, { watch: number, after, credit, body }: WatchRequest): void {
     this.close(connection, number);
     const reader = this.options.feed.watch(body);

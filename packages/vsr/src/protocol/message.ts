@@ -47,6 +47,8 @@ export interface PrepareOkMessage extends Envelope {
   readonly round: number;
   readonly checkpoint: Op;
   readonly report: StateReport | null;
+  /** Set by the host, from protocol version 2: clients watch this backup, so it should learn of the commit at once. */
+  readonly wantsCommit?: true;
 }
 
 export interface HeartbeatMessage extends Envelope {

@@ -4,6 +4,7 @@ import { send } from '../core/send.ts';
 import { armTimer } from '../core/timers.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { applyReady } from '../execution/apply.ts';
+import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
 import { idAt, isDurableAt } from '../log/entries.ts';
 import { forgetAhead } from '../log/eviction.ts';
 import { hasEpochPrefix } from '../membership/epoch-prefix.ts';
@@ -39,6 +40,18 @@ export function commitByAcks<S>(r: Replica<S>): void {
   // Progress restarts the abdication timeout.
   if (r.detector.waitingSinceUs !== null) r.detector.waitingSinceUs = r.now;
   advanceApply(r);
+  announceCommit(r);
+}
+
+/**
+ * Sends the commit number early if a backup asked for it. Otherwise the backup's watchers would wait for the next heartbeat.
+ * While the pipeline holds ops, a later prepare or commit will carry the number.
+ */
+export function announceCommit<S>(r: Replica<S>): void {
+  const { replication } = r;
+  if (replication.commitWanted <= replication.commitAnnounced || r.commit < r.head || !isNormalPrimary(r)) return;
+  replication.commitAnnounced = r.commit;
+  sendHeartbeat(r);
 }
 
 /**

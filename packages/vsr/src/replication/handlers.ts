@@ -11,7 +11,7 @@ import { countRoundEcho } from '../reads/confirmation.ts';
 import type { Replica } from '../replica.ts';
 import { askForStartView } from '../view-change/request-start-view.ts';
 import { extendLog, stash, takeStashed } from './backup.ts';
-import { acknowledge, commitByAcks, commitByMessage, countAck } from './commit.ts';
+import { acknowledge, announceCommit, commitByAcks, commitByMessage, countAck } from './commit.ts';
 import { resendPrepares } from './resend.ts';
 
 // Normal operation (VR Revisited, section 4.1): handles prepares and their acks.
@@ -57,8 +57,11 @@ export function onPrepareOk<S>(r: Replica<S>, m: PrepareOkMessage): void {
   noteReports(r, m.from, m.report === null ? [] : [m.report], []);
   if (!noteBackupContact(r, m.from, m.view)) return;
   if (idAt(r, m.op) === m.id) {
+    if (m.wantsCommit === true) r.replication.commitWanted = Math.max(r.replication.commitWanted, m.op);
     countAck(r, m.op, m.from);
     commitByAcks(r);
+    // The op may have committed before this ack.
+    if (m.wantsCommit === true) announceCommit(r);
   }
   countRoundEcho(r, m.from, m.round);
 }

@@ -9,6 +9,10 @@ export interface ReplicationState {
   sent: Map<number, Sent>;
   /** Primary: the head when its view started. */
   inherited: number;
+  /** Primary: the highest op whose commit a backup wants announced. */
+  commitWanted: number;
+  /** Primary: the commit number that it last announced for that reason. */
+  commitAnnounced: number;
   /** Prepares of the current view that arrived before their predecessors. At most 2P. */
   stash: Map<number, PrepareMessage>;
 }
@@ -17,6 +21,8 @@ export const createReplicationState = (): ReplicationState => ({
   acks: new Map(),
   sent: new Map(),
   inherited: 0,
+  commitWanted: 0,
+  commitAnnounced: 0,
   stash: new Map(),
 });
 

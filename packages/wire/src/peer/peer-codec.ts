@@ -143,6 +143,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
     case 'prepare-ok':
       writer.u64(message.view).u64(message.op).hex128(message.id).u64(message.round).u64(message.checkpoint);
       encodeReport(writer, message.report);
+      if (version >= 2 && message.wantsCommit === true) writer.u8(1);
       return [];
     case 'heartbeat':
       writer.u64(message.view).u64(message.number).u64(message.commit).u64(message.round).u64(message.trimmed);
@@ -374,7 +375,10 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
     }
     case 'prepare-ok': {
       const [view, op, id, round, checkpoint] = [reader.view(), reader.op(), reader.id(), fields.u64(), reader.op()];
-      return { type, from, view, op, id, round, checkpoint, report: reader.report() };
+      const report = reader.report();
+      if (fields.remaining === 0) return { type, from, view, op, id, round, checkpoint, report };
+      if (fields.u8() !== 1) reader.fail('the flag that asks for the commit is not 1');
+      return { type, from, view, op, id, round, checkpoint, report, wantsCommit: true };
     }
     case 'heartbeat': {
       const [view, number, commit, round] = [reader.view(), fields.u64(), reader.op(), fields.u64()];

@@ -1,0 +1,34 @@
+import { type Prepare, replicaId, view as toView, op as toOp } from '@kimberlite/base';
+import { expect, test } from 'vitest';
+import { chain, doViewChange, ofType, replicaOfThree, slot } from './replica-of-three.ts';
+
+const prepares = chain(0, 2);
+
+/** Replica 1 as the primary of view 1, with two uncommitted ops. Returns the commit numbers that an ack makes it announce. */
+function primary(): (from: number, op: number, wants: boolean) => number[] {
+  const node = replicaOfThree({ self: 1, slots: prepares.map((prepare) => slot(prepare, 'durable')) });
+  node.start();
+  for (let i = 0; i < 2; i++) {
+    node.hear(doViewChange(0, 1, 0, prepares, 0));
+    node.flushed();
+  }
+  for (const prepare of prepares) node.send({ type: 'prepare-read', ...idOf(prepare), prepare });
+  expect([node.replica.status, node.replica.commit]).toEqual(['normal', 0]);
+  return (from, op, wants) => {
+    const fields = { from: replicaId(from), view: toView(1), round: 0, checkpoint: toOp(0), report: null };
+    const ack = { type: 'prepare-ok', ...fields, ...idOf(prepares[op - 1] as Prepare) } as const;
+    return ofType(node.hear(wants ? { wantsCommit: true, ...ack } : ack), 'heartbeat').map(({ commit }) => commit);
+  };
+}
+
+const idOf = ({ header: { op, id } }: Prepare) => ({ op, id });
+
+test('the primary announces a wanted commit once, when no later op is waiting', () => {
+  const ack = primary();
+  expect([ack(0, 1, true), ack(2, 2, false), ack(0, 2, true)]).toEqual([[], [2], []]);
+});
+
+test('it announces nothing unasked, and answers an ack that comes after the commit', () => {
+  const ack = primary();
+  expect([ack(0, 1, false), ack(0, 2, false), ack(2, 2, true)]).toEqual([[], [], [2]]);
+});
