@@ -63,6 +63,32 @@ describe('round trips', () => {
     }
   });
 
+  it('an ack that asks for the commit, which version 1 sends as a plain one', () => {
+    for (const ack of fc.sample(
+      peerMessage.filter((message) => message.type === 'prepare-ok'),
+      20,
+    )) {
+      const asking = { ...ack, wantsCommit: true } as const;
+      expect(plain.decodePeerMessage(codec.encodePeerMessage(asking, 0, 2))).toEqual({ ok: true, value: asking });
+      expect(codec.encodePeerMessage(asking, 0, 1)).toEqual(codec.encodePeerMessage(ack, 0, 1));
+    }
+  });
+
+  it('changes, whose frame is shared only while watch, position, body and version are the same', () => {
+    const base = { type: 'changes', watch: 1, through: 0, body: Uint8Array.of(1) } as const;
+    const frameOf = (message: ServerMessage, version = 2) =>
+      codec.encodeServerFrames([message], version)[0] as Uint8Array;
+    expect(frameOf({ ...base })).toBe(frameOf(base));
+    for (const other of [{ watch: 2 }, { through: null }, { body: Uint8Array.of(2) }]) {
+      frameOf(base);
+      const message = { ...base, ...other };
+      expect(plain.decodeServerFrame(frameOf(message))).toEqual({ ok: true, value: [message] });
+    }
+    expect([frameOf(base), frameOf(base, 1)]).toEqual(
+      [2, 1].map((version) => plain.encodeServerFrame([base], version)),
+    );
+  });
+
   it('peer hellos, client and server messages', () => {
     fc.assert(
       fc.property(peerHello, fc.array(clientMessage), fc.array(serverMessage), (hello, asked, told) => {

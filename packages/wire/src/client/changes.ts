@@ -162,7 +162,7 @@ function changeOf(value: unknown, shapes: readonly Shape[]): WatchedChange | nul
   const before = rowOf(names, from);
   const after = rowOf(names, to);
   if (before === undefined || after === undefined) return null;
-  const types = Object.fromEntries(names.map((name, i) => [name, kindsOfColumns[i] as ColumnType]));
+  const types = rowOf(names, kindsOfColumns) as WatchedChange['types'];
   return { position, timestamp, session, table, change, before, after, types };
 }
 

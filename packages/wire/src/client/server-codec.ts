@@ -52,6 +52,11 @@ function groupByGreeting<T>(messages: readonly T[], isGreeting: (message: T) => 
   return groups;
 }
 
+type Changes = Extract<ServerMessage, { type: 'changes' }>;
+
+const isSameChanges = (a: Changes, b: Changes): boolean =>
+  a.body === b.body && a.watch === b.watch && a.through === b.through;
+
 export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec {
   const { crc32: checksum = crc32, versions = ownVersions } = options;
   const { newest } = versions;
@@ -61,14 +66,24 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
     const replies = spoken >= callFramesVersion ? packCallReplies(messages) : null;
     return sealFrame('server', spoken, replies ?? packFrameBody(gatherAnswers(compatible)), checksum);
   };
+  const serverFrames: ServerCodec['encodeServerFrames'] = (messages, version) => {
+    const frames: Uint8Array[] = [];
+    for (const run of groupByGreeting(messages, isServerGreeting)) {
+      for (const group of groupByWeight(run, serverWeight)) frames.push(serverFrame(group, version));
+    }
+    return frames;
+  };
+  /** The subscribers of a topic get the same changes one after another, so these are encoded once. */
+  let shared: { changes: Changes; version: number | undefined; frames: readonly Uint8Array[] } | undefined;
   return {
     encodeServerFrame: serverFrame,
     encodeServerFrames: (messages, version) => {
-      const frames: Uint8Array[] = [];
-      for (const run of groupByGreeting(messages, isServerGreeting)) {
-        for (const group of groupByWeight(run, serverWeight)) frames.push(serverFrame(group, version));
+      const [only] = messages;
+      if (messages.length > 1 || only?.type !== 'changes') return serverFrames(messages, version);
+      if (shared === undefined || shared.version !== version || !isSameChanges(shared.changes, only)) {
+        shared = { changes: only, version, frames: serverFrames(messages, version) };
       }
-      return frames;
+      return shared.frames;
     },
     decodeClientFrame: (frame) => {
       const opened = openFrame(frame, { kind: 'client', crc32: checksum, versions });

@@ -18,12 +18,13 @@ import { ByteReader } from './byte-reader.ts';
 import { compactMarker } from './shapes.ts';
 import { SlabWriter } from './slab-writer.ts';
 
-// From protocol version 2, a frame that holds only calls or only their results has a fixed binary body: `compactMarker`,
+// From protocol version 2, a frame that holds only calls or only their results and changes has a fixed binary body: `compactMarker`,
 // then for each message a tag byte, its numbers as i64, and its body after a u32 length.
 //   request: session · number · floor · checksum (16 bytes)
 //   query:   session · query · after · position (only at level at-least)
 //   outcome: session · number · op · timestamp
 //   answer:  query · op · timestamp
+//   changes: watch · through (-1 for null)
 
 /** The first protocol version with these frames. */
 export const callFramesVersion = 2;
@@ -34,6 +35,7 @@ const localTag = 3;
 const atLeastTag = 4;
 const outcomeTag = 5;
 const answerTag = 6;
+const changesTag = 7;
 
 /** Bytes of the longest message apart from its body. */
 const fieldsBytesMax = 45;
@@ -42,6 +44,7 @@ type Call = Extract<ClientMessage, { type: 'request' | 'query' }>;
 type Level = Extract<Call, { type: 'query' }>['query']['level'];
 type Reply = Extract<ServerMessage, { type: 'reply' }>['reply'];
 type CallReply = { readonly reply: Extract<Reply, { type: 'outcome' | 'answer' }> };
+type Changes = Extract<ServerMessage, { type: 'changes' }>;
 
 const frames = new SlabWriter();
 const checksumBytes = new Uint8Array(16);
@@ -104,17 +107,31 @@ function writeReply({ reply }: CallReply): void {
   writeBody(reply.body);
 }
 
-/** The frame with space for its header, or null if a message is not an outcome or an answer without staleness. */
+function writeChanges({ watch, through, body }: Changes): void {
+  frames.u8(changesTag);
+  frames.i64(watch);
+  frames.i64(through ?? -1);
+  writeBody(body);
+}
+
+/** The frame with space for its header, or null unless each message is changes, an outcome or an answer without staleness. */
 export function packCallReplies(messages: readonly ServerMessage[]): Uint8Array | null {
   let bodyBytes = 0;
   for (const message of messages) {
+    if (message.type === 'changes') {
+      bodyBytes += message.body.length;
+      continue;
+    }
     if (message.type !== 'reply') return null;
     const { reply } = message;
     if (reply.type !== 'outcome' && (reply.type !== 'answer' || reply.staleForUs !== undefined)) return null;
     bodyBytes += reply.body.length;
   }
   beginFrame(messages.length, bodyBytes);
-  for (const message of messages) writeReply(message as CallReply);
+  for (const message of messages) {
+    if (message.type === 'changes') writeChanges(message);
+    else writeReply(message as CallReply);
+  }
   return frames.finish();
 }
 
@@ -161,6 +178,12 @@ function readCall(reader: ByteReader): Call | null {
 
 function readReply(reader: ByteReader): ServerMessage | null {
   const tag = reader.u8();
+  if (tag === changesTag) {
+    const watch = reader.natural();
+    const through = reader.i64();
+    const body = reader.bytes.subarray(reader.take(reader.u32()), reader.at);
+    return through < -1 ? null : { type: 'changes', watch, through: through < 0 ? null : through, body };
+  }
   if (tag !== outcomeTag && tag !== answerTag) return null;
   const session = (tag === outcomeTag ? reader.natural() : 0) as SessionNumber;
   const number = reader.natural();
