@@ -117,7 +117,7 @@ test("a backup whose replay differs from the cluster's state hash is not kept", 
 
 test('a node of the first release is named as the cause', async () => {
   const { backup } = await behindProxy((_url, _chunk, response) => {
-    response.writeHead(404).end('unknown action; try /transfer');
+    response.writeHead(404).end('try /transfer or /members/N/ with add, promote, remove, hand-over or replace\n');
     return null;
   });
   expect((await backup()).error.code).toBe('UpgradeNeeded');

@@ -57,6 +57,8 @@ async function takeBase(following: Following): Promise<boolean> {
     // An archive that has a base is still worth extending.
     if (!(error instanceof CliFailure) || error.report.code !== 'BackupFailed' || !writer.isRestorable) throw error;
     onEvent({ event: 'problem', message: `A new base failed. ${error.message}` });
+    // If the log file is damaged, a later base must not depend on it.
+    if (writer.log.bytes > 0) writer.startFile();
     return false;
   }
 }

@@ -78,7 +78,8 @@ async function post(
   if (response.statusCode === 200) return response;
   const body = await bodyOf(response);
   const text = Buffer.from(body).toString().trim().slice(0, 200);
-  if (response.statusCode === 404 && text.startsWith('unknown action')) {
+  // Such a node answers with a list of the actions that it knows.
+  if (response.statusCode === 404 && text.includes('/transfer')) {
     throw new SourceError('OldRelease', 'it runs a release without network backups');
   }
   const refusal = backupProtocol.refusal.safeParse(jsonOf(body)).data;
