@@ -25,6 +25,9 @@ export interface RigOptions extends Pick<ProcessClusterOptions, 'bin' | 'nodes' 
 /** Long enough for hundreds of TLS handshakes on a loaded machine. */
 const connectMsMax = 60_000;
 
+/** On a loaded machine, every node can miss the CLI's short status timeout. */
+const operateAttemptsMax = 10;
+
 type Parts = Pick<Rig, 'cluster' | 'network' | 'machines' | 'bin' | 'from'>;
 
 /** A cluster that the drill owns, with the means to inject faults from outside its nodes. */
@@ -82,8 +85,14 @@ export class Rig {
   }
 
   /** Runs a CLI command against the cluster, as an operator would. */
-  operate(...args: string[]): Promise<void> {
-    return runCli(this.bin, [...args, ...this.cluster.flags], this.halted);
+  async operate(...args: string[]): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await runCli(this.bin, [...args, ...this.cluster.flags, '--json'], this.halted);
+      } catch (error) {
+        if (attempt === operateAttemptsMax || !String(error).includes('"ConnectFailed"')) throw error;
+      }
+    }
   }
 
   /** Connects an SDK client beside those of the load. The rig closes it unless `disconnect` has. */
