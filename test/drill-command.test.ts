@@ -123,6 +123,7 @@ describe('a drill does not start', () => {
     ['kill-all --from old.js', 'WrongUsage', '--from applies only to rolling-upgrade'],
     ['--all --from old.js', 'WrongUsage', 'old.js is not a file'],
     ['observe', 'WrongUsage', 'Select it with --endpoints'],
+    [`partition-primary ${on}`, 'WrongUsage', 'needs a cluster that the drill starts itself'],
     [`transfer --secure ${on}`, 'WrongUsage', '--secure applies only to a new cluster'],
     [`transfer --rate 50 --acknowledged 5000 ${on}`, 'WrongUsage', 'Lower it to 1000'],
     [`observe --repair-command true ${on}`, 'WrongUsage', 'need --command'],

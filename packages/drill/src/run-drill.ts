@@ -1,12 +1,12 @@
 import { randomInt } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, KimberliteError } from '@kimberlite/client';
 import type { ClusterAccess } from './cluster-access.ts';
 import { type Measured, type MeasureOptions, Recorder } from './page/recorder.ts';
-import { ProcessCluster } from './process-cluster.ts';
 import type { CheckedReport } from './report.ts';
+import { Rig } from './rig/rig.ts';
 import { RunningCluster } from './running-cluster.ts';
 import {
   type CustomScenario,
@@ -90,15 +90,13 @@ export async function runDrill(
 
 async function onNewCluster(scenario: ScenarioName | CustomScenario, options: ScenarioOptions): Promise<DrillReport> {
   if (typeof scenario === 'string') return runScenario(scenario, options);
-  mkdirSync(options.directory, { recursive: true });
-  const cluster = await ProcessCluster.create(options);
+  const rig = await Rig.create({}, options);
   try {
-    cluster.startAll();
-  } catch (error) {
-    await cluster.close();
-    throw error;
+    rig.cluster.startAll();
+    return await drillCluster(scenario, rig.cluster, { ...options, rig, tenantId: 1 });
+  } finally {
+    await rig.close();
   }
-  return drillCluster(scenario, cluster, { ...options, tenantId: 1 });
 }
 
 export interface RunningDrillOptions extends MeasureOptions, Omit<RoundsOptions, 'rounds' | 'acknowledgedMin'> {

@@ -23,9 +23,10 @@ export function addDrill(program: Command, context: Context): void {
         'or duplicated, that calls are linearizable and that replicas have equal states. It reports how long writes stalled.\n' +
         'The exit code is 1 if a check fails.\n\n' +
         'With --endpoints, the drill uses a running cluster, in its own tenant, which it deletes after a pass. A supervisor\n' +
-        'such as `kimberlite dev` or systemd must restart killed nodes.\n\n' +
-        scenarioHelp(),
+        'such as `kimberlite dev` or systemd must restart killed nodes.',
     )
+    // Unlike the description, this text is not rewrapped.
+    .addHelpText('after', `\n${scenarioHelp()}`)
     .argument('[scenario]', 'run this scenario')
     .option('--all', 'run every scenario except observe, each on a new cluster')
     .option('--report <file>', 'write the results and plots to this HTML file')
