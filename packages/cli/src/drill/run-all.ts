@@ -26,7 +26,7 @@ export async function runAll(context: Context, names: readonly DrillName[], flag
       const { section, failure } = await attempt(context, name, run);
       sections.push(section);
       // After each scenario, so that a run that is killed leaves the results so far.
-      unwritten = file?.write(sections) ?? null;
+      unwritten = file?.write([...sections, ...names.slice(sections.length).map(notRun)]) ?? null;
       if (failure !== null && (flags.all !== true || signals.signal.aborted)) throw failure;
       if (failure !== null) line(err, reportOf(failure).message);
     }
@@ -43,6 +43,13 @@ export async function runAll(context: Context, names: readonly DrillName[], flag
   }
   return failed.length === 0 && unwritten === null ? 0 : 1;
 }
+
+const notRun = (scenario: DrillName): PageSection => ({
+  type: 'no-verdict',
+  scenario,
+  about: aboutOf(scenario),
+  reason: 'This scenario had not run when the page was written.',
+});
 
 async function attempt(
   { terminal }: Context,

@@ -194,14 +194,15 @@ function events(timeline: Timeline, faults: readonly NumberedFault[]): Html {
   const viewMarks = timeline.views.map(({ at, view, primary }) => ({
     left: xOf(timeline, at),
     right: xOf(timeline, at),
-    label: String(view),
+    // After a membership change, view numbers are too long for a label.
+    label: view < 10_000 ? String(view) : '',
     about: `View ${view} with primary ${primary} at ${seconds(at - timeline.from)}`,
   }));
   const seen = new Set<string | null>(timeline.nodes.flatMap(({ states }) => states));
   const keys = [
     faults.length > 0 ? key('fault', 'fault until repair') : null,
     timeline.views.length > 0 ? key('view', 'new view') : null,
-    timeline.buckets.includes(null) ? key('paused', 'load paused') : null,
+    timeline.buckets.slice(0, -1).includes(null) ? key('paused', 'load paused') : null,
     Object.entries(stateLabels).map(([state, label]) => (seen.has(state) ? key(state, label) : null)),
   ];
   return html`<figure><figcaption><b>Faults and nodes</b><ul class="keys">${keys}</ul></figcaption>
