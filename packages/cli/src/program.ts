@@ -155,7 +155,7 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
       },
       {
         name: 'backup',
-        summary: 'back up a running or stopped node',
+        summary: 'back up a cluster or a node, or archive the log',
         load: async () => (await import('./commands/backup.ts')).addBackup,
       },
       {

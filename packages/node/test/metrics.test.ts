@@ -2,10 +2,8 @@ import { err, ok } from '@kimberlite/base';
 import type { Completion, Disk } from '@kimberlite/log';
 import { foundingGroup } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { stateSizeMax } from '../../machine/src/runtime/limits.ts';
 import type { NodeMetrics } from '../src/admin/metrics.ts';
 import type { NodeParts } from '../src/admin/node-parts.ts';
-import { machineBudgetBytes } from '../src/admin/state-size.ts';
 import { watchNode } from '../src/admin/watch-node.ts';
 import { DiskMeter } from '../src/storage/disk-meter.ts';
 import { quietMetrics } from './records.ts';
@@ -118,8 +116,4 @@ test('all writes count as pending, and only successful syncs of the log are time
   for (const complete of pending) complete(ok(undefined));
   expect([meter.pendingWrites, meter.completedWrites, meter.syncs.sumUs]).toEqual([0, 5, 14_000]);
   expect(results).toEqual([false, true, true, true, true]);
-});
-
-test("a machine's budget is the limit that its runtime enforces", () => {
-  expect(machineBudgetBytes).toBe(stateSizeMax);
 });

@@ -26,7 +26,7 @@ const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as cons
 
 export function addBackup(program: Command, context: Context): void {
   const command = withCluster(program.command('backup'), 'JSON')
-    .summary('back up a running or stopped node')
+    .summary('back up a cluster or a node, or archive the log')
     .description(
       'With one directory, fetch a backup from the cluster into it. The backup holds every write acknowledged before it began,\n' +
         "and is verified by a replay that must give the cluster's state hash. It needs the nodes' admin ports and an admin token.\n" +

@@ -64,6 +64,6 @@ export function addSubscribe(program: Command, context: Context): void {
     });
   examples(command, [
     ['print new messages', 'kimberlite subscribe ward:2'],
-    ['print all retained direct messages', 'kimberlite subscribe ada --inbox --from 0'],
+    ['print all direct messages, if none has been trimmed', 'kimberlite subscribe ada --inbox --from 0'],
   ]);
 }

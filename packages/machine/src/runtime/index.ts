@@ -3,3 +3,4 @@ export { machineNamePattern, problemOfMachine, versionsOf } from '../define-mach
 export { type CustomStateMachine, createCustomStateMachine, type CustomOptions } from './custom-state-machine.ts';
 export { describeThrown, machineAlertIn, type MachineState, type Program, WrongMachineError } from './machine-state.ts';
 export { holdState } from './held-state.ts';
+export { stateSizeMax } from './limits.ts';

@@ -1,5 +1,5 @@
 import { effectiveBudgetBytes, type KernelState, reclaimableBytes } from '@kimberlite/kernel';
-import type { MachineState } from '@kimberlite/machine/runtime';
+import { type MachineState, stateSizeMax } from '@kimberlite/machine/runtime';
 import type { NodeParts } from './node-parts.ts';
 
 export interface StateSize {
@@ -8,9 +8,6 @@ export interface StateSize {
   readonly reclaimableBytes: number;
   readonly budgetBytes: number;
 }
-
-/** The limit on a custom machine's state, which takes the place of the budget. */
-export const machineBudgetBytes = 64 * 1_048_576;
 
 const ofKernel = (state: KernelState): StateSize => ({
   usedBytes: state.usedBytes,
@@ -21,7 +18,7 @@ const ofKernel = (state: KernelState): StateSize => ({
 const ofMachine = ({ installed }: MachineState): StateSize => ({
   usedBytes: installed?.held.size ?? 0,
   reclaimableBytes: 0,
-  budgetBytes: machineBudgetBytes,
+  budgetBytes: stateSizeMax,
 });
 
 /** Returns null until the replica has loaded its state. */

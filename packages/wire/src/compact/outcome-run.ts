@@ -35,16 +35,14 @@ export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | 
   const [first, op, timestamp, results] = fields;
   if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;
   if (typeof results === 'string') {
-    return results
-      .split('\n', commandsPerRequestMax)
-      .map((line, i) => ({
-        ok: true,
-        position: first + i,
-        op,
-        timestamp,
-        isReplay: false,
-        result: resultOfLine(line) as never,
-      }));
+    return results.split('\n', commandsPerRequestMax).map((line, i) => ({
+      ok: true,
+      position: first + i,
+      op,
+      timestamp,
+      isReplay: false,
+      result: resultOfLine(line) as never,
+    }));
   }
   if (!(results instanceof Uint8Array) || results.length > commandsPerRequestMax) return null;
   const outcomes: Outcome[] = [];
