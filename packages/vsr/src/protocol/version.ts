@@ -28,6 +28,8 @@ export const features = {
   'scaled-checkpoints': 2,
   /** A replica votes at once against a primary that is reported down, and a stopping primary after its last commit. */
   'early-votes': 2,
+  /** The heartbeat timeout returns to its minimum with time, however many heartbeats arrive. */
+  'weighted-heartbeats': 2,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 
