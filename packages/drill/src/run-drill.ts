@@ -1,9 +1,9 @@
-import { randomInt } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connect, KimberliteError } from '@kimberlite/client';
+import { KimberliteError } from '@kimberlite/client';
 import type { ClusterAccess } from './cluster-access.ts';
+import { DrillTenant } from './drill-tenant.ts';
 import { type Measured, type MeasureOptions, Recorder } from './page/recorder.ts';
 import type { CheckedReport } from './report.ts';
 import { Rig } from './rig/rig.ts';
@@ -116,10 +116,6 @@ export interface RunningDrillOptions extends MeasureOptions, Omit<RoundsOptions,
   readonly acknowledgedMin?: number;
 }
 
-/** Tenants of drills lie far from those that people number by hand. */
-const tenantIdMin = 1_000_000_000;
-const cleanUpMsMax = 10_000;
-
 export interface RunningDrillResult extends Measured {
   /** The id of the drill's tenant if it was kept for inspection. */
   readonly keptTenant: number | null;
@@ -150,34 +146,22 @@ export async function inOwnTenant(
   { find, run, keepsTenant }: TenantDrill,
 ): Promise<RunningDrillResult> {
   const { signal } = options;
-  const tenantId = tenantIdMin + randomInt(tenantIdMin);
+  const tenant = new DrillTenant(options);
   let isKept = false;
-  let hasBegun = false;
   try {
     const cluster = await find();
-    hasBegun = true;
+    const tenantId = await tenant.create().catch(async (error: unknown) => {
+      await cluster.close();
+      throw error;
+    });
     const measured = await run(cluster, tenantId);
     isKept = keepsTenant(measured.report);
     return { ...measured, keptTenant: isKept ? tenantId : null };
   } catch (error) {
     const code = error instanceof KimberliteError ? error.code : null;
-    // The first write creates the tenant, so a denied drill leaves none.
-    if (code === 'PermissionDenied') hasBegun = false;
     if (signal?.aborted === true || code === 'Unauthenticated' || code === 'PermissionDenied') throw error;
     throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}`);
   } finally {
-    if (hasBegun && !isKept) await deleteTenant(options, tenantId);
-  }
-}
-
-async function deleteTenant({ endpoints, access, onProgress }: RunningDrillOptions, tenantId: number): Promise<void> {
-  const signal = AbortSignal.timeout(cleanUpMsMax);
-  try {
-    await using db = await connect({ ...access, endpoints: [...endpoints], signal });
-    await db.deleteTenant(tenantId, { signal });
-  } catch (error) {
-    // The drill may have ended before there was one.
-    if (error instanceof KimberliteError && error.code === 'TenantNotFound') return;
-    onProgress?.(`the drill's tenant ${tenantId} may still exist: ${reasonOf(error)}; remove it with DeleteTenant`);
+    if (!isKept) await tenant.remove();
   }
 }

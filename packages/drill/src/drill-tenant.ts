@@ -1,0 +1,60 @@
+import { randomInt } from 'node:crypto';
+import { connect, KimberliteError } from '@kimberlite/client';
+import type { ClusterAccess } from './cluster-access.ts';
+
+/** Tenants of drills lie far from those that people number by hand. */
+const tenantIdMin = 1_000_000_000;
+/** Random ids to try. Even one that is taken is rare. */
+const attemptsMax = 10;
+const cleanUpMsMax = 10_000;
+
+export interface DrillTenantOptions {
+  readonly endpoints: readonly string[];
+  readonly access?: ClusterAccess;
+  readonly signal?: AbortSignal;
+  readonly onProgress?: (line: string) => void;
+}
+
+/** The tenant of a drill on an existing cluster. A tenant that the drill did not create is never used or deleted. */
+export class DrillTenant {
+  private readonly options: DrillTenantOptions;
+  private id: number | null = null;
+
+  constructor(options: DrillTenantOptions) {
+    this.options = options;
+  }
+
+  /** Creates the tenant under an unused id, and returns that id. */
+  async create(pickId = (): number => tenantIdMin + randomInt(tenantIdMin)): Promise<number> {
+    const { endpoints, access, signal, onProgress } = this.options;
+    await using db = await connect({ ...access, endpoints: [...endpoints], ...(signal && { signal }) });
+    for (let attempt = 1; ; attempt++) {
+      const tenantId = pickId();
+      try {
+        await db.createTenant({ tenantId, name: `drill ${tenantId}` }, signal && { signal });
+        this.id = tenantId;
+        return tenantId;
+      } catch (error) {
+        if (!(error instanceof KimberliteError)) throw error;
+        if (error.outcome === 'unknown')
+          onProgress?.(`an empty tenant named "drill ${tenantId}" may exist; remove it with DeleteTenant`);
+        if (error.code !== 'TenantAlreadyExists' || attempt === attemptsMax) throw error;
+      }
+    }
+  }
+
+  /** Deletes the tenant if it was created, also after an abort. Reports a failure instead of throwing. */
+  async remove(): Promise<void> {
+    if (this.id === null) return;
+    const { endpoints, access, onProgress } = this.options;
+    const signal = AbortSignal.timeout(cleanUpMsMax);
+    try {
+      await using db = await connect({ ...access, endpoints: [...endpoints], signal });
+      await db.deleteTenant(this.id, { signal });
+    } catch (error) {
+      if (error instanceof KimberliteError && error.code === 'TenantNotFound') return;
+      const reason = error instanceof Error ? error.message : String(error);
+      onProgress?.(`the drill's tenant ${this.id} may still exist: ${reason}; remove it with DeleteTenant`);
+    }
+  }
+}
