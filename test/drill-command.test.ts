@@ -100,7 +100,7 @@ describe('--all', () => {
     const out = join(directory.path, 'kept');
     const page = join(out, 'report.html');
     const run = drill('--all', '--rounds', '1', '--acknowledged', '20', '--out', out, '--report', page, '--json');
-    const [first = '', ...blocked] = Object.keys(scenarios);
+    const [first = '', ...blocked] = Object.keys(scenarios).filter((name) => name !== 'rolling-upgrade');
     await until('the first scenario starts', () => existsSync(join(out, first)), 60_000);
     for (const name of blocked) writeFileSync(join(out, name), 'a file in place of a directory');
     expect((await run.ended).code).toBe(1);
@@ -109,6 +109,7 @@ describe('--all', () => {
       ...blocked.map((scenario) => ({ scenario, verdict: 'fail', error: { code: 'DrillFailed' } })),
       { scenario: 'transfer', verdict: 'pass', faults: [{ kind: 'transfer' }] },
     ]);
+    expect(run.err).toContain('rolling-upgrade is skipped');
     expect(readFileSync(page, 'utf8')).toContain(`2 of ${blocked.length + 2} scenarios passed`);
   });
 });
@@ -122,6 +123,7 @@ describe('a drill does not start', () => {
     ['kill-all --command true', 'WrongUsage', 'apply only to observe'],
     ['kill-all --from old.js', 'WrongUsage', '--from applies only to rolling-upgrade'],
     ['--all --from old.js', 'WrongUsage', 'old.js is not a file'],
+    ['rolling-upgrade', 'WrongUsage', 'needs an older build'],
     ['observe', 'WrongUsage', 'Select it with --endpoints'],
     [`partition-primary ${on}`, 'WrongUsage', 'needs a cluster that the drill starts itself'],
     [`transfer --secure ${on}`, 'WrongUsage', '--secure applies only to a new cluster'],

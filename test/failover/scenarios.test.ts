@@ -67,7 +67,10 @@ describe('a drill fails', () => {
   });
 });
 
-it('refuses an upgrade from a build that does not exist', async () => {
+it('refuses an upgrade from the same build, or from one that does not exist', async () => {
+  const same = short();
+  await expect(runScenario('rolling-upgrade', same)).rejects.toThrow('two different builds');
+  await expect(runScenario('rolling-upgrade', { ...same, from: same.bin })).rejects.toThrow('two different builds');
   const from = join(scratch, 'missing.js');
   await expect(runScenario('rolling-upgrade', short({ from }))).rejects.toThrow(`${from} does not exist`);
 });

@@ -49,7 +49,7 @@ export function checkObjective(
   return { ...withProblems(report, [problem]), objective };
 }
 
-/** Formats a report as text: the verdict, counts, write gap and one line per problem. */
+/** Formats a report as text: the verdict, counts, write gap, evidence and one line per problem. */
 export function describeReport(report: CheckedReport): string {
   const { writeGapMs: gap, objective } = report;
   return [
@@ -57,6 +57,7 @@ export function describeReport(report: CheckedReport): string {
     `  acknowledged ${report.acknowledged} · lost ${report.lost} · duplicated ${report.duplicated} · unknown ${report.unknown} · not applied ${report.notApplied}`,
     `  linearizable ${report.linearizable ? 'yes' : 'NO'} (including ${report.probeReads} direct reads from individual nodes)`,
     `  write gap: median ${gap.p50.toFixed(0)} ms, worst ${gap.max.toFixed(0)} ms`,
+    ...report.faults.slice(-1).map(({ evidence }) => `  evidence of the last fault: ${evidence}`),
     ...(objective === undefined ? [] : [describeObjective(objective)]),
     ...report.kinds.map(describeKind),
     ...report.problems.map((problem) => `  ! ${problem}`),

@@ -28,7 +28,7 @@ export function addDrill(program: Command, context: Context): void {
     // Unlike the description, this text is not rewrapped.
     .addHelpText('after', `\n${scenarioHelp()}`)
     .argument('[scenario]', 'run this scenario')
-    .option('--all', 'run every scenario except observe, each on a new cluster')
+    .option('--all', 'run every scenario except observe, each on a new cluster; rolling-upgrade needs --from')
     .option('--report <file>', 'write the results and plots to this HTML file')
     .option(
       '--max-gap-ms <n>',

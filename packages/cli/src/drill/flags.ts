@@ -67,10 +67,14 @@ const anyOf = (...values: readonly unknown[]): boolean => values.some((value) =>
 /** The scenarios to run. Throws a `UsageFailure` for flags that do not fit them. */
 export function chooseScenarios(scenario: string | undefined, flags: DrillFlags): readonly DrillName[] {
   checkCluster(flags);
-  const names = flags.all === true ? allScenarios(scenario) : [oneScenario(scenario, flags)];
+  const names = flags.all === true ? allScenarios(scenario, flags) : [oneScenario(scenario, flags)];
   refuseIf(
     flags.from !== undefined && flags.all !== true && scenario !== 'rolling-upgrade',
     '--from applies only to rolling-upgrade and --all.',
+  );
+  refuseIf(
+    flags.from === undefined && scenario === 'rolling-upgrade',
+    'rolling-upgrade needs an older build. Pass its bin/kimberlite.js to --from.',
   );
   if (scenario === 'observe') checkObserve(flags);
   else {
@@ -100,9 +104,9 @@ function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca }: Dri
   refuseIf(all === true, '--all starts new clusters. With --endpoints, specify one scenario instead.');
 }
 
-function allScenarios(scenario: string | undefined): readonly DrillName[] {
+function allScenarios(scenario: string | undefined, { from }: DrillFlags): readonly DrillName[] {
   refuseIf(scenario !== undefined, `--all runs every scenario. Omit either --all or "${scenario}".`);
-  return [...tableNames, 'transfer'];
+  return [...tableNames.filter((name) => name !== 'rolling-upgrade' || from !== undefined), 'transfer'];
 }
 
 function oneScenario(scenario: string | undefined, { nodes, endpoints }: DrillFlags): DrillName {

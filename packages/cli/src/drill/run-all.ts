@@ -17,6 +17,7 @@ export async function runAll(context: Context, names: readonly DrillName[], flag
   const endpoints = flags.endpoints === undefined ? undefined : endpointsOf(context, flags);
   const file = flags.report === undefined ? null : new ReportFile(context, flags.report, names[0] ?? '', flags);
   const { release, ...signals } = listenForStop(context, names, flags);
+  if (flags.all === true && from === undefined) line(err, 'rolling-upgrade is skipped, because it needs --from');
   const sections: PageSection[] = [];
   let unwritten: string | null = null;
   try {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { connect, type Database } from '@kimberlite/client';
 import { ProcessCluster, type ProcessClusterOptions } from '../process-cluster.ts';
@@ -59,6 +59,9 @@ export class Rig {
     const from = setup.startsOlder === true ? options.from : undefined;
     if (from !== undefined && !existsSync(from)) {
       throw new Error(`${from} does not exist; pass the path of an older kimberlite.js`);
+    }
+    if (setup.startsOlder === true && realpathSync(from ?? options.bin) === realpathSync(options.bin)) {
+      throw new Error('an upgrade needs two different builds; pass the path of an older kimberlite.js');
     }
     const network = new Network();
     const machines = new Machines(directory);

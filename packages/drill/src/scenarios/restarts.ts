@@ -57,9 +57,6 @@ export const rollingUpgrade: RiggedInject = async (stage, round) => {
     const rows = await answering(stage);
     return rows.every(({ versionInForce, versionNewest }) => versionInForce === versionNewest) ? rows : undefined;
   });
-  const builds =
-    from === undefined
-      ? 'no upgrade was tested: without --from, each node restarts with the same build'
-      : `upgraded from ${buildsOf(before)} to ${buildsOf(after)}, whose protocol is now in force`;
+  const builds = `upgraded from ${buildsOf(before)} to ${buildsOf(after)}, whose protocol is now in force`;
   return { ...restarted, evidence: async () => `${builds}; ${await restarted.evidence()}` };
 };
