@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { checkConfig, explainProblems, formatNode, startNode } from '@kimberlite/node';
 import { expect, onTestFinished } from 'vitest';
+import { follow } from '../../packages/cli/src/backup/follow.ts';
 import { run } from '../../packages/cli/test/harness.ts';
 import { spawnForTest } from '../network/nodes.ts';
 import { bin, freeBasePort, temporaryDirectory, until } from '../support/dev-cluster.ts';
@@ -110,6 +111,45 @@ export function startFollower(space: Workspace, nodes: readonly Configured[], ..
     expect((await spoken.ended).code, spoken.err).toBe(0);
   };
   return { spoken, reaches, stop };
+}
+
+/** Follows an archive in this process, which allows periods below a second. */
+export function followHere(space: Workspace, { endpoint }: Configured, periods: object = {}) {
+  const path = space.path('archive');
+  mkdirSync(path, { recursive: true });
+  const interrupt = new AbortController();
+  const events = [];
+  let error: unknown = null;
+  const options = { path, endpoints: { urls: [endpoint] }, machine: null, signal: interrupt.signal, ...periods };
+  const ended = follow({ ...options, onEvent: (event) => events.push(event) }).catch((cause) => (error = cause));
+  const stop = async (): Promise<void> => {
+    interrupt.abort();
+    await ended;
+  };
+  onTestFinished(stop);
+  return { events, stop, error: () => error, saw: (name: string) => events.some(({ event }) => event === name) };
+}
+
+/** Makes a node trim its whole log. */
+export async function eraseLog(
+  node: Configured & { db: Awaited<ReturnType<typeof clientOf>> },
+  beforeTrim = async () => {},
+): Promise<void> {
+  await node.db.createTenant({ tenantId: 99, name: 'erased' });
+  await node.db.exec({ type: 'DeleteTenant', tenantId: 99 });
+  const { op } = await node.db.exec({ type: 'Checkpoint' });
+  await beforeTrim();
+  await node.db.exec({ type: 'Compact' });
+  const request = { method: 'POST', headers: { 'x-kimberlite-action': node.config.clusterId } };
+  let tenantId = 100;
+  await until('the log is trimmed', async () => {
+    // A node also serves its latest ops from memory.
+    for (let i = 0; i < 16; i++) await node.db.createTenant({ tenantId: ++tenantId, name: `filler-${tenantId}` });
+    const reader = (await fetch(`${node.admin}/backup/log?after=${op - 1}`, request)).body.getReader();
+    const { value = [] } = await reader.read();
+    await reader.cancel();
+    return Buffer.from(value).includes('"Trimmed"');
+  });
 }
 
 /** Runs `restore` for a new single node. */

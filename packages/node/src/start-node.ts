@@ -158,6 +158,7 @@ class Node {
       heap,
       metrics,
       journal: this.journal,
+      firstOp: () => wipedPeerCheck.origin().firstOp ?? null,
       closed: this.closing.signal,
     };
     watchNode(parts);

@@ -83,6 +83,8 @@ export async function claimDirectory(path: string): Promise<() => Promise<void>>
 export class ArchiveWriter {
   readonly path: string;
   readonly catalog: Catalog;
+  /** A node has continued the hash chain since this writer was opened, and none has contradicted it since. */
+  isContinued = false;
   private savedAtMs = 0;
 
   private constructor(path: string, catalog: Catalog) {
@@ -90,11 +92,12 @@ export class ArchiveWriter {
     this.catalog = catalog;
   }
 
-  static create(path: string, { origin, start }: backupProtocol.Offer): ArchiveWriter {
+  static create(path: string, { origin, firstOp, start }: backupProtocol.Offer): ArchiveWriter {
     writeFileSync(join(path, unfinishedMarker), '', { mode: 0o600 });
     syncPath(path);
     removeDataFiles(path);
-    const writer = new ArchiveWriter(path, { origin, retainMs: null, ranges: [emptyRange(start)] });
+    const flags = { hasMetOtherLog: false, isUnverified: false };
+    const writer = new ArchiveWriter(path, { origin, firstOp, ...flags, retainMs: null, ranges: [emptyRange(start)] });
     writer.cutFile(writer.log);
     return writer;
   }
@@ -105,7 +108,7 @@ export class ArchiveWriter {
     writer.removeUnlisted();
     if ((sizeOf(path, logFileName(writer.log)) ?? 0) < writer.log.bytes) {
       warn(`${logFileName(writer.log)} has lost data. Fetching it again, if the cluster still has it.`);
-      await writer.rewind();
+      await writer.rewind(writer.log);
     }
     writer.cutFile(writer.log);
     return writer;
@@ -140,13 +143,27 @@ export class ArchiveWriter {
     }
     log.bytes += bytes.length;
     log.end = markOf(last.header);
+    // It described the previous op, and a wrong clock may have put it after this one.
+    this.range.completeTo = 0;
+    this.noteHistory('same');
   }
 
   /** Records the cluster's state at the last appended op. */
-  noteProgress({ op, position, stateHash, completeTo }: backupProtocol.Progress): void {
+  noteProgress({ op, firstOp, position, stateHash, completeTo }: backupProtocol.Progress): void {
     this.log.state = { op, position, stateHash };
-    this.range.completeTo = Math.max(this.range.completeTo, completeTo);
-    if (performance.now() - this.savedAtMs >= catalogEveryMs) this.save();
+    if (completeTo > 0) this.range.completeTo = Math.min(completeTo, Date.now() * 1000);
+    this.noteHistory('same');
+    const isNews = firstOp !== null && firstOp !== this.catalog.firstOp;
+    if (isNews) this.catalog.firstOp = firstOp;
+    if (isNews || performance.now() - this.savedAtMs >= catalogEveryMs) this.save();
+  }
+
+  /** Records whether a node's log continues the hash chain, so that a restart does not forget a contradiction. */
+  noteHistory(history: 'same' | 'other'): void {
+    this.isContinued = history === 'same';
+    if (this.catalog.hasMetOtherLog === !this.isContinued) return;
+    this.catalog.hasMetOtherLog = !this.isContinued;
+    this.save();
   }
 
   /** Continues the log in a new file. */
@@ -159,6 +176,7 @@ export class ArchiveWriter {
 
   /** Continues the log after `start`, in a range that needs its own base. */
   skipTo(start: backupProtocol.OpMark): void {
+    if (this.range.completeTo >= start.timestamp) this.range.completeTo = 0;
     const range = emptyRange(start);
     this.cutFile(lastLog(range));
     this.catalog.ranges.push(range);
@@ -168,6 +186,12 @@ export class ArchiveWriter {
   /** Lists a verified base, in place of an earlier copy. */
   addBase(range: Range, base: Base): void {
     range.bases = [...range.bases.filter(({ op }) => op < base.op), base];
+    this.catalog.isUnverified = false;
+    this.save();
+  }
+
+  noteUnverified(): void {
+    this.catalog.isUnverified = true;
     this.save();
   }
 
@@ -187,19 +211,33 @@ export class ArchiveWriter {
     removeDataFiles(this.path, new Set(listed));
   }
 
-  /** Moves the end of the log back to the last intact op of its file. A base after that op starts a new range. */
-  private async rewind(): Promise<void> {
-    const { range, log } = this;
+  /** The first log file of the last range that has ops after `op` and cannot be read to its end. */
+  async findDamagedLog(op: number): Promise<LogFile | undefined> {
+    for (const log of this.range.logs.filter(({ end }) => end.op > op)) {
+      const [endOp, intact] = [log.end.op, emptyLog(log.after)];
+      await extendLog(this.path, intact);
+      if (intact.end.op < endOp) return log;
+    }
+    return undefined;
+  }
+
+  /**
+   * Moves the end of the last range back to the last intact op of one of its files. Each base after that op starts a new
+   * range. No other task may use the writer meanwhile.
+   */
+  async rewind(log: LogFile): Promise<void> {
+    const { range } = this;
     Object.assign(log, emptyLog(log.after));
     await extendLog(this.path, log);
+    const later = range.bases.filter(({ op }) => op > log.end.op);
+    range.bases = range.bases.filter(({ op }) => op <= log.end.op);
+    range.logs = range.logs.slice(0, range.logs.indexOf(log) + 1);
     range.completeTo = 0;
-    const newest = range.bases.at(-1);
-    if (newest !== undefined && newest.op > log.end.op) {
-      range.bases = range.bases.filter(({ op }) => op <= log.end.op);
-      this.cutFile(log);
-      this.catalog.ranges.push({ ...emptyRange(markOf(newest)), bases: [newest] });
-    }
+    const ranges = later.map((base) => ({ ...emptyRange(markOf(base)), bases: [base] }));
+    for (const each of [range, ...ranges]) this.cutFile(lastLog(each));
+    this.catalog.ranges.push(...ranges);
     this.save();
+    this.removeUnlisted();
   }
 
   /** Creates the file or cuts it to its length, and syncs it: after `kill -9`, data can be readable without being durable. */

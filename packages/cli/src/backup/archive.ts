@@ -49,7 +49,11 @@ export async function extendLog(path: string, log: LogFile): Promise<number> {
 export async function openArchive(path: string): Promise<Archive> {
   requireDirectory(path);
   const read = readCatalog(path);
-  return { path, ...read, tornBytes: await extendLog(path, lastLog(lastRange(read.catalog))) };
+  const range = lastRange(read.catalog);
+  const listedOp = lastLog(range).end.op;
+  const tornBytes = await extendLog(path, lastLog(range));
+  if (lastLog(range).end.op > listedOp) range.completeTo = 0;
+  return { path, ...read, tornBytes };
 }
 
 /** Runs `read` on an archive, and again if it fails because a follower has pruned the files meanwhile. */

@@ -14,7 +14,7 @@ export const catalogFiles = ['archive.json', 'archive.copy.json'] as const;
 /** Exists from before the first file of a new archive until its catalog does. */
 export const unfinishedMarker = 'unfinished-backup';
 
-const { opMark, checkpointName, origin } = backupProtocol;
+const { opMark, checkpointName, origin, firstOp } = backupProtocol;
 const count = z.number().int().nonnegative();
 const state = z.object({ op: count, position: count, stateHash: z.string() });
 
@@ -24,7 +24,16 @@ const base = opMark.extend({ ...state.shape, checkpoint: checkpointName.nullable
 const logFile = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
 /** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
 const range = z.object({ bases: z.array(base), logs: z.array(logFile).min(1), completeTo: count });
-const catalog = z.object({ origin, retainMs: count.nullable(), ranges: z.array(range).min(1) });
+const catalog = z.object({
+  origin,
+  firstOp,
+  /** A node has shown another log under this cluster id, and none has continued the hash chain since. */
+  hasMetOtherLog: z.boolean(),
+  /** The last verification of a base failed. */
+  isUnverified: z.boolean(),
+  retainMs: count.nullable(),
+  ranges: z.array(range).min(1),
+});
 const envelope = z.object({ format: count, checksum: z.string(), catalog: z.unknown() });
 
 export type State = z.infer<typeof state>;

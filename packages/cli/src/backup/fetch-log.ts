@@ -1,5 +1,6 @@
 import { backupProtocol } from '@kimberlite/node';
 import type { ArchiveWriter } from './archive-writer.ts';
+import type { Catalog } from './catalog.ts';
 import { CommittedOps } from './committed-ops.ts';
 import { requestFrames, requestOffer, SourceError, type SourceNode } from './node-requests.ts';
 import { type Sources, Trimmed } from './sources.ts';
@@ -42,16 +43,31 @@ async function fetchStream({ writer, signal }: Fetching, node: SourceNode, event
     }
   } catch (error) {
     // After a failed write, nothing more may be appended.
-    if (error instanceof SourceError) store();
+    if (!(error instanceof SourceError)) throw error;
+    store();
+    if (error.code === 'OtherHistory') writer.noteHistory('other');
     throw error;
   }
   store();
 }
 
-/** Asks for a start at or after `op`. */
-export const offerFrom = ({ sources, signal }: Fetching, op: number): Promise<backupProtocol.Offer> =>
+/** Why a node may have another history than the archive, where the hash chain cannot tell. Null if it has the same. */
+export function doubtAbout(catalog: Catalog, { firstOp }: backupProtocol.Offer): string | null {
+  if (firstOp === null || catalog.firstOp === null) return "its or the archive's first op is unknown";
+  if (firstOp !== catalog.firstOp) return 'it began with another first op';
+  return catalog.hasMetOtherLog ? 'an earlier follower has met another log under this cluster id' : null;
+}
+
+/** Asks for a start at or after `op`, from a node about which there is no `doubt`. */
+export const offerFrom = (
+  { sources, signal }: Fetching,
+  op: number,
+  doubt: (offer: backupProtocol.Offer) => string | null = () => null,
+): Promise<backupProtocol.Offer> =>
   sources.use(signal, async (node) => {
     const offer = await requestOffer(node, signal);
+    const reason = doubt(offer);
+    if (reason !== null) throw new SourceError('OtherHistory', reason);
     if (offer.start.op < op) throw new SourceError('Unavailable', `it has no checkpoint at or after op ${op} yet`);
     return offer;
   });
@@ -69,7 +85,12 @@ export async function fetchLog(fetching: Fetching, events: LogEvents): Promise<n
     } catch (error) {
       if (!(error instanceof Trimmed)) throw error;
       const last = writer.log.end;
-      const { start } = await offerFrom(fetching, last.op + 1);
+      const doubt = (offer: backupProtocol.Offer): string | null => {
+        const reason = writer.isRestorable && last.op > 0 ? doubtAbout(writer.catalog, offer) : null;
+        return reason && `it has trimmed op ${last.op + 1}, and ${reason}`;
+      };
+      const { start, firstOp } = await offerFrom(fetching, last.op + 1, doubt);
+      writer.catalog.firstOp = firstOp;
       writer.skipTo(start);
       events.onGap(last, start);
     }

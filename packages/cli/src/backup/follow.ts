@@ -4,9 +4,9 @@ import { CliFailure } from '../failure.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import { ArchiveWriter } from './archive-writer.ts';
 import { expectMachineOf, rangeRows, type RangeRow, timeText } from './archive.ts';
-import { hasCatalog, type State } from './catalog.ts';
-import { fetchBase, verifyBase } from './fetch-base.ts';
-import { type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
+import { hasCatalog, lastLog, type LogFile, logFileName, type State } from './catalog.ts';
+import { type FetchedBase, fetchBase, verifyBase } from './fetch-base.ts';
+import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
 import { Reporter } from './reporter.ts';
 import { prune } from './retention.ts';
 import { Sources } from './sources.ts';
@@ -18,6 +18,7 @@ const retainMsDefault = 7 * dayMs;
 const pruneEveryMsMax = 600_000;
 /** A base that failed is not downloaded again at once. */
 const baseRetryMsMax = 60_000;
+const baseRetryMs = ({ baseEveryMs }: Following): number => Math.min(baseEveryMs, baseRetryMsMax);
 /** How long the start waits for a node's time. Fetching the log matters more than pruning. */
 const firstPruneWaitMs = 2000;
 const pollMs = 250;
@@ -46,29 +47,33 @@ interface Following extends Fetching, FollowOptions {
   readonly baseEveryMs: number;
 }
 
-async function takeBase(following: Following): Promise<boolean> {
-  const { writer, machine, onEvent } = following;
+/** A failure names the log file that caused it, if one is damaged. */
+type BaseOutcome = { readonly ok: true } | { readonly ok: false; readonly damaged: LogFile | undefined };
+
+async function takeBase(following: Following): Promise<BaseOutcome> {
+  const { writer, machine, signal, onEvent } = following;
+  let fetched: FetchedBase | undefined;
   try {
-    const fetched = await fetchBase(following);
+    fetched = await fetchBase(following);
     const state = await verifyBase(following, fetched, machine).catch(explainUnverified);
     onEvent({ event: 'base', baseOp: fetched.offer.start.op, ...state });
-    return true;
+    return { ok: true };
   } catch (error) {
+    if (fetched !== undefined && !signal.aborted) writer.noteUnverified();
     // An archive that has a base is still worth extending.
     if (!(error instanceof CliFailure) || error.report.code !== 'BackupFailed' || !writer.isRestorable) throw error;
     onEvent({ event: 'problem', message: `A new base failed. ${error.message}` });
-    // If the log file is damaged, a later base must not depend on it.
-    if (writer.log.bytes > 0) writer.startFile();
-    return false;
+    return { ok: false, damaged: fetched && (await writer.findDamagedLog(fetched.offer.start.op)) };
   }
 }
 
-/** Needs a healthy node, so that neither a long outage nor one wrong clock deletes what a restore would need. */
+/** Needs a healthy node of the same history, so that no outage, wrong clock or new cluster deletes what a restore needs. */
 async function applyRetention(following: Following): Promise<void> {
   const { writer, retainMs, onEvent } = following;
-  const { nowMs } = await offerFrom(following, 0);
+  const offer = await offerFrom(following, 0);
+  if (!writer.isContinued && doubtAbout(writer.catalog, offer) !== null) return;
   try {
-    const isPruned = await prune(writer, (Math.min(nowMs, Date.now()) - retainMs) * 1000);
+    const isPruned = await prune(writer, (Math.min(offer.nowMs, Date.now()) - retainMs) * 1000);
     if (isPruned) onEvent({ event: 'pruned', ranges: rangeRows(writer.catalog) });
   } catch (error) {
     if (!(error instanceof ArchiveDamage)) throw error;
@@ -76,26 +81,34 @@ async function applyRetention(following: Following): Promise<void> {
   }
 }
 
-/** Takes a base when one is due, and prunes. One task does both, so that no file is pruned while it is verified. */
-async function maintain(following: Following): Promise<never> {
+/**
+ * Takes a base when one is due, and prunes. One task does both, so that no file is pruned while it is verified. Ends with
+ * a damaged log file.
+ */
+async function maintain(following: Following, waitMs: number): Promise<LogFile> {
   const { writer, signal, baseEveryMs } = following;
   const pruneEveryMs = Math.min(baseEveryMs, pruneEveryMsMax);
   let pruneAtMs = performance.now() + pruneEveryMs;
+  await sleep(waitMs, undefined, { signal });
   for (;;) {
     // The distance, because the clock may have been set back.
-    const isDue = Math.abs(Date.now() - (writer.range.bases.at(-1)?.verifiedAtMs ?? -Infinity)) >= baseEveryMs;
-    const hasFailed = isDue && !(await takeBase(following));
+    const ageMs = Math.abs(Date.now() - (writer.range.bases.at(-1)?.verifiedAtMs ?? -Infinity));
+    const isDue = writer.catalog.isUnverified || ageMs >= baseEveryMs;
+    const outcome = isDue ? await takeBase(following) : null;
+    if (outcome?.ok === false && outcome.damaged !== undefined) return outcome.damaged;
     if (isDue || performance.now() >= pruneAtMs) {
       await applyRetention(following);
       pruneAtMs = performance.now() + pruneEveryMs;
     }
-    await sleep(hasFailed ? Math.min(baseEveryMs, baseRetryMsMax) : pollMs, undefined, { signal });
+    await sleep(outcome?.ok === false ? baseRetryMs(following) : pollMs, undefined, { signal });
   }
 }
 
-function gapEvent(last: backupProtocol.OpMark, next: backupProtocol.OpMark): FollowEvent {
+function gapEvent(last: backupProtocol.OpMark, next: backupProtocol.OpMark, why: 'trimmed' | 'damaged'): FollowEvent {
+  const ops = `ops ${last.op + 1} to ${next.op}`;
+  const cause = why === 'trimmed' ? `the cluster trimmed ${ops} before they were fetched` : `damage has cost it ${ops}`;
   const message =
-    `Gap in the archive: the cluster trimmed ops ${last.op + 1} to ${next.op} before they were fetched. ` +
+    `Gap in the archive: ${cause}. ` +
     `No restore can reach a state after op ${last.op} and before ${timeText(next.timestamp)}. Continuing from a new base.`;
   return { event: 'gap', afterOp: last.op, beforeOp: next.op, message };
 }
@@ -111,13 +124,47 @@ async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 
     warnedAtMs = performance.now();
     warn(`No node has served the archive for ${Math.round(forMs / 1000)} s; still trying.\n${reasons}`);
   };
-  const sources = new Sources({ endpoints, archived: () => archivedBy(writer), onStuck });
+  const onShorterLog = (): void => writer?.noteHistory('other');
+  const sources = new Sources({ endpoints, archived: () => archivedBy(writer), onShorterLog, onStuck });
   if (writer === null) writer = await createArchive(options, sources);
   else {
     expectMachineOf(path, writer.catalog.origin, machine);
     await sources.refresh();
   }
   return { writer, sources };
+}
+
+/** Runs the follower's tasks. They stop while a damaged log file is cut back. */
+async function extend(following: Following): Promise<never> {
+  const { writer, sources, signal, onEvent } = following;
+  const reporter = new Reporter(writer, sources);
+  const onGap = (
+    last: backupProtocol.OpMark,
+    next: backupProtocol.OpMark,
+    why: 'trimmed' | 'damaged' = 'trimmed',
+  ): void => {
+    if (!writer.isRestorable) return;
+    reporter.noteGap();
+    onEvent(gapEvent(last, next, why));
+  };
+  let [waitMs, rewoundAtMs] = [0, Number.NEGATIVE_INFINITY];
+  for (;;) {
+    const damaged = await firstOf(signal, [
+      (stop) => fetchLog({ ...following, signal: stop }, { onCurrent: () => reporter.noteCurrent(), onGap }),
+      (stop) => maintain({ ...following, signal: stop }, waitMs),
+      (stop) => reporter.run(stop),
+    ]);
+    const { range } = writer;
+    // A gap has begun a new range meanwhile, which does not need the file.
+    if (!range.logs.includes(damaged)) continue;
+    await writer.rewind(damaged);
+    const message = `${logFileName(damaged)} is damaged. Fetching the log after op ${writer.log.end.op} again, if the cluster still has it.`;
+    onEvent({ event: 'problem', message });
+    if (writer.range !== range) onGap(lastLog(range).end, writer.log.end, 'damaged');
+    // A disk that keeps damaging files must not cause one download after another.
+    waitMs = performance.now() - rewoundAtMs < baseRetryMsMax ? baseRetryMs(following) : 0;
+    rewoundAtMs = performance.now();
+  }
 }
 
 /** Extends an archive, or begins one, until the signal aborts or it cannot go on. */
@@ -134,18 +181,8 @@ export async function follow(options: FollowOptions): Promise<never> {
     (stop) => sleep(firstPruneWaitMs, undefined, { signal: stop }),
   ]);
   onEvent({ event: 'following', cluster: writer.catalog.origin.cluster, op: writer.log.end.op, retainMs });
-  const reporter = new Reporter(writer, sources);
-  const onGap = (last: backupProtocol.OpMark, next: backupProtocol.OpMark): void => {
-    if (!writer.isRestorable) return;
-    reporter.noteGap();
-    onEvent(gapEvent(last, next));
-  };
   try {
-    return await firstOf(signal, [
-      (stop) => fetchLog({ ...following, signal: stop }, { onCurrent: () => reporter.noteCurrent(), onGap }),
-      (stop) => maintain({ ...following, signal: stop }),
-      (stop) => reporter.run(stop),
-    ]);
+    return await extend(following);
   } finally {
     if (signal.aborted) writer.save();
   }

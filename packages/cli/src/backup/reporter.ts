@@ -22,9 +22,9 @@ export class Reporter {
     this.sources = sources;
   }
 
-  /** Ops without a base before them cannot be restored, so they are no success. */
+  /** Ops that cannot be restored are no success: those without a base, and all after a failed verification. */
   noteCurrent(): void {
-    if (hasBase(this.writer.range)) this.currentAtMs = performance.now();
+    if (hasBase(this.writer.range) && !this.writer.catalog.isUnverified) this.currentAtMs = performance.now();
   }
 
   noteGap(): void {

@@ -24,6 +24,8 @@ export interface SourcesOptions {
   readonly endpoints: Endpoints;
   /** The cluster and last op of the archive so far, if it has begun. */
   readonly archived: () => { readonly cluster: string; readonly op: number } | null;
+  /** Called if the cluster's log ends before the archive's. */
+  readonly onShorterLog?: () => void;
   /** Called after each round in which no node could serve. It may throw to give up. */
   readonly onStuck: (reasons: string, forMs: number) => void;
 }
@@ -31,8 +33,8 @@ export interface SourcesOptions {
 const otherHistory = (detail: string): CliFailure =>
   fail(
     'OtherHistory',
-    `The cluster has this archive's cluster id, but another log:\n${detail}`,
-    'It was formatted again or lost data. Keep this archive, and use a new directory.',
+    `The cluster has this archive's cluster id, but its log does not continue the archive:\n${detail}`,
+    'Check --endpoints. If the cluster was formatted again or lost data, keep this archive and use a new directory.',
   );
 
 function expectCluster(archived: string, found: string): void {
@@ -105,6 +107,7 @@ export class Sources {
     const head = Math.max(...answered(status).map(({ op }) => op));
     if (archived !== null) expectCluster(archived.cluster, status.cluster);
     if (archived !== null && status.canCommit && head < archived.op) {
+      this.options.onShorterLog?.();
       throw otherHistory(`its log ends at op ${head}, and the archive at op ${archived.op}`);
     }
     this.status = status;

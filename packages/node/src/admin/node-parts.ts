@@ -16,6 +16,8 @@ export interface NodeParts {
   readonly heap: ProcessHeap;
   readonly metrics: NodeMetrics;
   readonly journal: Journal;
+  /** The id of the cluster's first op, which differs after every `format`. Null if the node does not know it. */
+  readonly firstOp: () => string | null;
   /** Aborted when the node closes its ports. */
   readonly closed: AbortSignal;
 }

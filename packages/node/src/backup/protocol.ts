@@ -27,8 +27,11 @@ export const origin = z.object({
 });
 export type Origin = z.infer<typeof origin>;
 
+/** The id of the cluster's first op, which differs after every `format`. Null if it is unknown. */
+export const firstOp = checksum.nullable();
+
 /** Where a backup can start: the checkpoint that a quorum shares, or op 0 if the log is complete. */
-export const offer = z.object({ origin, start: opMark, checkpoint: checkpointName.nullable(), nowMs: count });
+export const offer = z.object({ origin, firstOp, start: opMark, checkpoint: checkpointName.nullable(), nowMs: count });
 export type Offer = z.infer<typeof offer>;
 
 export const refusal = z.object({
@@ -43,6 +46,7 @@ export const progress = z.object({
   ok: z.literal(true),
   op: count,
   id: checksum,
+  firstOp,
   position: count,
   stateHash: z.string(),
   /** The cluster had committed no later op at this time, in microseconds since 1970. 0 if the node cannot tell. */

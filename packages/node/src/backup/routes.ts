@@ -41,7 +41,7 @@ function route({ config }: NodeParts, path: string, numeric: readonly string[], 
   return { path, method: 'POST', role: 'admin', serve };
 }
 
-function offering({ config, host }: NodeParts): Handler {
+function offering({ config, host, firstOp }: NodeParts): Handler {
   let machine: string | null | undefined;
   return async (response) => {
     machine ??= config.machine === undefined ? null : (await loadMachine(config.machine)).machine.name;
@@ -54,6 +54,7 @@ function offering({ config, host }: NodeParts): Handler {
     const { op, id, timestamp } = ref?.header ?? root;
     replyJson(response, 200, {
       origin: { cluster, machine, checkpointInterval: durable.checkpointInterval, foundedIn: durable.foundedIn },
+      firstOp: firstOp(),
       start: { op, id, timestamp },
       checkpoint: ref && { checksum: ref.checksum, contentBytes: ref.contentBytes },
       nowMs: Date.now(),
@@ -84,7 +85,7 @@ export function backupRoutes(parts: NodeParts): readonly AdminRoute[] {
   return [
     route(parts, paths.offer, [], offering(parts)),
     route(parts, paths.log, ['after'], (response, { after = 0 }) =>
-      streamed(response, (stream) => streamLog(host, stream, after)),
+      streamed(response, (stream) => streamLog(parts, stream, after)),
     ),
     route(parts, paths.checkpoint, ['from'], (response, { from = 0 }, query) =>
       streamed(response, (stream) => streamCheckpoint(host, stream, query.get('checksum') ?? '', from)),

@@ -52,16 +52,24 @@ export function stableCheckpoint({ replica }: Source): Result<CheckpointRef | nu
   return err(refuse('Unavailable', 'it has no intact checkpoint that a quorum shares'));
 }
 
-export function progressOf(host: Host<unknown>, { replica }: Source): Progress {
+/** A time on the cluster's clock at which it had committed no op that this replica has not applied, or 0. */
+function completeTo(host: Host<unknown>, { replica }: Source): number {
   const health = host.health();
+  const offsetUs = host.status()?.clockOffsetUs ?? null;
   const isCurrent = health !== undefined && health.hasQuorum && health.isCaughtUp && health.lag === 0;
+  if (!isCurrent || offsetUs === null) return 0;
+  return Math.max(0, Math.floor(replica.clock.realtime - offsetUs - stalenessUsMax));
+}
+
+export function progressOf(host: Host<unknown>, source: Source): Omit<Progress, 'firstOp'> {
+  const { replica } = source;
   return {
     ok: true,
     op: replica.applied,
     id: replica.execution.appliedId,
     position: replica.machine.position(replica.state),
     stateHash: replica.machine.stateHash(replica.state),
-    completeTo: isCurrent ? Date.now() * 1000 - stalenessUsMax : 0,
+    completeTo: completeTo(host, source),
   };
 }
 

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkpointParts } from '@kimberlite/base';
 import type { Host } from '@kimberlite/host';
+import type { NodeParts } from '../admin/node-parts.ts';
 import type { FrameStream } from './frame-stream.ts';
 import type { Refusal } from './protocol.ts';
 import { currentSource, progressOf, readOps, readPiece, refuse, trustedSource, whyMissing } from './source.ts';
@@ -12,13 +13,17 @@ const idlePollMs = 100;
 const repeatMs = 1000;
 
 /** Sends the applied ops after `after` as they appear. Returns why it ended early, or null. */
-export async function streamLog(host: Host<unknown>, stream: FrameStream, after: number): Promise<Refusal | null> {
+export async function streamLog(
+  { host, firstOp }: NodeParts,
+  stream: FrameStream,
+  after: number,
+): Promise<Refusal | null> {
   let sent = after;
   let notedAtMs = Number.NEGATIVE_INFINITY;
   while (stream.isOpen) {
     const source = trustedSource(host);
     if (!source.ok) return source.error;
-    const progress = progressOf(host, source.value);
+    const progress = { ...progressOf(host, source.value), firstOp: firstOp() };
     const hasNews = progress.op > sent;
     while (sent < progress.op) {
       if (!stream.isOpen || host.phase !== 'running') return null;
