@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
@@ -15,7 +16,24 @@ const mocking = [
 ];
 
 /** These observe memory, CPU time or pauses, so they run alone. */
-const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts', 'test/failover/failover.test.ts'];
+const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts'];
+
+/** The longest end-to-end tests. They start first, so that no worker idles while the last one finishes. */
+const longest = [
+  'test/install/tarballs.test.ts',
+  'test/failover/failover.test.ts',
+  'test/failover/scenarios.test.ts',
+  'test/dev-stop.test.ts',
+  'test/short-campaign.test.ts',
+];
+
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const isLong = ({ moduleId }: TestSpecification): number => Number(longest.some((path) => moduleId.endsWith(path)));
+    const group = ({ project }: TestSpecification): number => project.config.sequence.groupOrder;
+    return (await super.sort(files)).sort((a, b) => group(a) - group(b) || isLong(b) - isLong(a));
+  }
+}
 
 /** Slow package tests, which `npm run test:unit` leaves out. */
 const slow = [
@@ -75,6 +93,7 @@ const without = (...files: string[]): string[] => [...configDefaults.exclude, ..
 
 export default defineConfig({
   test: {
+    sequence: { sequencer: LongestFirst },
     projects: [
       project('unit', {
         include: ['packages/*/test/**/*.test.ts'],
