@@ -58,27 +58,32 @@ describe('transactions, watches, timers and locks', () => {
 /** Drills of one round each that a planted bug may survive. Most show it in the first or the second. */
 const drillsMax = 20;
 
-async function caught(bin: string, isCaught: (report: DrillReport) => boolean): Promise<DrillReport> {
+async function caught(
+  name: ScenarioName,
+  bin: string,
+  isCaught: (report: DrillReport) => boolean,
+): Promise<DrillReport> {
   const missed: string[] = [];
   for (let i = 0; i < drillsMax; i++) {
-    const report = await drill('kill-primary', bin, { rounds: 1 });
+    const report = await drill(name, bin, { rounds: 1 });
     if (isCaught(report)) return report;
     missed.push(JSON.stringify({ ...report, faults: report.faults.length }));
   }
   throw new Error(`not caught in ${drillsMax} drills:\n${missed.join('\n')}`);
 }
 
-describe('the same drill fails', () => {
+describe('a drill fails', () => {
   it('when queries are answered without a confirmation round', { timeout: 600_000 }, async () => {
     const bin = patchedCopy(join(scratch, 'reads'), readsAtOnce);
-    const report = await caught(bin, ({ linearizable }) => !linearizable);
+    const report = await caught('kill-primary', bin, ({ linearizable }) => !linearizable);
     expect(report).toMatchObject({ verdict: 'fail', lost: 0, duplicated: 0 });
     expect(report.problems.join('\n')).toContain('is not linearizable');
   });
 
   it('when a request is executed twice', { timeout: 600_000 }, async () => {
     const bin = patchedCopy(join(scratch, 'twice'), executedTwice);
-    const report = await caught(bin, ({ duplicated }) => duplicated > 0);
+    // A storm loses many replies to committed requests, whereas a killed primary seldom loses one.
+    const report = await caught('reconnect-storm', bin, ({ duplicated }) => duplicated > 0);
     expect(report).toMatchObject({ verdict: 'fail', lost: 0 });
   });
 });

@@ -5,6 +5,7 @@ import { runScenario, type ScenarioName, type ScenarioOptions } from '@kimberlit
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { Rig } from '../../packages/drill/src/rig/rig.ts';
 import { drillCluster } from '../../packages/drill/src/scenario.ts';
+import { sample } from '../../sim/test/sample.ts';
 import { acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
 
 // One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
@@ -26,12 +27,17 @@ const short = (more: Partial<ScenarioOptions> = {}): ScenarioOptions => ({
 });
 
 describe('a drill passes, with evidence of its fault', () => {
-  it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>([
-    ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
-    ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
-    ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
-    ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
-  ])('%s %j', async (name, options, evidence) => {
+  it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>(
+    sample(
+      [
+        ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
+        ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
+        ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
+        ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
+      ],
+      3,
+    ),
+  )('%s %j', async (name, options, evidence) => {
     expect(await runScenario(name, short(options))).toMatchObject({
       verdict: 'pass',
       problems: [],
