@@ -6,7 +6,7 @@ import { runOptionsOf } from '../canaries/run-options.ts';
 import { cast, leads, settle, type Steps, steady, viewOf } from '../canaries/scenarios.ts';
 import { platformHasher } from './hasher.ts';
 
-/** Kills the primary, which both backups are told at once. Returns the simulated time until the next view starts. */
+/** Kills the primary and notifies both backups at once. Returns the simulated time until the next view starts. */
 function failoverMs(startVersion: number): number {
   let tookUs = 0;
   function* steps(stage: Stage): Steps {

@@ -35,7 +35,7 @@ test('a request is timed once, from its first arrival on its connection', () => 
   expect(seen.readings).toBe(3);
 });
 
-test.each(['refused', 'mismatch', 'evicted', 'registered'] as const)('after %s, a number is timed anew', (type) => {
+test.each(['refused', 'mismatch', 'evicted', 'registered'] as const)('after %s, a request is timed again', (type) => {
   const { timer, seen, turn, reply } = timing();
   turn(100, () => timer.arrived(1, 'write', 1));
   turn(200, () => reply(1, type, 1));

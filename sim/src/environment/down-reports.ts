@@ -47,7 +47,7 @@ export class DownReports {
     scheduler.after(delayUs, () => {
       const machine = machines[to];
       machine?.input(() => {
-        this.cluster.note('peer-down', `replica ${to} is told that replica ${peer} is down`);
+        this.cluster.note('peer-down', `replica ${to} is notified that replica ${peer} is down`);
         machine.host?.peerDown(replicaId(peer));
       });
     });
