@@ -156,7 +156,7 @@ export class Host<State> {
     if (!message.ok || message.value.from !== from) {
       this.ports.metrics.count('peer_frames_bad_total', 1);
       const why = message.ok ? `claims to be from replica ${message.value.from}` : message.error.message;
-      // A link that keeps damaging frames must not fill the journal with them.
+      // A link that keeps damaging frames must not fill the log with them.
       if (this.badPeerFrames % badFramesPerLine === 0) {
         this.ports.journal.write('warn', 'dropped a frame from a peer', { from, why, before: this.badPeerFrames });
       }

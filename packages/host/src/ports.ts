@@ -63,13 +63,16 @@ export interface Metrics {
 }
 
 /** The logger for operator messages. It is unrelated to the write-ahead log. */
-export interface Journal {
+export interface Logger {
   readonly write: (
     level: 'debug' | 'info' | 'warn' | 'error',
     message: string,
     fields: Record<string, unknown>,
   ) => void;
 }
+
+/** @deprecated Use {@link Logger}. */
+export type Journal = Logger;
 
 /**
  * The effects of one op. `isOld` means that the op was in the log before this boot, so its notifications may already
@@ -105,7 +108,8 @@ export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly metrics: Metrics;
-  readonly journal: Journal;
+  /** The logger. The field keeps its released name. */
+  readonly journal: Logger;
   readonly applied: AppliedEffects;
   /** Without it the host does not guard memory. */
   readonly heap?: Heap;

@@ -44,8 +44,8 @@ function forgetful(): { readonly replica: Replica<null>; readonly ask: () => voi
 
 test('a replica that finds no checkpoint to trust says so once, with what can be done', () => {
   const lines: string[] = [];
-  const journal = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressLog({ journal, network: {} as never }, () => {});
+  const logger = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
+  const teller = new ProgressLog({ journal: logger, network: {} as never }, () => {});
   const { replica, ask } = forgetful();
   teller.look(replica);
   expect(lines).toContain('info state sync: this replica has no usable state');
@@ -62,8 +62,8 @@ test('a replica that finds no checkpoint to trust says so once, with what can be
 
 test('a state that was fetched before there is a primary is not said to be unreadable', () => {
   const lines: string[] = [];
-  const journal = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressLog({ journal, network: {} as never }, () => {});
+  const logger = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
+  const teller = new ProgressLog({ journal: logger, network: {} as never }, () => {});
   const { replica } = forgetful();
   const ref = { header: { op: toOp(7) }, contentBytes: 9 };
   replica.stateSync.loading = { ref, next: 0 } as never;

@@ -1,5 +1,5 @@
 import { checkpointIntervalOpsDefault, ownVersions, pipelineMax } from '@kimberlite/base';
-import type { Host, Journal } from '@kimberlite/host';
+import type { Host, Logger } from '@kimberlite/host';
 import type { PeerHello } from '@kimberlite/wire';
 import type { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -13,7 +13,7 @@ export interface ClusterIdentityOptions {
   readonly host: Host<unknown>;
   readonly machine: PeerHello['machine'];
   readonly wipedPeerCheck: WipedPeerCheck;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** Stops the node. */
   readonly fail: (error: Error) => void;
 }
@@ -24,15 +24,15 @@ export class ClusterIdentity {
   private readonly host: Host<unknown>;
   private readonly machine: PeerHello['machine'];
   private readonly wipedPeerCheck: WipedPeerCheck;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly fail: (error: Error) => void;
 
-  constructor({ config, host, machine, wipedPeerCheck, journal, fail }: ClusterIdentityOptions) {
+  constructor({ config, host, machine, wipedPeerCheck, logger, fail }: ClusterIdentityOptions) {
     this.config = config;
     this.host = host;
     this.machine = machine;
     this.wipedPeerCheck = wipedPeerCheck;
-    this.journal = journal;
+    this.logger = logger;
     this.fail = fail;
   }
 
@@ -80,7 +80,7 @@ export class ClusterIdentity {
     const fix = 'list only the original replicas, and change membership with `kimberlite member`';
     // It would serve beside the cluster that the new ones make. More than one may be told of a later group by the others.
     if (founded === 1) return this.fail(new Error(`${found}; ${fix}`));
-    this.journal.write('error', `${found}, and that membership still applies; ${fix}`, {});
+    this.logger.write('error', `${found}, and that membership still applies; ${fix}`, {});
   }
 
   /**

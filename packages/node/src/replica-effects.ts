@@ -1,4 +1,4 @@
-import type { AppliedEffects, Journal } from '@kimberlite/host';
+import type { AppliedEffects, Logger } from '@kimberlite/host';
 import type { NodeMetrics } from './admin/metrics.ts';
 
 // The parts of a kernel's effects that this file reads; everything else passes by.
@@ -27,7 +27,7 @@ const isExpired = (effect: unknown): effect is Expired =>
  * in the host; alerts are said here, by the primary alone and never on replay (pitfall 40). An op that two primaries commit,
  * one before and one after a failover, is told of by both: better than by nobody.
  */
-export function createAppliedEffects(journal: Journal, metrics: NodeMetrics): AppliedEffects {
+export function createAppliedEffects(logger: Logger, metrics: NodeMetrics): AppliedEffects {
   return {
     execute: ({ op, primary, isOld, effects }) => {
       metrics.count('ops_applied_total', 1);
@@ -39,7 +39,7 @@ export function createAppliedEffects(journal: Journal, metrics: NodeMetrics): Ap
         }
         if (!isAlert(effect)) continue;
         metrics.count('alerts_total', 1);
-        journal.write('warn', effect.message, { alert: effect.alert, op });
+        logger.write('warn', effect.message, { alert: effect.alert, op });
       }
     },
   };

@@ -1,4 +1,4 @@
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { Pages } from './admin/admin-http.ts';
@@ -128,10 +128,10 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
 }
 
 /** An error nobody expected means that state may be half changed: the process ends, and the log gives the state back. */
-function endOnUnexpected(journal: Journal, runsMachine: boolean): void {
+function endOnUnexpected(logger: Logger, runsMachine: boolean): void {
   const end = (error: unknown): void => {
     const message = error instanceof Error ? error.message : String(error);
-    journal.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
+    logger.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
     process.exit(1);
   };
   process.on('uncaughtException', end);

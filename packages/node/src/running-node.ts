@@ -1,4 +1,4 @@
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { Pages } from './admin/admin-http.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { Address } from './network/address.ts';
@@ -17,7 +17,7 @@ export interface StartOptions {
    * The logger.
    * @default JSON lines on stderr
    */
-  readonly journal?: Journal;
+  readonly journal?: Logger;
   /**
    * Starts a new, empty single node whose data stays in memory and ends with it. `dataDir` is not used.
    * @default false
@@ -40,7 +40,8 @@ export interface RunningNode {
   readonly endpoint: string;
   /** The advertised admin URL. */
   readonly adminUrl: string;
-  readonly journal: Journal;
+  /** The node's logger. */
+  readonly journal: Logger;
   /** Resolves when the log is open and the replica is running. Never rejects; see `failed`. */
   readonly opened: Promise<void>;
   /** Resolves when the replica has been removed from the cluster. The process should then exit. */

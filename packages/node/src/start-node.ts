@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type RandomState, seedRandom } from '@kimberlite/base';
-import { Host, type HostOptions, type Journal } from '@kimberlite/host';
+import { Host, type HostOptions, type Logger } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
 import { createCodec, describeDivergence, type MemberAddress } from '@kimberlite/wire';
@@ -81,7 +81,7 @@ class Node {
   readonly replayGuard: ReplayGuard | null;
   private readonly config: NodeConfig;
   private readonly directory: DataDirectory;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly metrics: NodeMetrics;
   private readonly closing = new AbortController();
   private readonly heap = new ProcessHeap();
@@ -112,13 +112,13 @@ class Node {
     securityFiles: SecurityFiles,
     program: LoadedMachine | null,
   ) {
-    const { config, pages, journal, inMemory = false, processMetrics = true } = options;
+    const { config, pages, journal: logger, inMemory = false, processMetrics = true } = options;
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
-    this.journal =
-      journal ?? createLogger({ level: config.logLevel, replica: config.replica, standing: () => this.host.status() });
+    this.logger =
+      logger ?? createLogger({ level: config.logLevel, replica: config.replica, standing: () => this.host.status() });
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -128,27 +128,27 @@ class Node {
       this.leave = resolve;
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
-    this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.journal, config.replicas.length);
+    this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.logger, config.replicas.length);
     this.descriptors = planDescriptors(config.clientsMax + (authModeOf(config) === 'require' ? unauthenticatedMax : 0));
     this.security = new NodeSecurity(securityFiles, {
       config,
       directory: inMemory ? null : directory.path,
-      journal: this.journal,
+      logger: this.logger,
       metrics: this.metrics,
     });
     this.guard = adminGuard(this.security.authenticator, () => this.host);
     this.peers = this.makePeers(random);
     const access = originCheckOf(config, () => this.members());
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
-    const budget = new SocketBudget('client', this.descriptors.sockets.client, this.journal, handshakingMax);
+    const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
     this.api = this.makeApi(access, budget);
     this.clients = this.makeClients(access, budget);
-    this.replayGuard = program === null || inMemory ? null : new ReplayGuard(directory, program, this.journal);
+    this.replayGuard = program === null || inMemory ? null : new ReplayGuard(directory, program, this.logger);
     this.giveUp = (cause) => {
       const error = this.replayGuard?.failed(cause) ?? cause;
       this.fatal = error;
       this.timers.close();
-      this.journal.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
+      this.logger.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
       fail(error);
     };
     const hostOptions = this.makeHostOptions(program, inMemory);
@@ -160,10 +160,10 @@ class Node {
       host,
       machine,
       wipedPeerCheck,
-      journal: this.journal,
+      logger: this.logger,
       fail: this.giveUp,
     });
-    this.actions = new NodeActions(host, this.journal, () => this.identity.checkpointInterval());
+    this.actions = new NodeActions(host, this.logger, () => this.identity.checkpointInterval());
     const { peers, clients, heap, metrics } = this;
     const parts: NodeParts = {
       config,
@@ -173,7 +173,7 @@ class Node {
       clients,
       heap,
       metrics,
-      journal: this.journal,
+      logger: this.logger,
       firstOp: () => wipedPeerCheck.origin().firstOp ?? null,
       closed: this.closing.signal,
     };
@@ -190,7 +190,7 @@ class Node {
       started: () => startedChecks(this.condition()),
       actions: this.actions,
       routes: [...overviewRoutes(parts, this.guard), ...diagnosticRoutes(parts), ...backupRoutes(parts, this.guard)],
-      budget: new SocketBudget('admin', this.descriptors.sockets.admin, this.journal),
+      budget: new SocketBudget('admin', this.descriptors.sockets.admin, this.logger),
     });
   }
 
@@ -211,7 +211,7 @@ class Node {
 
   private watchStorage(): void {
     const { lockWarning, watch } = this.directory;
-    if (lockWarning !== undefined) this.journal.write('warn', lockWarning, {});
+    if (lockWarning !== undefined) this.logger.write('warn', lockWarning, {});
     watch({ lost: (error) => this.host.fail(error), modified: (file) => this.host.fileModified(file) });
   }
 
@@ -232,12 +232,12 @@ class Node {
     const { replica, clusterId, replicas } = this.config;
     const dataDir = this.directory.path;
     const about = { cluster: clusterId, replicas: replicas.map(formatAddress), dataDir, endpoint, adminUrl, version };
-    this.journal.write('info', `replica ${replica} of ${replicas.length} is starting`, { ...about, pid: process.pid });
+    this.logger.write('info', `replica ${replica} of ${replicas.length} is starting`, { ...about, pid: process.pid });
     return {
       ...this.bound,
       endpoint,
       adminUrl,
-      journal: this.journal,
+      journal: this.logger,
       opened,
       left: this.left,
       failed: this.failed,
@@ -247,13 +247,13 @@ class Node {
   }
 
   private async stop(): Promise<void> {
-    this.journal.write('info', 'stopping: handing over', {});
+    this.logger.write('info', 'stopping: handing over', {});
     this.clients.refuseNew();
     this.api.refuseNew();
     const handedOver = new Promise<'done'>((resolve) => this.host.stop(() => resolve('done')));
     const late = await Promise.race([handedOver, this.failed, expire(this.config.stopGraceMs)]);
     if (late === 'late')
-      this.journal.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
+      this.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
     await this.api.stop();
     this.timers.close();
     this.heap.close();
@@ -263,7 +263,7 @@ class Node {
     await Promise.race([closed, expire(closeMaxMs)]);
     await Promise.all([saved, this.wipedPeerCheck.close(), this.replayGuard?.close()]);
     await this.directory.close();
-    this.journal.write('info', 'stopped', {});
+    this.logger.write('info', 'stopped', {});
   }
 
   private urls(): NodeUrls {
@@ -313,7 +313,7 @@ class Node {
       tls: this.security.tls,
       codec: this.codec,
       queueBytesMax: peerQueueBytes,
-      budget: new SocketBudget('peer', this.descriptors.sockets.peer, this.journal),
+      budget: new SocketBudget('peer', this.descriptors.sockets.peer, this.logger),
       forwarded: (upgrade) => this.clients.acceptForwarded(upgrade),
       random,
       receive: (from, frame) => {
@@ -324,7 +324,7 @@ class Node {
       disagreed: (message) => {
         if (this.fatal === null) this.identity.refuseToFound(message);
       },
-      journal: this.journal,
+      logger: this.logger,
       metrics: this.metrics,
     });
   }
@@ -339,7 +339,7 @@ class Node {
       capacityProblem: () => this.clients.capacityProblem('serve'),
       versionInForce: () => this.host.status()?.versionInForce ?? 0,
       unreadBytesMax: this.config.clientQueueBytesTotal,
-      journal: this.journal,
+      logger: this.logger,
       metrics: this.metrics,
     });
   }
@@ -369,14 +369,14 @@ class Node {
       authenticated: (connection, credentials) => this.host.access.authenticated(connection, credentials),
       receive: (connection, frame) => this.host.receiveClient(connection, frame),
       closed: (connection) => this.host.clientClosed(connection),
-      journal: this.journal,
+      logger: this.logger,
       metrics: this.metrics,
     });
   }
 
   private makeHostOptions(program: Program | null, inMemory: boolean): HostOptions<unknown> {
     const { clusterId, replica, scrubSeconds, clientQueueBytes } = this.config;
-    const effects = createAppliedEffects(this.journal, this.metrics);
+    const effects = createAppliedEffects(this.logger, this.metrics);
     return {
       cluster: clusterId,
       replica,
@@ -388,7 +388,7 @@ class Node {
         heapLimitBytes: this.heap.limitBytes,
         peerVersions: () =>
           [...this.connections()].map(([peer, isUp]) => (isUp && this.peers.hellos()[peer]?.machine?.version) || null),
-        warn: (message) => this.journal.write('warn', message, { alert: 'MachineFailed' }),
+        warn: (message) => this.logger.write('warn', message, { alert: 'MachineFailed' }),
       }),
       beforeBoot: ({ isEmpty }) => {
         if (!inMemory) claimForMachine(this.directory.path, program?.machine.name ?? null, isEmpty);
@@ -407,7 +407,7 @@ class Node {
         timers: this.timers,
         heap: this.heap,
         metrics: this.metrics,
-        journal: this.journal,
+        journal: this.logger,
         applied: {
           execute: (applied) => {
             this.identity.noteApplied();

@@ -10,7 +10,7 @@ import { AdminHttp, type AdminOptions } from '../src/admin/admin-http.ts';
 import { ListenError } from '../src/network/listen.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
-import { quietMetrics, RecordingJournal } from './records.ts';
+import { quietMetrics, RecordingLogger } from './records.ts';
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
@@ -61,7 +61,7 @@ async function admin(changes: Partial<AdminOptions> = {}) {
   metrics.watchGauge('replica_view', () => row.view);
   const http = new AdminHttp({
     authorize: async () => null,
-    budget: new SocketBudget('admin', 256, new RecordingJournal()),
+    budget: new SocketBudget('admin', 256, new RecordingLogger()),
     access: new OriginCheck({ hosts: ['db-1.example.com'], origins: () => ['http://db-0.example.com:7021'] }),
     pages: { '/': '<!doctype html><title>page</title>' },
     registry: metrics.registry,
@@ -214,7 +214,7 @@ it('a busy port is named with its key and the fix', async () => {
   const port = await admin();
   const second = new AdminHttp({
     authorize: async () => null,
-    budget: new SocketBudget('admin', 256, new RecordingJournal()),
+    budget: new SocketBudget('admin', 256, new RecordingLogger()),
     access: new OriginCheck({ hosts: [], origins: () => [] }),
     pages: {},
     registry: quietMetrics().registry,
@@ -235,7 +235,7 @@ it('an offer to upgrade to HTTP/2 is served over HTTP/1.1', async () => {
 });
 
 it('keep-alive connections of admitted callers do not lock out a health check', async () => {
-  const port = await admin({ budget: new SocketBudget('admin', 2, new RecordingJournal()) });
+  const port = await admin({ budget: new SocketBudget('admin', 2, new RecordingLogger()) });
   for (let i = 0; i < 2; i++) {
     const socket = connect(port, '127.0.0.1').on('error', () => {});
     closing.push(() => socket.destroy());

@@ -12,7 +12,7 @@ import { clientsPerTurn, handshakeTimeoutMs, idleConnectionsMax } from '../src/n
 import { Authenticator } from '../src/security/authenticator.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
-import { quietMetrics, RecordingJournal, sample } from './records.ts';
+import { quietMetrics, RecordingLogger, sample } from './records.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';
 
 const codec = createCodec();
@@ -24,7 +24,7 @@ afterEach(async () => {
 type Bounds = Partial<Pick<ClientNetworkOptions, 'connectionsMax' | 'queueBytesMax' | 'queueBytesTotalMax'>>;
 
 async function server(bounds: Bounds = {}) {
-  const journal = new RecordingJournal();
+  const logger = new RecordingLogger();
   const metrics = quietMetrics();
   const opened: number[] = [];
   const closed: number[] = [];
@@ -32,11 +32,11 @@ async function server(bounds: Bounds = {}) {
   const network = new ClientNetwork({
     access: new OriginCheck({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
     codec,
-    authenticator: new Authenticator({ verifier: null, isRequired: false, journal, metrics }),
+    authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
     replica: replicaId(0),
     connectionsMax: 10,
     descriptorsMax: Number.POSITIVE_INFINITY,
-    budget: new SocketBudget('client', (bounds.connectionsMax ?? 10) + idleConnectionsMax, journal),
+    budget: new SocketBudget('client', (bounds.connectionsMax ?? 10) + idleConnectionsMax, logger),
     forwarding: { open: () => err('there are no peers') },
     isPrimary: () => true,
     allowsActions: false,
@@ -48,12 +48,12 @@ async function server(bounds: Bounds = {}) {
     opened: (id) => opened.push(id),
     receive: (from, bytes) => received.push({ from, bytes }),
     closed: (id) => closed.push(id),
-    journal,
+    logger,
     metrics,
   });
   const { port } = await network.listen({ host: '127.0.0.1', port: 0 });
   closing.push(() => network.stop());
-  return { network, journal, metrics, opened, closed, received, port };
+  return { network, logger, metrics, opened, closed, received, port };
 }
 
 /** A client of raw frames. `ended` tells how the connection finished. */
@@ -130,10 +130,10 @@ describe('who may connect', () => {
   });
 
   it('a line for each reason, not for each attempt', async () => {
-    const { port, journal, metrics } = await server();
+    const { port, logger, metrics } = await server();
     for (const host of ['one.example', 'one.example', 'two.example', 'one.example'])
       await client(port, { headers: { host } }).ended;
-    expect(journal.lines.map(({ fields }) => fields['host'])).toEqual(['one.example', 'two.example']);
+    expect(logger.lines.map(({ fields }) => fields['host'])).toEqual(['one.example', 'two.example']);
     expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="host"}')).toBe(4);
   });
 
@@ -337,7 +337,7 @@ describe('a client that does not read its replies', () => {
   const frame = new Uint8Array(200_000);
 
   it('is closed once what waits passes its bound; others are not', async () => {
-    const { network, journal, closed, metrics, port } = await flood({ queueBytesTotalMax: 1_000_000_000 }, 1);
+    const { network, logger, closed, metrics, port } = await flood({ queueBytesTotalMax: 1_000_000_000 }, 1);
     const well = client(port);
     await well.isOpen;
     // The kernel's buffers take the first megabytes.
@@ -347,7 +347,7 @@ describe('a client that does not read its replies', () => {
       return closed.length > 0;
     });
     expect(closed).toEqual([1]);
-    expect(journal.text()).toContain('is not reading its replies');
+    expect(logger.text()).toContain('is not reading its replies');
     expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="slow-reader"}')).toBe(1);
     expect(well.socket.readyState).toBe(WebSocket.OPEN);
   });
@@ -390,19 +390,16 @@ describe('a client that does not read its replies', () => {
   });
 
   it('is closed even if it never asks for more', async () => {
-    const { network, closed, journal } = await flood(
-      { queueBytesMax: 100_000_000, queueBytesTotalMax: 100_000_000 },
-      1,
-    );
+    const { network, closed, logger } = await flood({ queueBytesMax: 100_000_000, queueBytesTotalMax: 100_000_000 }, 1);
     for (let i = 0; i < 100; i++) network.send(1, frame);
     await eventually('it is closed', () => closed.length === 1, 20_000);
-    expect(journal.text()).toContain('is not reading its replies');
+    expect(logger.text()).toContain('is not reading its replies');
   });
 });
 
 it.each([0, 1])('refuses an operator action for replica %i where actions are denied', async (replica) => {
-  const { port, journal } = await server();
+  const { port, logger } = await server();
   const result = await requestAction({ endpoint: `ws://127.0.0.1:${port}`, cluster: 'c', replica, route: '/transfer' });
   expect(result.type).toBe('not-delivered');
-  expect(journal.text('warn')).toContain('clientPortActions');
+  expect(logger.text('warn')).toContain('clientPortActions');
 });

@@ -11,7 +11,7 @@ import { type ConnectedPeer, PeerForwarding } from '../src/network/peer/peer-for
 import { PeerNames } from '../src/network/peer/peer-names.ts';
 import { refuseUpgrade, type Upgrade } from '../src/network/websocket-upgrade.ts';
 import { eventually } from './eventually.ts';
-import { RecordingJournal } from './records.ts';
+import { RecordingLogger } from './records.ts';
 
 const [zero, one] = [replicaId(0), replicaId(1)];
 
@@ -33,9 +33,9 @@ async function pair(
   changes: (address: Address) => Partial<ConnectedPeer> = () => ({}),
   serve = (_socket: WebSocket): void => {},
 ) {
-  const journal = new RecordingJournal();
-  const target = new PeerForwarding(zero, new PeerNames(journal), journal);
-  const gateway = new PeerForwarding(one, new PeerNames(journal), journal);
+  const logger = new RecordingLogger();
+  const target = new PeerForwarding(zero, new PeerNames(logger), logger);
+  const gateway = new PeerForwarding(one, new PeerNames(logger), logger);
   const served: WebSocket[] = [];
   const tunnels: Duplex[] = [];
   const address = await listen((upgrade) => {
@@ -59,7 +59,7 @@ async function pair(
     await once(socket, 'open');
     return socket;
   };
-  return { target, gateway, served, tunnels, endpoint, dial, journal };
+  return { target, gateway, served, tunnels, endpoint, dial, logger };
 }
 
 it('stops reading from the target while the client does not read, and loses nothing', async () => {
@@ -96,9 +96,9 @@ it('needs the key of a current peer connection, and a target that speaks protoco
 
 it("logs an address that fails, and uses the replica's other one", async () => {
   const stale = await listen(({ socket }) => socket.destroy());
-  const { dial, journal } = await pair((address) => ({ addresses: () => [stale, address] }));
+  const { dial, logger } = await pair((address) => ({ addresses: () => [stale, address] }));
   await expect(dial()).rejects.toThrow('502');
-  expect(journal.text('warn')).toMatch(new RegExp(`cannot forward to replica 0: .*:${stale.port}`));
+  expect(logger.text('warn')).toMatch(new RegExp(`cannot forward to replica 0: .*:${stale.port}`));
   await dial();
   await dial();
 });

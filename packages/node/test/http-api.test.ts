@@ -11,7 +11,7 @@ import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../sr
 import { OriginCheck } from '../src/network/origin-check.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
-import { quietMetrics, RecordingJournal } from './records.ts';
+import { quietMetrics, RecordingLogger } from './records.ts';
 
 // The HTTP API in front of a node that never answers. test/http has it on real clusters.
 
@@ -21,17 +21,17 @@ const anyCommand = '{"type":"Checkpoint"}';
 const wait = { timeout: 20_000 };
 
 async function start(changes: Partial<HttpApiOptions> = {}) {
-  const [journal, metrics] = [new RecordingJournal(), quietMetrics()];
+  const [logger, metrics] = [new RecordingLogger(), quietMetrics()];
   const api = new HttpApi({
     access: new OriginCheck({ hosts: [], origins: () => ['https://app.example'] }),
-    authenticator: new Authenticator({ verifier: null, isRequired: false, journal, metrics }),
+    authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
     isRevoked: () => false,
-    budget: new SocketBudget('client', 100, journal),
+    budget: new SocketBudget('client', 100, logger),
     openStream: silentStream,
     capacityProblem: () => null,
     versionInForce: () => protocolVersion,
     unreadBytesMax: 1_000_000,
-    journal,
+    logger,
     metrics,
     ...changes,
   });

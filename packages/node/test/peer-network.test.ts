@@ -8,7 +8,7 @@ import { PeerNetwork } from '../src/network/peer/peer-network.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
-import { quietMetrics, RecordingJournal, sample } from './records.ts';
+import { quietMetrics, RecordingLogger, sample } from './records.ts';
 import { refusingPort } from './refusing-port.ts';
 import { slowLine, ticksUntil } from './slow-line.ts';
 
@@ -22,7 +22,7 @@ afterAll(() => {
 
 interface Node {
   readonly network: PeerNetwork;
-  readonly journal: RecordingJournal;
+  readonly logger: RecordingLogger;
   readonly metrics: ReturnType<typeof quietMetrics>;
   readonly received: { readonly from: ReplicaId; readonly text: string }[];
   at: Address;
@@ -47,7 +47,7 @@ afterEach(async () => {
 
 /** A node of three that listens; `addresses` are filled in as far as they are known. */
 async function node(replica: number, addresses: readonly Address[], changes: NodeChanges = {}): Promise<Node> {
-  const journal = new RecordingJournal();
+  const logger = new RecordingLogger();
   const metrics = quietMetrics();
   const received: Node['received'] = [];
   const hello: PeerHello = {
@@ -77,17 +77,17 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     secret: changes.secret ?? null,
     codec,
     queueBytesMax: changes.queueBytesMax ?? 1_000_000,
-    budget: new SocketBudget('peer', 256, journal),
+    budget: new SocketBudget('peer', 256, logger),
     forwarded: ({ socket }) => socket.destroy(),
     random: seedRandom(replica),
     receive: (from, frame) => received.push({ from, text: Buffer.from(frame).toString() }),
     disagreed: changes.disagreed ?? (() => {}),
-    journal,
+    logger,
     metrics,
   });
   closing.push(() => network.close());
   const at = await network.listen(changes.listen ?? { host: '127.0.0.1', port: 0 });
-  return { network, journal, metrics, received, at };
+  return { network, logger, metrics, received, at };
 }
 
 /** Replica 0 listens, replica 2 dials it. */
@@ -122,7 +122,7 @@ describe('two replicas that belong together', () => {
     await eventually('connected', () => connected(two, 0));
     await zero.network.close();
     await eventually('the loss is seen', () => !connected(two, 0));
-    await eventually('several attempts failed', () => two.journal.text().includes('cannot reach a replica'));
+    await eventually('several attempts failed', () => two.logger.text().includes('cannot reach a replica'));
     const again = await node(0, [nowhere, nowhere, nowhere], { listen: zero.at });
     const start = performance.now();
     await eventually('connected again', () => connected(two, 0) && connected(again, 2));
@@ -150,7 +150,7 @@ describe('two replicas that belong together', () => {
     const two = await node(2, [nowhere]);
     two.network.meet([`127.0.0.1:${port}`]);
     two.network.dial();
-    const lines = (): number => two.journal.text().match(/cannot reach a replica/g)?.length ?? 0;
+    const lines = (): number => two.logger.text().match(/cannot reach a replica/g)?.length ?? 0;
     await eventually('both are said', () => lines() === 2);
     await new Promise((resolve) => setTimeout(resolve, 1000));
     expect(lines()).toBe(2);
@@ -195,7 +195,7 @@ describe('two replicas that belong together', () => {
     twin.network.send(replicaId(0), bytes('newest'));
     await eventually('it is heard', () => zero.received.some((frame) => frame.text === 'newest'));
     await eventually('the older one says what that means', () =>
-      two.journal.text('error').includes('another process runs as replica 2'),
+      two.logger.text('error').includes('another process runs as replica 2'),
     );
     await twin.network.close();
   });
@@ -210,7 +210,7 @@ describe('two replicas that belong together', () => {
     wire.cut();
     await eventually('both ends notice', () => !connected(two, 0) && !connected(zero, 2), 15_000);
     await eventually('and say so', () =>
-      /lost the connection to a replica.*no reply to 3 pings/.test(two.journal.text()),
+      /lost the connection to a replica.*no reply to 3 pings/.test(two.logger.text()),
     );
     wire.mend();
     await eventually('connected again', () => connected(two, 0) && connected(zero, 2), 15_000);
@@ -310,8 +310,8 @@ describe('what does not belong together is told apart, on both sides', () => {
   ];
   it.each(cases)('%s', async (_, higher, code, message) => {
     const [zero, two] = await pair({}, higher);
-    await eventually('both logs say why', () => [zero, two].every((n) => n.journal.text('error').includes(code)));
-    expect(`${zero.journal.text('error')}\n${two.journal.text('error')}`).toMatch(message);
+    await eventually('both logs say why', () => [zero, two].every((n) => n.logger.text('error').includes(code)));
+    expect(`${zero.logger.text('error')}\n${two.logger.text('error')}`).toMatch(message);
     expect(connected(zero, 2) || connected(two, 0)).toBe(false);
     expect(await sample(zero.metrics, `kimberlite_peer_refusals_total{reason="${code}"}`)).toBeGreaterThan(0);
     expect(two.network.problems().get(replicaId(0))).toContain(code);
@@ -325,14 +325,14 @@ describe('what does not belong together is told apart, on both sides', () => {
     await eventually('both know', () => new Set(heard).size === 2);
     const others: string[] = [];
     const [zero] = await pair({ disagreed: (message) => others.push(message) }, { hello: { slots: 7 } });
-    await eventually('it is refused', () => zero.journal.text('error').includes('slots'));
+    await eventually('it is refused', () => zero.logger.text('error').includes('slots'));
     expect(others).toEqual([]);
   });
 
   it('different secrets', async () => {
     const [zero, two] = await pair({ secret: 'one secret of the two' }, { secret: 'the other of the two' });
     await eventually('both logs say why', () =>
-      [zero, two].every((n) => n.journal.text('error').includes('wrong-secret')),
+      [zero, two].every((n) => n.logger.text('error').includes('wrong-secret')),
     );
     expect(connected(zero, 2) || connected(two, 0)).toBe(false);
   });
@@ -342,7 +342,7 @@ describe('what does not belong together is told apart, on both sides', () => {
     const two = await node(2, [one.at, nowhere, nowhere]);
     two.network.dial();
     await eventually('the dialler says so', () =>
-      two.journal.text('error').includes('replica 1 answered at the address of replica 0'),
+      two.logger.text('error').includes('replica 1 answered at the address of replica 0'),
     );
     expect(connected(two, 0)).toBe(false);
   });
@@ -352,7 +352,7 @@ describe('what does not belong together is told apart, on both sides', () => {
     // Configured as replica 2, so that it dials, but introduces itself as 1.
     const one = await node(2, [two.at, nowhere, nowhere], { hello: { replica: replicaId(1) } });
     one.network.dial();
-    await eventually('it is refused', () => two.journal.text('error').includes('only the higher id dials'));
+    await eventually('it is refused', () => two.logger.text('error').includes('only the higher id dials'));
   });
 
   it('the same refusal again and again is one line', async () => {
@@ -365,8 +365,8 @@ describe('what does not belong together is told apart, on both sides', () => {
       });
       return seen >= 4;
     });
-    expect(zero.journal.text('error').split('\n')).toHaveLength(1);
-    expect(two.journal.text('error').split('\n')).toHaveLength(1);
+    expect(zero.logger.text('error').split('\n')).toHaveLength(1);
+    expect(two.logger.text('error').split('\n')).toHaveLength(1);
   });
 
   it.each([
@@ -384,7 +384,7 @@ describe('what does not belong together is told apart, on both sides', () => {
       });
       return seen >= 6;
     });
-    const said = there.journal.lines.filter(({ fields }) => fields['peer'] === refusing).map(({ message }) => message);
+    const said = there.logger.lines.filter(({ fields }) => fields['peer'] === refusing).map(({ message }) => message);
     expect(said).toEqual(['refused by a replica: empty it']);
     expect(there.network.problems().get(replicaId(refusing))).toContain('refused by the peer: forgotten');
   });
@@ -406,9 +406,9 @@ describe('strangers on the peer port', () => {
     const zero = await node(0, [nowhere, nowhere, nowhere], { opening: true });
     const two = await node(2, [zero.at, nowhere, nowhere]);
     two.network.dial();
-    await eventually('it is said', () => two.journal.text().includes('cannot reach a replica'));
+    await eventually('it is said', () => two.logger.text().includes('cannot reach a replica'));
     expect(two.network.problems().get(replicaId(0))).toBe('HTTP 503: this node is still opening its data directory');
-    expect(zero.journal.lines).toEqual([]);
+    expect(zero.logger.lines).toEqual([]);
     expect(await sample(zero.metrics, 'kimberlite_peer_refusals_total{reason="stranger"}')).toBe(0);
   });
 

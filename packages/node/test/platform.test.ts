@@ -187,18 +187,18 @@ describe('timers', () => {
   });
 });
 
-describe('journal', () => {
+describe('logger', () => {
   it('waits for no reader that stands still, and gives it all when it goes on', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'kimberlite-journal-'));
+    const directory = mkdtempSync(join(tmpdir(), 'kimberlite-logger-'));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const pipe = join(directory, 'pipe');
     execFileSync('mkfifo', [pipe]);
     const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
     onTestFinished(() => closeSync(fd));
-    const journal = createLogger({ level: 'info', replica: 0, standing: () => undefined, to: openLogStream(fd) });
+    const logger = createLogger({ level: 'info', replica: 0, standing: () => undefined, to: openLogStream(fd) });
     // More than a pipe holds.
     const count = 1000;
-    for (let line = 0; line < count; line++) journal.write('info', 'x'.repeat(200), { line });
+    for (let line = 0; line < count; line++) logger.write('info', 'x'.repeat(200), { line });
     const bytes = Buffer.alloc(65_536);
     let text = '';
     await eventually('all of it is there', () => {
@@ -215,20 +215,20 @@ describe('journal', () => {
 
   it("puts replica, view and op on each line; the line's own win", () => {
     const lines: string[] = [];
-    const journal = createLogger({
+    const logger = createLogger({
       level: 'info',
       replica: 2,
       standing: () => ({ view: 7, op: 40 }),
       to: { write: (line) => void lines.push(line) },
     });
-    journal.write('info', 'here', { peer: 1 });
-    journal.write('warn', 'there', { view: 8 });
-    journal.write('debug', 'unheard', {});
+    logger.write('info', 'here', { peer: 1 });
+    logger.write('warn', 'there', { view: 8 });
+    logger.write('debug', 'unheard', {});
     const [first, second] = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
     expect(first).toMatchObject({ level: 'info', replica: 2, view: 7, op: 40, msg: 'here', peer: 1 });
     expect(second).toMatchObject({ level: 'warn', view: 8, op: 40, msg: 'there' });
     expect(lines).toHaveLength(2);
-    journal.write('info', 'later', { view: 50_000_000_002 });
+    logger.write('info', 'later', { view: 50_000_000_002 });
     expect(JSON.parse(lines[2] ?? '')).toMatchObject({ view: 50_000_000_002, epoch: 5, viewInEpoch: 2 });
     expect(lines[1]?.match(/"view"/g)).toHaveLength(1);
   });

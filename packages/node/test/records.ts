@@ -1,4 +1,4 @@
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { NodeMetrics } from '../src/admin/metrics.ts';
 
 export interface Line {
@@ -7,10 +7,10 @@ export interface Line {
   readonly fields: Record<string, unknown>;
 }
 
-/** A journal that can be read. */
-export class RecordingJournal implements Journal {
+/** A logger that keeps its lines for assertions. */
+export class RecordingLogger implements Logger {
   readonly lines: Line[] = [];
-  readonly write: Journal['write'] = (level, message, fields) => {
+  readonly write: Logger['write'] = (level, message, fields) => {
     this.lines.push({ level, message, fields });
   };
   text(level?: string): string {

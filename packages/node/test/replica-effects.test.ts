@@ -10,10 +10,10 @@ const effects = [
 
 function heardOf(how: { readonly primary: boolean; readonly isOld: boolean }): readonly unknown[] {
   const heard: unknown[] = [];
-  const journal = { write: (...line: readonly unknown[]) => heard.push(line) };
+  const logger = { write: (...line: readonly unknown[]) => heard.push(line) };
   const metrics = { count: (name: string, by: number) => heard.push([name, by]) };
   const applied = { type: 'apply-effects', op: op(9), timestamp: timestamp(5_000_000), replay: how.isOld } as const;
-  createAppliedEffects(journal, metrics as never).execute({ ...applied, effects, ...how });
+  createAppliedEffects(logger, metrics as never).execute({ ...applied, effects, ...how });
   return heard;
 }
 

@@ -2,10 +2,10 @@ import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { idleAnonymousMax } from '../src/network/socket-limits.ts';
-import { RecordingJournal } from './records.ts';
+import { RecordingLogger } from './records.ts';
 
 function start(socketsMax: number, handshakingMax?: number) {
-  const budget = new SocketBudget('client', socketsMax, new RecordingJournal(), handshakingMax);
+  const budget = new SocketBudget('client', socketsMax, new RecordingLogger(), handshakingMax);
   return (state: 'new' | 'busy' | 'idle' | 'anonymous'): PassThrough => {
     const socket = new PassThrough();
     budget.add(socket);

@@ -13,7 +13,7 @@ import { explainProblems } from '../src/config/config-problem.ts';
 import { formatNode } from '../src/format-node.ts';
 import { type RunningNode, startNode } from '../src/start-node.ts';
 import { eventually } from './eventually.ts';
-import { RecordingJournal } from './records.ts';
+import { RecordingLogger } from './records.ts';
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
@@ -56,8 +56,8 @@ async function configs(count: number, changes: Record<string, unknown> = {}): Pr
   });
 }
 
-async function start(config: NodeConfig): Promise<RunningNode & { readonly lines: RecordingJournal }> {
-  const lines = new RecordingJournal();
+async function start(config: NodeConfig): Promise<RunningNode & { readonly lines: RecordingLogger }> {
+  const lines = new RecordingLogger();
   const node = await startNode({ config, journal: lines, pages: { '/': '<title>the page</title>' } });
   closing.push(() => node.stop());
   return { ...node, lines };

@@ -28,8 +28,8 @@ function recording(costMs: number, directory = temporary()) {
     clock.nowMs += costMs;
     return Preview.prototype.mark.call(preview, replica);
   });
-  const journal = { write: vi.fn() };
-  const recorder = new StateRecorder({ directory, code, marks: [], preview, journal, nowMs: () => clock.nowMs });
+  const logger = { write: vi.fn() };
+  const recorder = new StateRecorder({ directory, code, marks: [], preview, logger, nowMs: () => clock.nowMs });
   onTestFinished(() => recorder.abandon());
   const prepares = chain(0, 100).values();
   const look = async (): Promise<void> => {
@@ -42,7 +42,7 @@ function recording(costMs: number, directory = temporary()) {
     await look();
   };
   const ops = (): number[] => readStateMarks(directory).map(({ op }) => op);
-  return { replica: node.replica, recorder, previews, journal, clock, look, prepare, ops };
+  return { replica: node.replica, recorder, previews, logger, clock, look, prepare, ops };
 }
 
 test('each prepare is marked before any write can complete, and once', async () => {
@@ -62,7 +62,7 @@ test('a restarted replica marks nothing until it has a primary, because its peer
   const node = replicaOfThree({ self: 1, slots: [slot(first, 'durable')] });
   node.start();
   const preview = new Preview(byteMachine);
-  const recorder = new StateRecorder({ directory, code, marks: [], preview, journal: { write: () => {} } });
+  const recorder = new StateRecorder({ directory, code, marks: [], preview, logger: { write: () => {} } });
   onTestFinished(() => recorder.close());
   const marksAfterLook = async (): Promise<number> => {
     recorder.look(node.replica);
@@ -104,10 +104,10 @@ test.each(['quarantine', 'dispute', 'healed'])(
 );
 
 test('a node that cannot write marks warns once', async () => {
-  const { prepare, journal } = recording(0, join(temporary(), 'missing'));
+  const { prepare, logger } = recording(0, join(temporary(), 'missing'));
   await prepare();
   await prepare();
-  expect(journal.write.mock.calls).toEqual([['warn', expect.stringContaining('cannot be written (ENOENT)'), {}]]);
+  expect(logger.write.mock.calls).toEqual([['warn', expect.stringContaining('cannot be written (ENOENT)'), {}]]);
 });
 
 test('the file keeps the newest marks and some old ones, and damage only loses marks', () => {

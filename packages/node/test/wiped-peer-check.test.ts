@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 import { WipedPeerCheck } from '../src/network/peer/wiped-peer-check.ts';
-import { RecordingJournal } from './records.ts';
+import { RecordingLogger } from './records.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-wiped-peer-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const open = (): WipedPeerCheck => new WipedPeerCheck(directory, new RecordingJournal(), 3);
+const open = (): WipedPeerCheck => new WipedPeerCheck(directory, new RecordingLogger(), 3);
 
 it('a view that went back is told apart from a later machine, and is remembered across restarts', async () => {
   const first = open();
@@ -33,7 +33,7 @@ it('a view that went back is told apart from a later machine, and is remembered 
 it('how many founded the cluster is as configured until somebody was met, and then for good', async () => {
   const own = join(directory, 'founded');
   mkdirSync(own);
-  const configured = (count: number): WipedPeerCheck => new WipedPeerCheck(own, new RecordingJournal(), count);
+  const configured = (count: number): WipedPeerCheck => new WipedPeerCheck(own, new RecordingLogger(), count);
   expect(configured(5).founded).toBe(5);
   const corrected = configured(3);
   corrected.heard(2, { incarnation: 0, view: 20 });
@@ -45,11 +45,11 @@ it('how many founded the cluster is as configured until somebody was met, and th
 it('what the directory held at its first start is kept, also before anybody was met', async () => {
   const own = join(directory, 'began');
   mkdirSync(own);
-  const first = new WipedPeerCheck(own, new RecordingJournal(), 3);
+  const first = new WipedPeerCheck(own, new RecordingLogger(), 3);
   expect(first.origin()).toEqual({});
   first.begin('op 9 (ab)');
   await first.close();
-  const again = new WipedPeerCheck(own, new RecordingJournal(), 5);
+  const again = new WipedPeerCheck(own, new RecordingLogger(), 5);
   again.begin('nothing');
   expect([again.origin(), again.founded]).toEqual([{ began: 'op 9 (ab)' }, 5]);
 });
@@ -57,13 +57,13 @@ it('what the directory held at its first start is kept, also before anybody was 
 it('the first op of the cluster is kept, and learnt of the first replica that is met, never of a later one', async () => {
   const own = join(directory, 'first-op');
   mkdirSync(own);
-  const late = new WipedPeerCheck(own, new RecordingJournal(), 3);
+  const late = new WipedPeerCheck(own, new RecordingLogger(), 3);
   late.heard(1, { incarnation: 0, view: 5, firstOp: 'ab' });
   late.heard(2, { incarnation: 0, view: 5, firstOp: 'cd' });
   await late.close();
-  expect(new WipedPeerCheck(own, new RecordingJournal(), 3).origin()).toEqual({ firstOp: 'ab' });
+  expect(new WipedPeerCheck(own, new RecordingLogger(), 3).origin()).toEqual({ firstOp: 'ab' });
   rmSync(join(own, 'peers.json'));
-  const early = new WipedPeerCheck(own, new RecordingJournal(), 3);
+  const early = new WipedPeerCheck(own, new RecordingLogger(), 3);
   early.heard(1, { incarnation: 0, view: 0 });
   early.heard(2, { incarnation: 0, view: 5, firstOp: 'cd' });
   expect(early.origin()).toEqual({});
@@ -76,17 +76,17 @@ it('what found no room is written once there is some', async () => {
   mkdirSync(join(own, 'peers.json.new'), { recursive: true });
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   try {
-    const journal = new RecordingJournal();
-    const full = new WipedPeerCheck(own, journal, 3);
+    const logger = new RecordingLogger();
+    const full = new WipedPeerCheck(own, logger, 3);
     full.heard(2, { incarnation: 0, view: 7 });
-    await vi.waitFor(() => expect(journal.text('warn')).toContain('cannot save the peer history'));
+    await vi.waitFor(() => expect(logger.text('warn')).toContain('cannot save the peer history'));
     rmSync(join(own, 'peers.json.new'), { recursive: true });
     vi.advanceTimersByTime(10_000);
     await full.close();
   } finally {
     vi.useRealTimers();
   }
-  expect(new WipedPeerCheck(own, new RecordingJournal(), 3).problem(2, { incarnation: 0, view: 6 })).toMatch(
+  expect(new WipedPeerCheck(own, new RecordingLogger(), 3).problem(2, { incarnation: 0, view: 6 })).toMatch(
     /was view 7/,
   );
 });

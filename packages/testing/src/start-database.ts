@@ -63,8 +63,8 @@ async function startSingleNode({ directory, allowedOrigins, onLog }: TestDatabas
   }
   const config = { ...checked.value.config, peer: { host: '127.0.0.1', port: 0 } };
   if (stored?.isFormatted === false) await formatNode(config);
-  const journal = { write: onLog ?? (() => {}) };
-  return startNode({ config, journal, inMemory: stored === null, processMetrics: false });
+  const logger = { write: onLog ?? (() => {}) };
+  return startNode({ config, journal: logger, inMemory: stored === null, processMetrics: false });
 }
 
 /** A cluster is founded in the oldest protocol version, which lacks newer commands, and then upgrades itself. */

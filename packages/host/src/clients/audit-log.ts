@@ -28,10 +28,10 @@ export class AuditLog {
   }
 
   denial(caller: Caller, reason: string): void {
-    const { journal, metrics } = this.ports;
+    const { journal: logger, metrics } = this.ports;
     metrics.count('access_denied_total', 1);
     if (this.count('denials', caller, 1) < denialsMax)
-      journal.write('warn', 'access denied', { ...callerFields(caller), reason });
+      logger.write('warn', 'access denied', { ...callerFields(caller), reason });
   }
 
   /** Adds to this second's count, and returns its previous value. */

@@ -40,15 +40,15 @@ export class ClockMonitor {
   }
 
   private reportStep<State>({ now, clock: { realtime, timestamp } }: Replica<State>): void {
-    const { journal } = this.ports;
+    const logger = this.ports.journal;
     const beforeUs = this.offsetUs;
     this.offsetUs = realtime - now;
     if (beforeUs !== null && this.offsetUs - beforeUs > clockStepUsMax) {
       const stepSeconds = seconds(this.offsetUs - beforeUs);
-      journal.write('warn', `the clock jumped forward and this node now follows it (${page})`, { stepSeconds });
+      logger.write('warn', `the clock jumped forward and this node now follows it (${page})`, { stepSeconds });
     } else if (beforeUs === null && timestamp > 0 && realtime - timestamp >= startupGapUsMin) {
       const message = `the clock is far past this node's newest op; unless it was idle or down that long, check the clock (${page})`;
-      journal.write('warn', message, { gapSeconds: seconds(realtime - timestamp) });
+      logger.write('warn', message, { gapSeconds: seconds(realtime - timestamp) });
     }
   }
 

@@ -26,15 +26,15 @@ export class DiskSpaceMonitor {
 
   /** The log waits for room, or goes on. */
   changed(full: boolean): void {
-    const { journal, timers } = this.ports;
+    const { journal: logger, timers } = this.ports;
     this.nextPauseMs = pauseMs;
     if (!full) {
       timers.cancel('space');
-      return journal.write('info', 'disk space is available again; writes resume', {});
+      return logger.write('info', 'disk space is available again; writes resume', {});
     }
     const message =
       'the disk is full: pending writes wait and new ones are refused, but reads continue. Free space on the file system of the data directory; the node resumes automatically.';
-    journal.write('error', message, { usedBytes: this.log()?.usedBytes() ?? 0 });
+    logger.write('error', message, { usedBytes: this.log()?.usedBytes() ?? 0 });
     this.arm();
   }
 
@@ -56,10 +56,10 @@ export class DiskSpaceMonitor {
     if (type !== 'prepare' && type !== 'repair-prepare') return true;
     const isTooMuch = (this.log()?.waitingBytes() ?? 0) > logWaitingBytesMax;
     if (isTooMuch !== this.isDropping) {
-      const { journal } = this.ports;
+      const logger = this.ports.journal;
       this.isDropping = isTooMuch;
-      if (isTooMuch) journal.write('warn', 'the disk cannot keep up; dropping prepares until it catches up', {});
-      else journal.write('info', 'the disk has caught up', {});
+      if (isTooMuch) logger.write('warn', 'the disk cannot keep up; dropping prepares until it catches up', {});
+      else logger.write('info', 'the disk has caught up', {});
     }
     if (isTooMuch) this.ports.metrics.count('prepares_dropped_total', 1);
     return !isTooMuch;

@@ -22,10 +22,10 @@ export class DivergenceLog {
     const { quarantine, dispute } = replica.divergence;
     if (quarantine === null && dispute === null && this.told === null) return;
     const { divergence, applied } = replicaStatus(replica);
-    const { journal, metrics } = this.ports;
+    const { journal: logger, metrics } = this.ports;
     if (divergence === null) {
       this.told = null;
-      return journal.write('info', 'quarantine ended: the state matches the other replicas again', { applied });
+      return logger.write('info', 'quarantine ended: the state matches the other replicas again', { applied });
     }
     const now = `${divergence.cause} ${divergence.progress}`;
     if (now === this.told) return;
@@ -33,6 +33,6 @@ export class DivergenceLog {
     this.told = now;
     if (began) metrics.count('divergences_total', 1);
     const level = began || divergence.cause === 'no-majority' ? 'error' : 'warn';
-    journal.write(level, `this replica is quarantined: ${describeDivergence(divergence)}`, { ...divergence, applied });
+    logger.write(level, `this replica is quarantined: ${describeDivergence(divergence)}`, { ...divergence, applied });
   }
 }

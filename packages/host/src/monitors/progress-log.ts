@@ -92,13 +92,13 @@ export class ProgressLog {
     if (now === this.syncing) return;
     const began = this.syncing === null;
     this.syncing = now;
-    const { journal } = this.ports;
-    if (now === null) return journal.write('info', 'state sync ended', { applied });
+    const logger = this.ports.journal;
+    if (now === null) return logger.write('info', 'state sync ended', { applied });
     const why = stateLoaded ? 'peers have trimmed ops that this replica needs' : 'this replica has no usable state';
-    if (began) journal.write('info', `state sync: ${why}`, { applied });
+    if (began) logger.write('info', `state sync: ${why}`, { applied });
     if (now !== 'fetching') return;
     const { header, contentBytes } = syncing?.target ?? {};
-    journal.write('info', 'state sync: fetching a checkpoint', { op: header?.op, contentBytes });
+    logger.write('info', 'state sync: fetching a checkpoint', { op: header?.op, contentBytes });
   }
 
   /** A large state takes seconds to read: a line at its beginning, at each tenth, and at its end. */
@@ -122,12 +122,12 @@ export class ProgressLog {
     { execution: { stateLoaded }, applied, stateSync: { syncing } }: Replica<State>,
     checkpoint: number,
   ): void {
-    const { journal } = this.ports;
+    const logger = this.ports.journal;
     // It came from peers, and is taken over as soon as a primary has told of the log above it.
-    if (syncing?.phase === 'ready') return journal.write('info', 'state loaded', {});
-    if (!stateLoaded) return journal.write('warn', 'the checkpoint cannot be read', { checkpoint });
-    if (applied >= checkpoint) return journal.write('info', 'state loaded', {});
+    if (syncing?.phase === 'ready') return logger.write('info', 'state loaded', {});
+    if (!stateLoaded) return logger.write('warn', 'the checkpoint cannot be read', { checkpoint });
+    if (applied >= checkpoint) return logger.write('info', 'state loaded', {});
     const message = 'the checkpoint cannot be read; rebuilding the state from the start of the log';
-    journal.write('warn', message, { checkpoint });
+    logger.write('warn', message, { checkpoint });
   }
 }

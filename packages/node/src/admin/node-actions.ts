@@ -1,4 +1,4 @@
-import { type Host, type Journal, type MembersChanged, type Replaced } from '@kimberlite/host';
+import { type Host, type Logger, type MembersChanged, type Replaced } from '@kimberlite/host';
 import { encodeMembership, type MemberChange, type Membership, quorumsOfGroup } from '@kimberlite/vsr';
 import { parseAddress } from '../network/address.ts';
 import type { AdminActions, ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';
@@ -12,12 +12,12 @@ const hexOf = (membership: Membership): string => Buffer.from(encodeMembership(m
 /** Runs operator actions on this node's replica. */
 export class NodeActions implements AdminActions {
   private readonly host: Host<unknown>;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly checkpointInterval: () => number;
 
-  constructor(host: Host<unknown>, journal: Journal, checkpointInterval: () => number) {
+  constructor(host: Host<unknown>, logger: Logger, checkpointInterval: () => number) {
     this.host = host;
-    this.journal = journal;
+    this.logger = logger;
     this.checkpointInterval = checkpointInterval;
   }
 
@@ -26,7 +26,7 @@ export class NodeActions implements AdminActions {
   }
 
   async replace(replica: number): Promise<ReplaceAnswer> {
-    this.journal.write('warn', `fencing off replica ${replica}, which an operator reported as lost`, {});
+    this.logger.write('warn', `fencing off replica ${replica}, which an operator reported as lost`, {});
     const asked = new Promise<Replaced>((resolve) => this.host.replaceMember(replica, resolve));
     const result = await Promise.race([asked, expire(replaceMaxMs)]);
     if (result === 'late')
@@ -44,7 +44,7 @@ export class NodeActions implements AdminActions {
     if (change.type === 'add' && !parseAddress(change.address).ok) {
       return { ok: false, reason: `"${change.address}" is not a valid peer address; use "host:port"`, again: false };
     }
-    if (!dryRun) this.journal.write('info', 'membership change requested', { ...change });
+    if (!dryRun) this.logger.write('info', 'membership change requested', { ...change });
     const asked = new Promise<MembersChanged>((resolve) => this.host.changeMembers(change, dryRun, resolve));
     const result = await Promise.race([asked, expire(replaceMaxMs)]);
     if (result === 'late')

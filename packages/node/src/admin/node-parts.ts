@@ -1,4 +1,4 @@
-import type { Host, Journal } from '@kimberlite/host';
+import type { Host, Logger } from '@kimberlite/host';
 import type { NodeConfig } from '../config/config.ts';
 import type { ClientNetwork } from '../network/client/client-network.ts';
 import type { PeerNetwork } from '../network/peer/peer-network.ts';
@@ -15,7 +15,7 @@ export interface NodeParts {
   readonly clients: ClientNetwork;
   readonly heap: ProcessHeap;
   readonly metrics: NodeMetrics;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** The id of the cluster's first op, which differs after every `format`. Null if the node does not know it. */
   readonly firstOp: () => string | null;
   /** Aborted when the node closes its ports. */

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
-import { type Journal, revokedMessage } from '@kimberlite/host';
+import { type Logger, revokedMessage } from '@kimberlite/host';
 import type { NodeMetrics } from '../admin/metrics.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
@@ -26,7 +26,7 @@ export interface HttpApiOptions extends ClientPoolOptions {
   readonly budget: SocketBudget;
   /** Bytes of responses that are being built, or that callers have not read yet. */
   readonly unreadBytesMax: number;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
 
@@ -100,7 +100,7 @@ export class HttpApi {
     }
     const exchange = this.begin(request, response);
     this.route(exchange).catch((error: unknown) => {
-      this.options.journal.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
+      this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
       if (response.headersSent) return void response.destroy();
       const message = 'internal error; see the log of this node';
       this.send(exchange, errorAnswer({ code: 'Unexpected', message, outcome: 'unknown', retryable: false }, 500));

@@ -1,6 +1,6 @@
 import { epochOf, escapeControls, viewInEpoch } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
-import { type DestinationStream, destination, type Logger, pino } from 'pino';
+import type { Logger } from '@kimberlite/host';
+import { type DestinationStream, destination, type Logger as Pino, pino } from 'pino';
 import type { LogLevel } from '../config/config.ts';
 
 export interface LoggerOptions {
@@ -13,22 +13,22 @@ export interface LoggerOptions {
 }
 
 /** JSON lines with `replica`, `view` and `op` on each. */
-export class NodeLogger implements Journal {
+export class NodeLogger implements Logger {
   /** Called for each line above debug level, even if the configured level drops it. */
   onLine: () => void = () => {};
-  private readonly logger: Logger;
+  private readonly pino: Pino;
 
   constructor(options: LoggerOptions) {
-    this.logger = createPino(options);
+    this.pino = createPino(options);
   }
 
-  readonly write: Journal['write'] = (level, message, fields) => {
-    this.logger[level](fields, message);
+  readonly write: Logger['write'] = (level, message, fields) => {
+    this.pino[level](fields, message);
     if (level !== 'debug') this.onLine();
   };
 }
 
-export const createLogger = (options: LoggerOptions): Journal => new NodeLogger(options);
+export const createLogger = (options: LoggerOptions): Logger => new NodeLogger(options);
 
 /** After a membership change, `view` is too long to read, so a line also gives its two parts. */
 function withViewParts(fields: Record<string, unknown>): Record<string, unknown> {
@@ -39,7 +39,7 @@ function withViewParts(fields: Record<string, unknown>): Record<string, unknown>
   return { epoch: epochOf(view), viewInEpoch: viewInEpoch(view), ...fields };
 }
 
-function createPino({ level, replica, standing, to }: LoggerOptions): Logger {
+function createPino({ level, replica, standing, to }: LoggerOptions): Pino {
   const settings = {
     level,
     base: { replica },

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Result } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { type Disk, type LogError, type LogReader, openLogReader } from '@kimberlite/log';
 import { createCustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
 import { marksInLog, replayLog } from '@kimberlite/replay';
@@ -51,14 +51,14 @@ export interface ReplayCheck {
   readonly disk: Disk;
   readonly machine: LoadedMachine;
   readonly marks: readonly RecordedMark[];
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /**
  * Replays the log as the replica is about to, but writes nothing. Rejects with a `StartError` if that does not reproduce the
  * marks. Damage is left to the replica, which may repair it, and which compares the marks again.
  */
-export async function checkReplay({ directory, disk, machine, marks, journal }: ReplayCheck): Promise<void> {
+export async function checkReplay({ directory, disk, machine, marks, logger }: ReplayCheck): Promise<void> {
   const inspect = { disk, hasher: nodeHasher, crc32: nodeCrc32 };
   const opened = await new Promise<Result<LogReader, LogError>>((done) => openLogReader(inspect, done));
   const decoded = opened.ok ? decodeDurableState(opened.value.superblock.payload) : opened;
@@ -71,7 +71,7 @@ export async function checkReplay({ directory, disk, machine, marks, journal }: 
     const { op } = await replayLog({ inspect, reader, durable, to, stateMachine, stateMarks, fromNewest: true });
     const changes = changesBetween(marks.at(-1)?.code ?? machine.code, machine.code);
     if (changes === '' || op < to) return;
-    journal.write('info', `the replay up to op ${op} gives the same state, although ${changes}`, {});
+    logger.write('info', `the replay up to op ${op} gives the same state, although ${changes}`, {});
   } catch (error) {
     if (error instanceof ReplayMismatch) throw new StartError(explainMismatch(error, marks, machine, directory));
     throw error instanceof WrongMachineError ? new StartError(error.message) : error;

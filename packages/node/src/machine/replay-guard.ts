@@ -1,4 +1,4 @@
-import type { HostOptions, Journal } from '@kimberlite/host';
+import type { HostOptions, Logger } from '@kimberlite/host';
 import { MemoryDamage, Preview, ReplayMismatch } from '@kimberlite/vsr';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import type { LoadedMachine } from './load-machine.ts';
@@ -11,22 +11,22 @@ import { StateRecorder } from './state-recorder.ts';
 export class ReplayGuard {
   private readonly directory: DataDirectory;
   private readonly machine: LoadedMachine;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly marks: readonly RecordedMark[];
   private recorder: StateRecorder<unknown> | undefined;
 
-  constructor(directory: DataDirectory, machine: LoadedMachine, journal: Journal) {
+  constructor(directory: DataDirectory, machine: LoadedMachine, logger: Logger) {
     this.directory = directory;
     this.machine = machine;
-    this.journal = journal;
+    this.logger = logger;
     this.marks = readStateMarks(directory.path);
   }
 
   /** Makes the host compare its replay with the marks, and record new ones. */
   protect(options: HostOptions<unknown>): HostOptions<unknown> {
-    const { directory, machine, marks, journal } = this;
+    const { directory, machine, marks, logger } = this;
     const preview = new Preview(options.stateMachine);
-    const recorder = new StateRecorder({ directory: directory.path, code: machine.code, marks, preview, journal });
+    const recorder = new StateRecorder({ directory: directory.path, code: machine.code, marks, preview, logger });
     this.recorder = recorder;
     return {
       ...options,
@@ -38,10 +38,10 @@ export class ReplayGuard {
 
   /** Call it before the host starts. Rejects with a `StartError`, having written nothing. */
   async check(): Promise<void> {
-    const { directory, machine, marks, journal } = this;
+    const { directory, machine, marks, logger } = this;
     // The host refuses the data of another machine.
     if (readMachineMarker(directory.path) !== machine.machine.name) return;
-    await checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, journal });
+    await checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, logger });
   }
 
   /** Call it when the replica fails. Returns the error to report. */

@@ -1,4 +1,4 @@
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import {
   hearsOthers,
   markOfApplied,
@@ -26,7 +26,7 @@ export interface StateRecorderOptions<State> {
   /** The marks that the file held at the start. */
   readonly marks: readonly RecordedMark[];
   readonly preview: Preview<State>;
-  readonly journal: Journal;
+  readonly logger: Logger;
   /** @default performance.now */
   readonly nowMs?: () => number;
 }
@@ -188,7 +188,7 @@ export class StateRecorder<State> {
     this.hasWarned = true;
     const why = (error as NodeJS.ErrnoException).code ?? String(error);
     const message = `${stateMarksFile} cannot be written (${why}), so the next start may not notice an edited machine; check the data directory`;
-    this.options.journal.write('warn', message, {});
+    this.options.logger.write('warn', message, {});
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { PortKey } from './listen.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import { idleAnonymousMax, idleKnownMax } from './socket-limits.ts';
@@ -17,7 +17,7 @@ const oldestOf = (sockets: { keys(): Iterator<Duplex, undefined> }): Duplex | un
 export class SocketBudget {
   private readonly port: PortKey;
   private readonly socketsMax: number;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly sockets = new Set<Duplex>();
   /** New sockets, oldest first, with the time at which each was added. */
   private readonly handshaking = new Map<Duplex, number>();
@@ -27,11 +27,11 @@ export class SocketBudget {
   private readonly idleAnonymous = new Set<Duplex>();
   private readonly logged = new LogThrottle();
 
-  constructor(port: PortKey, socketsMax: number, journal: Journal, handshakingMax = Number.POSITIVE_INFINITY) {
+  constructor(port: PortKey, socketsMax: number, logger: Logger, handshakingMax = Number.POSITIVE_INFINITY) {
     this.handshakingMax = handshakingMax;
     this.port = port;
     this.socketsMax = socketsMax;
-    this.journal = journal;
+    this.logger = logger;
   }
 
   /** Counts every socket that the server accepts. */
@@ -105,6 +105,6 @@ export class SocketBudget {
     this.release(socket);
     socket.destroy();
     const message = `dropping connections on the ${this.port} port: ${reason}`;
-    if (this.logged.shouldLog(message)) this.journal.write('warn', message, { port: this.port });
+    if (this.logged.shouldLog(message)) this.logger.write('warn', message, { port: this.port });
   }
 }

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { readUnverifiedToken } from '@kimberlite/auth';
 import type { TokenRefusal, TokenVerifier } from '@kimberlite/auth/verifier';
 import { callerFields, err, ok, type Result } from '@kimberlite/base';
-import type { Credentials, Journal, Metrics } from '@kimberlite/host';
+import type { Credentials, Logger, Metrics } from '@kimberlite/host';
 import { LogThrottle } from '../logging/log-throttle.ts';
 
 /** Who may proceed. */
@@ -19,7 +19,7 @@ export interface AuthenticatorOptions {
   /** Null if the node has no authentication. */
   readonly verifier: TokenVerifier | null;
   readonly isRequired: boolean;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly metrics: Metrics;
 }
 
@@ -67,14 +67,14 @@ export class Authenticator {
   }
 
   private refuse(refusal: TokenRefusal, address: string | undefined): LoginResult {
-    const { journal, metrics } = this.options;
+    const { logger, metrics } = this.options;
     const { message: reason, caller } = refusal;
     metrics.count('authentication_failures_total', 1);
     const second = Math.floor(performance.now() / 1000);
     if (second !== this.logged.second) this.logged = { second, count: 0 };
     if (this.logged.count < loggedFailuresMax && this.throttle.shouldLog(`${address} ${caller?.tokenId} ${reason}`)) {
       this.logged.count += 1;
-      journal.write('warn', 'authentication failed', { reason, address, ...(caller && callerFields(caller)) });
+      logger.write('warn', 'authentication failed', { reason, address, ...(caller && callerFields(caller)) });
     }
     return err(refusal);
   }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FetchedKeys, type Provider, ProviderKeys } from '@kimberlite/auth/verifier';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { z } from 'zod';
 import type { NodeMetrics } from '../admin/metrics.ts';
@@ -13,7 +13,7 @@ export interface IdentityProviderOptions {
   readonly config: NodeConfig;
   /** The data directory. Null if the node has none. */
   readonly directory: string | null;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
 
@@ -27,7 +27,7 @@ const savedKeys = z.object({ source: z.string(), fetchedAtMs: z.number().min(0).
 /** A node's identity provider. Its last key set is saved, so that a restart during an outage locks out no client. */
 export class IdentityProvider {
   readonly provider: Provider;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly path: string | null;
   private readonly source: string;
   private unsaved: FetchedKeys | null = null;
@@ -40,8 +40,8 @@ export class IdentityProvider {
     return url === undefined || issuer === undefined ? null : new IdentityProvider(url, issuer, options);
   }
 
-  private constructor(url: string, issuer: string, { config, directory, journal, metrics }: IdentityProviderOptions) {
-    this.journal = journal;
+  private constructor(url: string, issuer: string, { config, directory, logger, metrics }: IdentityProviderOptions) {
+    this.logger = logger;
     this.path = directory && join(directory, fileName);
     this.source = createHash('sha256').update(url).digest('hex');
     const onFetch = (fetched: FetchedKeys | null): void => {
@@ -110,7 +110,7 @@ export class IdentityProvider {
         await writeFile(`${path}.new`, JSON.stringify({ source, ...fetched }), { mode: 0o600, flush: true });
         await rename(`${path}.new`, path);
       } catch (error) {
-        this.journal.write('warn', `cannot save the identity provider's keys to ${fileName}`, { error: String(error) });
+        this.logger.write('warn', `cannot save the identity provider's keys to ${fileName}`, { error: String(error) });
         // The older file may hold a key that has been withdrawn.
         await rm(path, { force: true }).catch(() => {});
       }

@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { parsePublicKeys, TokenVerifier } from '@kimberlite/auth/verifier';
 import { err } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { ConfigProblem } from '../config/config-problem.ts';
 import type { NodeConfig } from '../config/config.ts';
@@ -76,27 +76,27 @@ export class NodeSecurity {
   readonly authenticator: Authenticator;
   private readonly files: SecurityFiles;
   private readonly identityProvider: IdentityProvider | null;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly exposures: ReadonlyMap<string, ConfigProblem>;
 
   constructor(files: SecurityFiles, options: IdentityProviderOptions) {
-    const { config, journal, metrics } = options;
+    const { config, logger, metrics } = options;
     const { certificates, keys } = files;
     const { tlsMode: mode = 'require', clusterId: cluster, authAudience: audience } = config;
-    this.journal = journal;
+    this.logger = logger;
     this.files = files;
     this.exposures = exposures(config);
     if (certificates !== null) {
-      this.tls = new NodeTls({ mode, peerName: peerNameOf(config), certificates: () => certificates.value, journal });
+      this.tls = new NodeTls({ mode, peerName: peerNameOf(config), certificates: () => certificates.value, logger });
       metrics.watchGauge('tls_certificate_expiry_timestamp_seconds', () => certificates.value.validity.toMs / 1000);
     }
     this.identityProvider = IdentityProvider.start(options);
     const provider = this.identityProvider?.provider;
     const authMode = authModeOf(config);
     const verifier = authMode && new TokenVerifier({ cluster, audience, provider, keys: () => keys?.value ?? [] });
-    this.authenticator = new Authenticator({ verifier, isRequired: authMode === 'require', journal, metrics });
-    certificates?.watch(journal);
-    keys?.watch(journal);
+    this.authenticator = new Authenticator({ verifier, isRequired: authMode === 'require', logger, metrics });
+    certificates?.watch(logger);
+    keys?.watch(logger);
   }
 
   /** Call it once the log is open. */
@@ -109,10 +109,10 @@ export class NodeSecurity {
     const { certificates, keys } = this.files;
     const sources = [certificates, keys];
     const providerKeys = this.identityProvider?.provider.keys;
-    await Promise.all([...sources.map((source) => source?.reload(this.journal)), providerKeys?.reload()]);
+    await Promise.all([...sources.map((source) => source?.reload(this.logger)), providerKeys?.reload()]);
     const problems = [...sources, providerKeys].flatMap((source) => source?.problem ?? []);
-    if (problems.length > 0) this.journal.write('warn', `reload failed: ${problems.join('; ')}`, {});
-    else this.journal.write('info', 'reload finished: certificates and keys are current', {});
+    if (problems.length > 0) this.logger.write('warn', `reload failed: ${problems.join('; ')}`, {});
+    else this.logger.write('info', 'reload finished: certificates and keys are current', {});
   }
 
   warnings(): readonly StatusWarning[] {

@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, createServer, type SecureContextOptions, TLSSocket } from 'node:tls';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { TlsMode } from '../config/security-config.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import type { PortKey } from '../network/listen.ts';
@@ -17,7 +17,7 @@ export interface NodeTlsOptions {
   readonly peerName: string;
   /** Read for each connection, so that reloaded certificates take effect. */
   readonly certificates: () => Certificates;
-  readonly journal: Journal;
+  readonly logger: Logger;
 }
 
 /** The first byte of a TLS handshake. No HTTP request starts with it. */
@@ -152,6 +152,6 @@ export class NodeTls {
   }
 
   private warn(message: string, kind = message): void {
-    if (this.throttle.shouldLog(kind)) this.options.journal.write('warn', message, {});
+    if (this.throttle.shouldLog(kind)) this.options.logger.write('warn', message, {});
   }
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { decodeTextFile } from '../platform/text-file.ts';
 import { err, type Result } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { StartError } from '../start-error.ts';
 
 /** Some files that make up one value. */
@@ -46,22 +46,22 @@ export class ReloadingFiles<T> {
     this.value = parsed.value;
   }
 
-  watch(journal: Journal): void {
+  watch(logger: Logger): void {
     this.timer = setTimeout(async () => {
-      await this.reload(journal);
+      await this.reload(logger);
       this.timer?.refresh();
     }, pollMs).unref();
   }
 
   /** Reads the files after any read that is running, so that older contents never replace newer ones. */
-  reload(journal: Journal): Promise<void> {
+  reload(logger: Logger): Promise<void> {
     this.reading = this.reading.then(async () => {
       const { name } = this.source;
       const read = await this.readChanged();
       this.problem = read?.ok === false ? `still using the previous ${name}: ${read.error}` : null;
       if (!read?.ok) return;
       this.value = read.value;
-      journal.write('info', `reloaded the ${name}`, {});
+      logger.write('info', `reloaded the ${name}`, {});
     });
     return this.reading;
   }

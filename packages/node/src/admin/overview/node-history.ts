@@ -23,11 +23,11 @@ export class NodeHistory {
 
   constructor(parts: NodeParts) {
     this.parts = parts;
-    const { closed, config, journal } = parts;
+    const { closed, config, logger } = parts;
     const message = `Replica ${config.replica} started, version ${version}`;
     this.events.add({ kind: 'process', level: 'info', message }, Date.now());
     const interval = setInterval(() => void this.sample(), observeEveryMs).unref();
-    if (journal instanceof NodeLogger) journal.onLine = () => this.prompt();
+    if (logger instanceof NodeLogger) logger.onLine = () => this.prompt();
     closed.addEventListener('abort', () => {
       clearInterval(interval);
       clearTimeout(this.prompted);

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
-import { type Clients, type ConnectionId, type Credentials, FewATurn, type Journal } from '@kimberlite/host';
+import { type Clients, type ConnectionId, type Credentials, FewATurn, type Logger } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { OriginCheck } from '../origin-check.ts';
@@ -62,7 +62,7 @@ export interface ClientNetworkOptions {
   /** Called during a burst of frames, when reading the sockets alone can delay timers. */
   readonly congested?: () => void;
   readonly closed: (connection: ConnectionId) => void;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
 
@@ -139,7 +139,7 @@ export class ClientNetwork implements Clients {
     if (link === undefined) return;
     this.options.metrics.countReason('client_refusals_total', 'closed-by-host');
     if (this.refusalThrottle.shouldLog(reason))
-      this.options.journal.write('warn', 'closed a client connection', { connection, reason });
+      this.options.logger.write('warn', 'closed a client connection', { connection, reason });
     link.close(reason);
   };
 
@@ -194,11 +194,10 @@ export class ClientNetwork implements Clients {
   }
 
   private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {
-    const { metrics, journal } = this.options;
+    const { metrics, logger } = this.options;
     const { origin, host } = request.headers;
     metrics.countReason('client_refusals_total', reason);
-    if (this.refusalThrottle.shouldLog(why))
-      journal.write('warn', 'refused a client connection', { why, origin, host });
+    if (this.refusalThrottle.shouldLog(why)) logger.write('warn', 'refused a client connection', { why, origin, host });
     refuseUpgrade(socket, status, why);
   }
 
@@ -353,21 +352,21 @@ export class ClientNetwork implements Clients {
   }
 
   private hangUp(link: ClientLink, code: ConnectionErrorCode, message: string): void {
-    const { metrics, journal, codec } = this.options;
+    const { metrics, logger, codec } = this.options;
     metrics.countReason('client_refusals_total', code);
     // The authenticator logs failed logins. Callers that have not logged in must not be able to fill the log.
     const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
     if (!isRoutine && (link.login !== null || this.refusalThrottle.shouldLog(code)))
-      journal.write('warn', 'disconnected a client', { connection: link.id, code, message });
+      logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
     link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
     link.close(`${code}: ${message}`);
   }
 
   /** Its replies have nowhere to go: what waits is given back at once, not after a goodbye it would not read. */
   private dropSlow(link: ClientLink): void {
-    const { metrics, journal } = this.options;
+    const { metrics, logger } = this.options;
     metrics.countReason('client_refusals_total', 'slow-reader');
-    journal.write('warn', 'disconnected a client that is not reading its replies', {
+    logger.write('warn', 'disconnected a client that is not reading its replies', {
       connection: link.id,
       waitingBytes: link.waitingBytes,
     });

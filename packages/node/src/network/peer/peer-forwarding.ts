@@ -4,7 +4,7 @@ import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { err, ok, type ReplicaId, type Result } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { forwardingVersion } from '@kimberlite/wire';
 import { type Address, formatAddress } from '../address.ts';
 import { actionHeader } from '../../admin/admin-actions.ts';
@@ -52,16 +52,16 @@ const proofOf = (key: Uint8Array, from: number, { url, headers }: IncomingMessag
 export class PeerForwarding {
   private readonly replica: ReplicaId;
   private readonly names: PeerNames;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly tls: NodeTls | undefined;
   private readonly routes = new Map<number, Route>();
   private readonly logged = new LogThrottle();
 
-  constructor(replica: ReplicaId, names: PeerNames, journal: Journal, tls?: NodeTls) {
+  constructor(replica: ReplicaId, names: PeerNames, logger: Logger, tls?: NodeTls) {
     this.tls = tls;
     this.replica = replica;
     this.names = names;
-    this.journal = journal;
+    this.logger = logger;
   }
 
   connected(replica: ReplicaId, peer: ConnectedPeer): void {
@@ -156,7 +156,7 @@ export class PeerForwarding {
 
   private warn(problem: string): string {
     const message = `${problem}; if it is running, check that this node may dial its peer port`;
-    if (this.logged.shouldLog(message)) this.journal.write('warn', message, {});
+    if (this.logged.shouldLog(message)) this.logger.write('warn', message, {});
     return message;
   }
 }

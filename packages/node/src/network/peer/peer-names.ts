@@ -1,14 +1,14 @@
 import dns from 'node:dns';
 import { isIP } from 'node:net';
 import { NameResolver, ok, err, type Result, slowLookupMs, type SocketLookup, socketLookup } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { LogThrottle } from '../../logging/log-throttle.ts';
 
 /** Resolves peer addresses ahead of a dial, so that the lookup does not count against the handshake timeout. */
 export class PeerNames {
   private readonly resolver: NameResolver;
 
-  constructor(journal: Journal) {
+  constructor(logger: Logger) {
     const logged = new LogThrottle();
     const message = `slow DNS: a lookup is taking more than ${slowLookupMs} ms; check the resolver, or use IP addresses in \`replicas\``;
     this.resolver = new NameResolver({
@@ -18,7 +18,7 @@ export class PeerNames {
         return () => clearTimeout(timer);
       },
       slow: (host) => {
-        if (logged.shouldLog(host)) journal.write('warn', message, { host });
+        if (logged.shouldLog(host)) logger.write('warn', message, { host });
       },
     });
   }

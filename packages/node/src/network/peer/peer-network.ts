@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
-import type { Journal, Network } from '@kimberlite/host';
+import type { Logger, Network } from '@kimberlite/host';
 import type { Codec, PeerHello } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { WipedPeerCheck } from './wiped-peer-check.ts';
@@ -42,7 +42,7 @@ export interface PeerNetworkOptions {
   readonly exited?: (peer: ReplicaId) => void;
   /** A node of this cluster was met that lists other replicas. */
   readonly disagreed?: (message: string) => void;
-  readonly journal: Journal;
+  readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
 
@@ -101,8 +101,8 @@ export class PeerNetwork implements Network {
 
   constructor(options: PeerNetworkOptions) {
     this.options = options;
-    this.names = new PeerNames(options.journal);
-    this.forwarding = new PeerForwarding(options.replica, this.names, options.journal, options.tls);
+    this.names = new PeerNames(options.logger);
+    this.forwarding = new PeerForwarding(options.replica, this.names, options.logger, options.tls);
     this.peers = Array.from({ length: replicasMax }, (_, index) => ({
       replica: replicaId(index),
       name: String(index),
@@ -226,7 +226,7 @@ export class PeerNetwork implements Network {
 
   private makeProbe(peer: ReplicaId): ExitProbe {
     const exited = (): void => {
-      this.options.journal.write('info', 'a replica refuses connections and is presumed down', { peer });
+      this.options.logger.write('info', 'a replica refuses connections and is presumed down', { peer });
       this.options.exited?.(peer);
     };
     return new ExitProbe({ names: this.names, addresses: () => addressesOf(this.peers[peer]), exited });
@@ -235,7 +235,7 @@ export class PeerNetwork implements Network {
   private onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const refuse = (status: number, why: string): void => {
       if (this.refusalThrottle.shouldLog(why))
-        this.options.journal.write('warn', 'refused a connection on the peer port', { why });
+        this.options.logger.write('warn', 'refused a connection on the peer port', { why });
       this.options.metrics.countReason('peer_refusals_total', 'stranger');
       refuseUpgrade(socket, status, why);
     };
@@ -333,7 +333,7 @@ export class PeerNetwork implements Network {
     peer.probe.connected();
     this.forwarding.connected(peer.replica, { addresses: () => addressesOf(peer), version, key });
     const { endpoint } = hello;
-    this.options.journal.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
+    this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     // Only the other end can know that the old one is dead: the newest connection is the true one.
     old?.refuse({ code: 'replaced', message: 'replaced by a newer connection between the same replicas' });
   }
@@ -347,7 +347,7 @@ export class PeerNetwork implements Network {
       peer.link = null;
       this.forwarding.disconnected(peer.replica);
       if (!this.closed) {
-        this.options.journal.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });
+        this.options.logger.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });
         peer.probe.disconnected();
       }
       if (refusal?.code === 'replaced') this.onReplaced(peer);
@@ -368,7 +368,7 @@ export class PeerNetwork implements Network {
     peer.failures = failuresBeforeWord * 2;
     const text = `another process runs as replica ${this.options.replica}: stop one of the two`;
     this.options.metrics.countReason('peer_refusals_total', 'replaced');
-    if (shouldLog(peer, text)) this.options.journal.write('error', text, { peer: peer.replica });
+    if (shouldLog(peer, text)) this.options.logger.write('error', text, { peer: peer.replica });
   }
 
   private redial(peer: Peer, connectionRefused: boolean): void {
@@ -389,16 +389,16 @@ export class PeerNetwork implements Network {
     const fields = { peer: peer?.replica ?? null, code, byThem };
     const text = byThem ? `refused by a replica: ${message}` : `refused a replica: ${message}`;
     if (peer === null) {
-      if (this.refusalThrottle.shouldLog(text)) this.options.journal.write('error', text, fields);
+      if (this.refusalThrottle.shouldLog(text)) this.options.logger.write('error', text, fields);
       return;
     }
     if (!shouldLog(peer, text)) return;
-    this.options.journal.write('error', text, { ...fields, address: addressText(peer) });
+    this.options.logger.write('error', text, { ...fields, address: addressText(peer) });
   }
 
   private sayOnce(peer: Peer, reason: string): void {
     if (!shouldLog(peer, reason)) return;
     const fields = { peer: peer.replica, address: addressText(peer), reason };
-    this.options.journal.write('warn', 'cannot reach a replica; retrying', fields);
+    this.options.logger.write('warn', 'cannot reach a replica; retrying', fields);
   }
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatView, encodeUtf8, replicasMax } from '@kimberlite/base';
-import type { Journal } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import { z } from 'zod';
 import { nodeHasher } from '../../platform/checksums.ts';
 
@@ -50,7 +50,7 @@ const checksumOf = ({ replicas, founded, began, firstOp }: Remembered): string =
 export class WipedPeerCheck {
   /** Null for a node in memory, which saves nothing. */
   private readonly directory: string | null;
-  private readonly journal: Journal;
+  private readonly logger: Logger;
   private readonly known: (PeerRecord | null)[];
   /**
    * With how many replicas the cluster was founded: what the configuration says, until another replica was met that says the
@@ -65,9 +65,9 @@ export class WipedPeerCheck {
   private changed = false;
   private again: NodeJS.Timeout | undefined;
 
-  constructor(directory: string | null, journal: Journal, replicaCount: number) {
+  constructor(directory: string | null, logger: Logger, replicaCount: number) {
     this.directory = directory;
-    this.journal = journal;
+    this.logger = logger;
     const { replicas, founded, began, firstOp } = directory === null ? nothing : read(join(directory, fileName));
     this.began = began;
     this.firstOp = firstOp;
@@ -159,7 +159,7 @@ export class WipedPeerCheck {
         await this.replace(JSON.stringify({ checksum: checksumOf(remembered), ...remembered }));
       } catch (error) {
         // It protects against a mistake of people's; the node does its work without it.
-        this.journal.write('warn', `cannot save the peer history to ${fileName}; retrying`, { error: String(error) });
+        this.logger.write('warn', `cannot save the peer history to ${fileName}; retrying`, { error: String(error) });
         clearTimeout(this.again);
         this.again = setTimeout(() => this.keep(), againMs).unref();
       }
