@@ -88,6 +88,9 @@ importers:
       '@kimberlite/sim':
         specifier: workspace:*
         version: link:../../sim
+      '@kimberlite/tooling':
+        specifier: workspace:*
+        version: link:../tooling
       '@kimberlite/vsr':
         specifier: workspace:*
         version: link:../vsr
@@ -326,6 +329,18 @@ importers:
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../node
+
+  packages/tooling:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
 
   packages/vsr:
     dependencies:

@@ -54,10 +54,10 @@ function sourceOf(specifier: string, importer: string): string | null {
   if (specifier === '@kimberlite/client/embedded') return `${root}/packages/client/src/transport/embedded.ts`;
   if (specifier === '@kimberlite/client/machine') return `${root}/packages/client/src/machine/index.ts`;
   if (specifier === '@kimberlite/machine/runtime') return `${root}/packages/machine/src/runtime/index.ts`;
-  const name = /^@kimberlite\/(\w+)$/.exec(specifier)?.[1];
+  const name = /^@kimberlite\/([\w-]+)$/.exec(specifier)?.[1];
   if (name !== undefined) return `${root}/${name === 'sim' ? 'sim' : `packages/${name}`}/src/index.ts`;
   const path = specifier.startsWith('.') ? resolve(dirname(importer), specifier) : '';
-  return /^\/(sim|packages\/\w+)\/src\/.*\.ts$/.test(path.slice(root.length)) ? path : null;
+  return /^\/(sim|packages\/[\w-]+)\/src\/.*\.ts$/.test(path.slice(root.length)) ? path : null;
 }
 
 /**

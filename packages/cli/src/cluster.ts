@@ -1,10 +1,10 @@
 import { clusterStatus, connect, type Database, KimberliteError } from '@kimberlite/client';
 import type { CommandInput, Query } from '@kimberlite/kernel';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
 import type { Context } from './context.ts';
 import { type StatusDocument, statusDocument } from './status-document.ts';
 import type { Endpoints } from './endpoints.ts';
-import { fail, UsageFailure } from './failure.ts';
 import { asUtf8 } from './files/transcode.ts';
 import { notText, readWhole, textOf } from './import-export/text.ts';
 

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { redactTokens } from '@kimberlite/base';
+import { UsageFailure } from '@kimberlite/tooling';
 import { authorityReader, checkToken, type NamedFile, tokenReader } from './client-credentials.ts';
-import { UsageFailure } from './failure.ts';
 
 /** `ws://host:port` or `wss://host:port` each. */
 type Urls = readonly string[];

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { createCustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
 import { type LoadedMachine, loadMachine, nodeDecodeText, requireMachine, StartError } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
 import type { StateMachine } from '@kimberlite/vsr';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import type { Context } from './context.ts';
-import { fail } from './failure.ts';
 
 /** The flag and its help for commands that replay a data directory. */
 export const machineOption = ['--machine <module>', 'replay with this state machine, if the cluster runs one'] as const;

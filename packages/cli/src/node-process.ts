@@ -7,9 +7,9 @@ import {
   type NodeConfig,
   StartError,
 } from '@kimberlite/node';
+import { CliFailure, fail } from '@kimberlite/tooling';
 import type { Foundation } from '@kimberlite/vsr';
 import type { Context } from './context.ts';
-import { CliFailure, fail } from './failure.ts';
 
 /** Flags of `start` and `format` by key, and the file. */
 export type NodeFlags = Readonly<Record<string, unknown>> & { readonly config?: string };

@@ -1,6 +1,6 @@
+import { exitCodeOf, printableMessage, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { Command, CommanderError } from 'commander';
 import { type Context, printJson } from './context.ts';
-import { exitCodeOf, printableMessage, reportOf, UsageFailure } from './failure.ts';
 import { line } from './terminal.ts';
 import { version } from './version.ts';
 

@@ -1,6 +1,6 @@
 import type { ColumnType } from '@kimberlite/kernel';
+import { isAccessCode, reportOf } from '@kimberlite/tooling';
 import { ask, type Reader } from './ask.ts';
-import { isAccessCode, reportOf } from './failure.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -70,6 +70,3 @@ export async function drained(stream: Writable): Promise<void> {
 }
 
 export const line = (write: (text: string) => void, text = ''): void => write(`${text}\n`);
-
-/** `1 row`, `2 rows`. */
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

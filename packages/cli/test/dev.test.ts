@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CliFailure } from '@kimberlite/tooling';
 import picocolors from 'picocolors';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { lockDirectory } from '../../node/src/storage/directory-lock.ts';
@@ -17,7 +18,6 @@ import {
 import { takeLock } from '../src/dev/lock.ts';
 import { showLine } from '../src/dev/node-lines.ts';
 import { countSignals } from '../src/dev/stop-signals.ts';
-import { CliFailure } from '../src/failure.ts';
 import { run } from './harness.ts';
 
 let root = '';

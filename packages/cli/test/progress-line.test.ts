@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createProgressLine } from '../src/import-export/progress-line.ts';
+import { terminalReporter } from '../src/terminal-reporter.ts';
 import { processTerminal } from '../src/terminal.ts';
 
 test.each([
@@ -7,7 +7,7 @@ test.each([
   [false, 'seed 1 failed\n'],
 ])('what is said beside a progress line takes its place and stays (a person looks: %s)', (interactive, written) => {
   const err: string[] = [];
-  const shown = createProgressLine({ ...processTerminal(), interactive, err: (text) => void err.push(text) });
-  shown.say('seed 1 failed');
+  const shown = terminalReporter({ ...processTerminal(), interactive, err: (text) => void err.push(text) });
+  shown.note('seed 1 failed');
   expect(err.join('')).toBe(written);
 });

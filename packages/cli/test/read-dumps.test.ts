@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
+import { CliFailure } from '@kimberlite/tooling';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CliFailure } from '../src/failure.ts';
 import { dumpLines } from '../src/files/dump-lines.ts';
 import { Bare } from '../src/files/field.ts';
 import { read } from './read-file.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CheckpointManifest, checkpointParts } from '@kimberlite/base';
 import { backupProtocol, type LoadedMachine, nodeHasher } from '@kimberlite/node';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import { stateMachineOf } from '../machine-option.ts';
 import { syncPath } from '../offline/sync-path.ts';
 import { checkedManifest } from './archive-files.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { backupProtocol } from '@kimberlite/node';
-import { CliFailure } from '../failure.ts';
+import { CliFailure } from '@kimberlite/tooling';
 import { ArchiveDamage } from './archive-files.ts';
 import { ArchiveWriter } from './archive-writer.ts';
 import { expectMachineOf, rangeRows, type RangeRow, timeText } from './archive.ts';

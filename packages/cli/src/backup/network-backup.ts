@@ -1,7 +1,6 @@
 import { escapeControls } from '@kimberlite/base';
+import { fail, onInterrupt } from '@kimberlite/tooling';
 import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
-import { fail } from '../failure.ts';
-import { onInterrupt } from '../interrupt.ts';
 import { machineFrom } from '../machine-option.ts';
 import { line } from '../terminal.ts';
 import { claimDirectory } from './archive-writer.ts';

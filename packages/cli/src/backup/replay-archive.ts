@@ -1,8 +1,8 @@
 import { isDirectoryLocked } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
+import { CliFailure, fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
-import { CliFailure, fail } from '../failure.ts';
-import { createProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { useOriginalCode } from '../machine-option.ts';
 import { line, type Terminal } from '../terminal.ts';
 import { ArchiveDamage } from './archive-files.ts';
@@ -111,8 +111,8 @@ export async function replayArchive(
   else if (range === undefined || isKnownToEndBefore(range, until)) throw outOfReach(archive, until, range);
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
-  const progress = createProgressLine(terminal);
-  const onProgress = (op: number): void => progress.update(() => `replaying op ${op} of ${last.end.op}`);
+  const progress = terminalReporter(terminal);
+  const onProgress = (op: number): void => progress.progress(() => `replaying op ${op} of ${last.end.op}`);
   const options = { path, origin: catalog.origin, stateMachine, until, unchecked, onProgress };
   try {
     const replay = await loadFirstIntact(options, basesFor(range, until), terminal);
@@ -125,7 +125,7 @@ export async function replayArchive(
   } catch (error) {
     return explainDamage(error);
   } finally {
-    progress.end();
+    progress.endProgress();
   }
 }
 

@@ -1,6 +1,6 @@
 import { escapeControls } from '@kimberlite/base';
+import { fail } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
-import { fail } from '../failure.ts';
 import { requireDirectory } from '../offline/directory.ts';
 import { line } from '../terminal.ts';
 import { describeGap, describeRange, durationText, gapRows, openArchive, rangeRows, timeText } from './archive.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withTls } from '@kimberlite/base';
+import { CliFailure, fail, isAccessCode } from '@kimberlite/tooling';
 import { statusOf } from '../cluster.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { CliFailure, fail, isAccessCode } from '../failure.ts';
 import type { AnsweredRow, StatusDocument } from '../status-document.ts';
 import { SourceError, type SourceNode } from './node-requests.ts';
 

@@ -1,8 +1,8 @@
 import { manifestBytes } from '@kimberlite/base';
 import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
-import { fail } from '../failure.ts';
-import { createProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { stateMachineOf } from '../machine-option.ts';
 import { line, type Terminal } from '../terminal.ts';
 import { ArchiveDamage } from './archive-files.ts';
@@ -103,13 +103,14 @@ async function verifyOnce(archive: Archive, { toOp, machine, terminal }: VerifyO
   }
   const running = await isDirectoryLocked(path);
   const problems = [...damaged.map((copy) => ({ offset: 0, ...copy })), ...sizeProblems(archive)];
-  const progress = createProgressLine(terminal);
-  const onProgress = (op: number): void => progress.update(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
+  const progress = terminalReporter(terminal);
+  const onProgress = (op: number): void => progress.progress(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
   const options = { path, origin, stateMachine: stateMachineOf(machine), onProgress };
   let reached = { stateHash: '', stateHashOp: 0, position: 0 };
   for (const range of catalog.ranges) {
     reached =
-      (await replayBases(options, range, toOp ?? Number.POSITIVE_INFINITY, problems).finally(progress.end)) ?? reached;
+      (await replayBases(options, range, toOp ?? Number.POSITIVE_INFINITY, problems).finally(progress.endProgress)) ??
+      reached;
   }
   const gaps = gapRows(catalog);
   return { ok: problems.length === 0, cluster: origin.cluster, ...reached, running, tornBytes, ranges, gaps, problems };

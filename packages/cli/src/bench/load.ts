@@ -1,10 +1,9 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { Table } from '@kimberlite/client';
+import { graceAfter, isAccessCode, reportOf } from '@kimberlite/tooling';
 import { type Database, connectTo } from '../cluster.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { isAccessCode, reportOf } from '../failure.ts';
-import { graceAfter } from '../interrupt.ts';
 import { type BenchDocument, type BenchMode, Measure } from './measure.ts';
 
 export interface BenchOptions {

@@ -1,10 +1,10 @@
 import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
+import { CliFailure, fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type BackupFlags, networkBackup } from '../backup/network-backup.ts';
 import { type Context, examples, printJson, withCluster } from '../context.ts';
-import { CliFailure, fail, UsageFailure } from '../failure.ts';
 import { expectMachine, machineFrom, machineOption } from '../machine-option.ts';
 import { requireDirectory } from '../offline/directory.ts';
 import { eraseCopy } from '../offline/erase-copy.ts';

@@ -1,3 +1,4 @@
+import { type CliFailure, fail, onInterrupt, reportOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { runBench } from '../bench/load.ts';
 import type { BenchDocument, BenchMode, Measure } from '../bench/measure.ts';
@@ -10,8 +11,6 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
-import { type CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
-import { onInterrupt } from '../interrupt.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 interface Flags extends ClusterOptions {

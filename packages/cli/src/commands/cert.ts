@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import type { NodeConfig } from '@kimberlite/node';
+import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { UsageFailure } from '../failure.ts';
 import { configOfFile } from '../node-process.ts';
 import { canonicalHost, lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security/arguments.ts';
 import {

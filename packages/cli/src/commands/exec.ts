@@ -1,4 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
+import { type ErrorReport, onInterrupt, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { asCommand, type Database, readArgument, withClient } from '../cluster.ts';
@@ -11,8 +12,6 @@ import {
   printJson,
   withCluster,
 } from '../context.ts';
-import { type ErrorReport, reportOf, UsageFailure } from '../failure.ts';
-import { onInterrupt } from '../interrupt.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 /** Calls in flight at a time. They take effect in the order of the array all the same: one client, one order. */

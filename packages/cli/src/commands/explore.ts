@@ -22,11 +22,11 @@ import {
   worldBounds,
   type WorldReport,
 } from '@kimberlite/sim';
+import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { blockFiles } from '../sim/block-files.ts';
 import { type Context, type ExitCode, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { type ExplorerReport, printReports } from '../sim/explorer-table.ts';
-import { UsageFailure } from '../failure.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 type Bound = keyof typeof worldBounds;

@@ -1,5 +1,15 @@
 import { resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
+import {
+  type CliFailure,
+  counted,
+  fail,
+  graceAfter,
+  onInterrupt,
+  type Reporter,
+  reportOf,
+  UsageFailure,
+} from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { withClient } from '../cluster.ts';
 import {
@@ -12,14 +22,12 @@ import {
   withCluster,
 } from '../context.ts';
 import { byteOrderMark, csvHeader, csvRows } from '../csv-output.ts';
-import { type CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
-import { graceAfter, onInterrupt } from '../interrupt.ts';
 import { fileSink, type Progress, type Sink, stdoutSink } from '../import-export/export-sink.ts';
-import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { type ExportedTable, readStableSchema } from '../import-export/schema-commands.ts';
 import { snapshotPage } from '../import-export/snapshot.ts';
 import { schemaOf, typesOf } from '../table-schema.ts';
-import { counted, line } from '../terminal.ts';
+import { line } from '../terminal.ts';
 import { grantOf, scopedReader } from '../token-scope.ts';
 import { ask, type Reader } from '../ask.ts';
 
@@ -79,7 +87,7 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   const abort = new AbortController();
   const patience = graceAfter(abort.signal);
   const letGo = onInterrupt(() => abort.abort());
-  const progressLine = createProgressLine(context.terminal);
+  const progressLine = terminalReporter(context.terminal);
   try {
     const endpoints = endpointsOf(context, flags);
     const grant = grantOf(endpoints);
@@ -94,12 +102,12 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
       const from =
         sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), tables, flags, sink), 0));
       const warn = (text: string): void => {
-        progressLine.end();
+        progressLine.endProgress();
         line(context.terminal.err, text);
       };
       return exportRows(reader, from, { sink, progressLine, signal: abort.signal, warn });
     });
-    progressLine.end();
+    progressLine.endProgress();
     sink.finish();
     if (!sink.isLeft()) tell(context, flags, done);
   } finally {
@@ -144,7 +152,7 @@ async function exportRows(
     progressLine,
     signal,
     warn,
-  }: { sink: Sink; progressLine: ProgressLine; signal: AbortSignal; warn: (text: string) => void },
+  }: { sink: Sink; progressLine: Reporter; signal: AbortSignal; warn: (text: string) => void },
 ): Promise<Progress> {
   let now = begun;
   for (let source = now.tables[now.table]; source !== undefined && !sink.isLeft(); source = now.tables[now.table]) {
@@ -158,7 +166,7 @@ async function exportRows(
     sink.keep(now);
     await sink.drained();
     const { rows, table, tables } = now;
-    progressLine.update(() => `${rows} rows, ${table} of ${tables.length} tables done`);
+    progressLine.progress(() => `${rows} rows, ${table} of ${tables.length} tables done`);
     if (signal.aborted && table < tables.length) throw interrupted(rows);
   }
   return now;

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { isLoopback } from '@kimberlite/node';
+import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { UsageFailure } from '../failure.ts';
 import { clientEndpoints, clusterFiles, type ClusterPlan } from '../init/cluster-files.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
 import { listOf, parseClusterId, parseHost } from '../security/arguments.ts';

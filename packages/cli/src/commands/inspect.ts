@@ -10,13 +10,13 @@ import {
   type OpInspection,
   type SuperblockInspection,
 } from '@kimberlite/log';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import { decodeBatch, decodeDurableState } from '@kimberlite/vsr';
 import { decodeCommands, toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { isArchive } from '../backup/catalog.ts';
 import { showArchive } from '../backup/show-archive.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { fail, UsageFailure } from '../failure.ts';
 import { machineOption } from '../machine-option.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
 import { type CommandFilter, showCommands } from '../offline/show-commands.ts';

@@ -1,5 +1,6 @@
 import { replicasMax } from '@kimberlite/base';
 import { formatAddress, formatJoining, type NodeConfig } from '@kimberlite/node';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { awaitTolerance } from '../await-tolerance.ts';
 import { statusOf } from '../cluster.ts';
@@ -13,7 +14,6 @@ import {
   withCluster,
 } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { fail, UsageFailure } from '../failure.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
 import { table } from '../rows-table.ts';

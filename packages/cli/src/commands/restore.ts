@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import type { NodeConfig } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
-import { fail } from '../failure.ts';
 import { machineFrom } from '../machine-option.ts';
 import { configFrom, formatFrom, type NodeFlags } from '../node-process.ts';
 import { type TargetFlags, targetOf, withTarget } from '../offline/target.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber } from '../context.ts';
-import { fail, UsageFailure } from '../failure.ts';
 import { table } from '../rows-table.ts';
 import { line, type Terminal } from '../terminal.ts';
 

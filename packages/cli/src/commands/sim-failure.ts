@@ -26,8 +26,8 @@ import {
   type Size,
   sizeOf,
 } from '@kimberlite/sim';
+import { fail } from '@kimberlite/tooling';
 import type { Context } from '../context.ts';
-import { fail } from '../failure.ts';
 import { line } from '../terminal.ts';
 
 /** Lines of the trace that are printed; the file beside them has all. */

@@ -13,10 +13,10 @@ import {
   type SimulationReport,
   simulate,
 } from '@kimberlite/sim';
+import { type Reporter, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { UsageFailure } from '../failure.ts';
-import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { createWorkerRunner } from '../sim/runners.ts';
 import { simulateMachine } from '../sim/simulate-machine.ts';
 import { progressLine, summaryLines } from '../sim/summary.ts';
@@ -160,7 +160,7 @@ async function run(
   const seed = flags.seed ?? randomInt(2 ** 32);
   if (!single)
     line(terminal.err, `starting at seed ${seed}, ${jobs} in parallel; Ctrl-C stops and prints the results so far`);
-  const shown = createProgressLine(terminal);
+  const shown = terminalReporter(terminal);
   const report = await simulate({
     ...campaign,
     seed,
@@ -172,15 +172,15 @@ async function run(
     onProgress: (progress) => showProgress(shown, progress),
   });
   await workers?.close();
-  shown.end();
+  shown.endProgress();
   return report;
 }
 
 /** What failed is said at once: the end of a campaign may be hours away. */
-function showProgress(shown: ProgressLine, progress: SimulationProgress): void {
+function showProgress(shown: Reporter, progress: SimulationProgress): void {
   const { seed, failure } = progress.last;
-  if (failure !== null && progress.of !== 1) shown.say(`✗ seed ${seed}: ${failure.kind}: ${failure.message}`);
-  shown.update(() => progressLine(progress));
+  if (failure !== null && progress.of !== 1) shown.note(`✗ seed ${seed}: ${failure.kind}: ${failure.message}`);
+  shown.progress(() => progressLine(progress));
 }
 
 const isClean = ({ failures, untested }: SimulationReport): boolean => failures.length === 0 && untested.length === 0;

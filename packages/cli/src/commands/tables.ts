@@ -1,3 +1,4 @@
+import { fail } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { withClient } from '../cluster.ts';
 import {
@@ -9,7 +10,6 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
-import { fail } from '../failure.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 import type { ColumnShape } from '../table-schema.ts';

@@ -1,7 +1,7 @@
+import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { readArgument } from '../cluster.ts';
 import { type ClusterOptions, type Context, examples, wholeNumber, withCluster } from '../context.ts';
-import { UsageFailure } from '../failure.ts';
 import { submitOne, withTenant } from '../tenant-command.ts';
 import { commandsIn } from './exec.ts';
 

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { createToken, generateSigningKey, readUnverifiedToken, type Role } from '@kimberlite/auth';
 import { readUnverifiedHolder } from '@kimberlite/auth/verifier';
 import { roles } from '@kimberlite/base';
+import { CliFailure, fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { withClient } from '../cluster.ts';
 import {
@@ -14,7 +15,6 @@ import {
   withCluster,
   withJson,
 } from '../context.ts';
-import { CliFailure, fail, reportOf, UsageFailure } from '../failure.ts';
 import { listOf, parseTtl } from '../security/arguments.ts';
 import { fileNames, signingKeyFiles } from '../security/credential-files.ts';
 import { writeNewFiles } from '../security/new-files.ts';

@@ -1,3 +1,4 @@
+import { fail } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { statusOf } from '../cluster.ts';
 import {
@@ -10,7 +11,6 @@ import {
   withCluster,
 } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
-import { fail } from '../failure.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { isArchive } from '../backup/catalog.ts';
 import { printArchiveVerdict, verifyArchive } from '../backup/verify-archive.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { createProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { expectMachine, machineFrom, machineOption, stateMachineOf } from '../machine-option.ts';
 import { replayChecked } from '../offline/checked-replay.ts';
 import { completed, withDirectory } from '../offline/directory.ts';
@@ -115,7 +115,7 @@ async function verifyOnce(
   // A node marks its directory on its first start.
   if (head > 0) expectMachine(path, machine);
   const report = await completed<VerifyReport>((done) => verifyLog({ ...inspect, running, chainTo: certain }, done));
-  const progress = createProgressLine(context.terminal);
+  const progress = terminalReporter(context.terminal);
   const to = Math.min(toOp ?? head, head);
   const replayed = await replayChecked(
     { path, machine },
@@ -124,10 +124,10 @@ async function verifyOnce(
       reader,
       durable,
       to,
-      onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
+      onProgress: (op) => progress.progress(() => `replaying op ${op} of ${head}`),
       stateMachine: stateMachineOf(machine),
     },
-  ).finally(progress.end);
+  ).finally(progress.endProgress);
   // A checkpoint that the superblock does not name is a leftover: no start reads it, and a trim removes it.
   const leftovers = report.checkpoints.filter(({ op }) => !durable.checkpoints.some(({ header }) => header.op === op));
   const problems: Problem[] = report.problems.filter((problem) => !leftovers.some(({ file }) => file === problem.file));

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';
-import { CliFailure, fail } from '../failure.ts';
+import { CliFailure, fail } from '@kimberlite/tooling';
 import { createAuthority, issueCertificate } from '../security/certificates.ts';
 import {
   adminTokenFile,

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 
 /** Who runs the dev cluster of a directory. The nodes lock their own directories; this gives the clearer message. */
 interface Owner {

@@ -1,4 +1,4 @@
-import { UsageFailure } from '../failure.ts';
+import { UsageFailure } from '@kimberlite/tooling';
 
 /** Parses `drill --nodes`. */
 export function nodeCount(text: string): 3 | 5 {

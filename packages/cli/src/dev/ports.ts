@@ -1,5 +1,5 @@
 import { createServer } from 'node:net';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import type { DevNode } from './layout.ts';
 
 /** Nodes whose `dev` was killed stop by themselves; this long a start waits for their ports. */

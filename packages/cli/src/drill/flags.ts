@@ -6,8 +6,8 @@ import {
   scenarios,
   type WorkloadName,
 } from '@kimberlite/drill';
+import { UsageFailure } from '@kimberlite/tooling';
 import type { EndpointFlags } from '../endpoints.ts';
-import { UsageFailure } from '../failure.ts';
 
 export interface DrillFlags extends EndpointFlags {
   readonly nodes?: 3 | 5;

@@ -1,8 +1,8 @@
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type PageSection, renderPage } from '@kimberlite/drill';
+import { fail } from '@kimberlite/tooling';
 import type { Context } from '../context.ts';
-import { fail } from '../failure.ts';
 import { version } from '../version.ts';
 import { type DrillFlags, rateOf } from './flags.ts';
 import { ignoresEndpoints, notTested } from './tested.ts';

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describeReport, DrillError, type DrillReport, type PageSection } from '@kimberlite/drill';
+import { fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { type Context, endpointsOf, type ExitCode, printJson } from '../context.ts';
 import { onSignals } from '../dev/stop-signals.ts';
-import { fail, reportOf, UsageFailure } from '../failure.ts';
 import { line } from '../terminal.ts';
 import { aboutOf, type DrillFlags, type DrillName } from './flags.ts';
 import { ReportFile } from './report-file.ts';

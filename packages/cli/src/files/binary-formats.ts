@@ -1,4 +1,4 @@
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 
 type Format = readonly [start: RegExp, what: string, fix: string];
 

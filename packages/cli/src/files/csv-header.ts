@@ -1,4 +1,4 @@
-import { type CliFailure, fail } from '../failure.ts';
+import { type CliFailure, fail } from '@kimberlite/tooling';
 import { isNullWord } from '../values/read-value.ts';
 import type { CsvLine } from './csv-lines.ts';
 

@@ -1,4 +1,4 @@
-import { CliFailure, fail } from '../failure.ts';
+import { CliFailure, fail } from '@kimberlite/tooling';
 import { dataIn, filled, findHeader } from './csv-header.ts';
 import { type CsvDialect, type CsvLine, csvLines, type EscapeStyle } from './csv-lines.ts';
 import { dumpLines } from './dump-lines.ts';

@@ -1,6 +1,6 @@
 import { finished } from 'node:stream/promises';
+import { type CliFailure, fail } from '@kimberlite/tooling';
 import { CsvError, parse } from 'csv-parse';
-import { type CliFailure, fail } from '../failure.ts';
 import type { Field } from './field.ts';
 import { recordBytesMax } from './limits.ts';
 

@@ -1,4 +1,4 @@
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import { looksLikeData } from './csv-header.ts';
 import { type CsvFlags, type CsvLayout, parserOf } from './csv-layout.ts';
 import type { CsvLine } from './csv-lines.ts';

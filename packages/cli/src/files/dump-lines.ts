@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import { afterLines, type CsvDialect, type CsvLine, rowTooLarge, unclosedQuote } from './csv-lines.ts';
 import { Bare, type Field } from './field.ts';
 import { recordBytesMax } from './limits.ts';

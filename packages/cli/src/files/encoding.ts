@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
+import { type CliFailure, fail, UsageFailure } from '@kimberlite/tooling';
 import iconv from 'iconv-lite';
-import { type CliFailure, fail, UsageFailure } from '../failure.ts';
 import { refusingBinary, signatureBytes } from './binary-formats.ts';
 import type { Input } from './input.ts';
 import { wideEncodingOf } from './transcode.ts';

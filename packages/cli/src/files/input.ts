@@ -3,8 +3,8 @@ import { existsSync, statSync } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { fail } from '@kimberlite/tooling';
 import type { Context } from '../context.ts';
-import { fail } from '../failure.ts';
 
 const chunkBytes = 65_536;
 

@@ -1,5 +1,5 @@
 import { commandTypes } from '@kimberlite/kernel';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import { type Field, type FileRecord, quoted, type RecordSource } from './field.ts';
 import { type JsonItem, jsonItems, unwrapFix } from './json-values.ts';
 import { fileColumnsMax } from './limits.ts';

@@ -1,5 +1,5 @@
+import { CliFailure, fail } from '@kimberlite/tooling';
 import { Tokenizer, TokenParser, TokenType } from '@streamparser/json';
-import { CliFailure, fail } from '../failure.ts';
 import { Numeral } from './field.ts';
 import { isLongInteger, isUnstorable, keepSpellings, unstorableInText } from './json-numbers.ts';
 import { recordBytesMax } from './limits.ts';

@@ -1,4 +1,4 @@
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import { type CsvFlags, detectLayout } from './csv-layout.ts';
 import { csvSource } from './csv-source.ts';
 import { decode, detectEncoding } from './encoding.ts';

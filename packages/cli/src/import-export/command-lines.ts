@@ -1,9 +1,9 @@
+import { fail } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import { Numeral } from '../files/field.ts';
 import { isInexact } from '../files/json-numbers.ts';
 import { isObject } from '../files/json-source.ts';
 import { type JsonItem, jsonItems } from '../files/json-values.ts';
-import { fail } from '../failure.ts';
 import { notText, textOf } from './text.ts';
 
 /** A line of a file of commands. */

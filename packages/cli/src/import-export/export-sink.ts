@@ -1,6 +1,6 @@
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
+import { fail } from '@kimberlite/tooling';
 import type { Context } from '../context.ts';
-import { fail } from '../failure.ts';
 import { drained } from '../terminal.ts';
 import { readProgress, removeProgress, writeProgress } from './progress-file.ts';
 import type { ExportedTable } from './schema-commands.ts';

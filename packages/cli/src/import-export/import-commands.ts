@@ -1,25 +1,33 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
+import {
+  CliFailure,
+  counted,
+  fail,
+  graceAfter,
+  isAccessCode,
+  onInterrupt,
+  reportOf,
+  UsageFailure,
+} from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import { type Database, withClient } from '../cluster.ts';
 import { commandsIn, executeOne, type ExecRow } from '../commands/exec.ts';
 import type { Reader } from '../ask.ts';
 import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
-import { CliFailure, fail, isAccessCode, reportOf, UsageFailure } from '../failure.ts';
 import { refusingBinary } from '../files/binary-formats.ts';
 import { asUtf8 } from '../files/transcode.ts';
 import { existingFile } from '../files/input.ts';
 import { isCommand, isObject } from '../files/json-source.ts';
-import { graceAfter, onInterrupt } from '../interrupt.ts';
 import { Tally } from '../rows/value-failure.ts';
-import { counted, line } from '../terminal.ts';
+import { line } from '../terminal.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
 import { type CommandLine, commandLines } from './command-lines.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
 import { definitionConflict } from './definition-conflict.ts';
 import { noteProgress, readProgress, refuseUnfinishedExport, removeProgress } from './progress-file.ts';
-import { createProgressLine } from './progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { notText, readLines, textOf } from './text.ts';
 
 interface Flags extends ClusterOptions, TimeFlags {
@@ -92,13 +100,13 @@ export async function importCommands(context: Context, name: string, flags: Flag
   const source = sourceOf(context, name, flags);
   const abort = new AbortController();
   const letGo = onInterrupt(() => abort.abort());
-  const progressLine = createProgressLine(terminal);
-  const running = new Import(source, (lines) => progressLine.update(() => `${lines} lines`));
+  const progressLine = terminalReporter(terminal);
+  const running = new Import(source, (lines) => progressLine.progress(() => `${lines} lines`));
   try {
     await withClient(endpointsOf(context, flags), async (client) => {
       await running.run(client, flags, abort.signal);
       for (const derived of running.building) {
-        progressLine.update(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
+        progressLine.progress(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
         await untilBuilt(client, derived, { signal: abort.signal }).catch(allIn);
       }
     });
@@ -109,7 +117,7 @@ export async function importCommands(context: Context, name: string, flags: Flag
     throw error;
   } finally {
     letGo();
-    progressLine.end();
+    progressLine.endProgress();
     const { rounded } = running;
     if (rounded.first !== null) line(terminal.err, `Rounded ${rounded.describe('time', 'to microseconds')}.`);
   }

@@ -1,5 +1,5 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 
 // How far a long export or import has come is written beside its file, so that it can go on after an interruption.
 

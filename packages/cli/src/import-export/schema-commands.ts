@@ -1,7 +1,7 @@
+import { fail } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import type { Reader } from '../ask.ts';
 import { askWhole, listTables, listTenants } from '../commands/tables.ts';
-import { fail } from '../failure.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -1,5 +1,5 @@
+import { CliFailure, reportOf } from '@kimberlite/tooling';
 import { ask, type QueryDocument, type Reader } from '../ask.ts';
-import { CliFailure, reportOf } from '../failure.ts';
 
 /** Reads one page of a query as of `position`. Fails with `SnapshotLost` once the cluster can no longer go back that far. */
 export async function snapshotPage(

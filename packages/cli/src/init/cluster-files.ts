@@ -2,8 +2,8 @@ import { isIP } from 'node:net';
 import { posix } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';
 import { checkConfig, explainProblems, formatAddress, isLoopback } from '@kimberlite/node';
+import { UsageFailure } from '@kimberlite/tooling';
 import { portsOf } from '../dev/layout.ts';
-import { UsageFailure } from '../failure.ts';
 import { createAuthority, issueCertificate } from '../security/certificates.ts';
 import {
   adminTokenFile,

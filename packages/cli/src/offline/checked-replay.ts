@@ -1,7 +1,7 @@
 import { describeMismatch, type LoadedMachine, readStateMarks, StartError } from '@kimberlite/node';
 import { marksInLog, type ReplayedLog, replayLog, type ReplayLogOptions } from '@kimberlite/replay';
+import { fail } from '@kimberlite/tooling';
 import { ReplayMismatch } from '@kimberlite/vsr';
-import { fail } from '../failure.ts';
 import { explainWrongMachine, useOriginalCode } from '../machine-option.ts';
 
 interface Source {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Result } from '@kimberlite/base';
 import type { InspectOptions, LogError } from '@kimberlite/log';
 import { type FileDisk, HeldFiles, nodeCrc32, nodeHasher, openDirectoryReadOnly } from '@kimberlite/node';
-import { CliFailure, fail } from '../failure.ts';
+import { CliFailure, fail } from '@kimberlite/tooling';
 
 /** Runs `work` over a data directory as it is now, reading only: a node may run on it meanwhile. */
 export async function withDirectory<T>(path: string, work: (options: InspectOptions) => Promise<T>): Promise<T> {

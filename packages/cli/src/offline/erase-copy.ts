@@ -12,8 +12,8 @@ import {
 } from '@kimberlite/log';
 import { nodeDecodeText, openDataDirectory } from '@kimberlite/node';
 import { replayLog } from '@kimberlite/replay';
+import { fail } from '@kimberlite/tooling';
 import { encodeDurableState } from '@kimberlite/vsr';
-import { fail } from '../failure.ts';
 import { completed, withDirectory } from './directory.ts';
 import { syncPath } from './sync-path.ts';
 import { openWholeLog } from './whole-log.ts';

@@ -2,6 +2,7 @@ import { escapeControls } from '@kimberlite/base';
 import { isRecord, type Outcome } from '@kimberlite/kernel';
 import type { LoadedMachine } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
+import { counted } from '@kimberlite/tooling';
 import type { AppliedRequest, StateMachine } from '@kimberlite/vsr';
 import { decodeCommands, decodeOutcomes, toJson } from '@kimberlite/wire';
 import { type Archive, describeGap, expectMachineOf, gapRows, timeText, withArchive } from '../backup/archive.ts';
@@ -9,10 +10,10 @@ import { isArchive, lastLog } from '../backup/catalog.ts';
 import { basesFor, explainDamage } from '../backup/replay-archive.ts';
 import { loadBase, replayLogs } from '../backup/replay-range.ts';
 import { type Context, printJson } from '../context.ts';
-import { createProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { machineFrom, stateMachineOf } from '../machine-option.ts';
 import { table } from '../rows-table.ts';
-import { counted, line, type Terminal } from '../terminal.ts';
+import { line, type Terminal } from '../terminal.ts';
 import { replayDirectory } from './whole-replay.ts';
 
 export interface CommandFilter {
@@ -112,16 +113,16 @@ async function searchArchive(
   const earlier = since?.type === 'timestamp' ? { ...since, timestamp: since.timestamp - 1000 } : since;
   const starts = catalog.ranges.map((range) => (earlier === undefined ? undefined : basesFor(range, earlier)[0]));
   const first = starts.findLastIndex((start) => start !== undefined);
-  const progress = createProgressLine(terminal);
+  const progress = terminalReporter(terminal);
   for (const [i, range] of catalog.ranges.entries()) {
     const base = starts[i] ?? range.bases[0];
     if (i < first || base === undefined) continue;
-    const onProgress = (op: number): void => progress.update(() => `replaying op ${op} of ${lastLog(range).end.op}`);
+    const onProgress = (op: number): void => progress.progress(() => `replaying op ${op} of ${lastLog(range).end.op}`);
     const options = { path, origin: catalog.origin, stateMachine, onProgress };
     await loadBase(options, base)
       .then((replay) => replayLogs(options, replay, range.logs))
       .catch(explainDamage)
-      .finally(progress.end);
+      .finally(progress.endProgress);
   }
   for (const gap of gapRows(catalog)) line(terminal.err, `Warning: the archive has a ${describeGap(gap)}.`);
 }

@@ -1,7 +1,7 @@
 import type { Until } from '@kimberlite/replay';
+import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { wholeNumber } from '../context.ts';
-import { UsageFailure } from '../failure.ts';
 
 export interface TargetFlags {
   readonly at?: Until;

@@ -1,7 +1,7 @@
 import { committedAtLeast, endOfLog } from '@kimberlite/replay';
 import { type InspectOptions, type LogReader, openLogReader } from '@kimberlite/log';
+import { fail } from '@kimberlite/tooling';
 import { decodeDurableState, type DurableState } from '@kimberlite/vsr';
-import { fail } from '../failure.ts';
 import { completed } from './directory.ts';
 
 /** All that a node's log holds. */

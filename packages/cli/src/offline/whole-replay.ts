@@ -1,12 +1,12 @@
 import type { ReplayedLog, Until } from '@kimberlite/replay';
 import { fileName, type InspectOptions } from '@kimberlite/log';
 import type { LoadedMachine } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
 import type { Replay, StateMachine } from '@kimberlite/vsr';
 import { expectMachineOf, withArchive } from '../backup/archive.ts';
 import { isArchive } from '../backup/catalog.ts';
 import { replayArchive } from '../backup/replay-archive.ts';
-import { fail } from '../failure.ts';
-import { createProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { expectMachine, stateMachineOf } from '../machine-option.ts';
 import type { Terminal } from '../terminal.ts';
 import { replayChecked } from './checked-replay.ts';
@@ -86,7 +86,7 @@ async function replayWhole(
       `${lowest} is missing, so the copy is incomplete.`,
       'Use another backup or data directory.',
     );
-  const progress = createProgressLine(terminal);
+  const progress = terminalReporter(terminal);
   const replayed = await replayChecked(
     { path, machine, unchecked },
     {
@@ -94,11 +94,11 @@ async function replayWhole(
       reader,
       durable,
       to: head,
-      onProgress: (op) => progress.update(() => `replaying op ${op} of ${head}`),
+      onProgress: (op) => progress.progress(() => `replaying op ${op} of ${head}`),
       ...(until === undefined ? {} : { until }),
       stateMachine,
     },
-  ).finally(progress.end);
+  ).finally(progress.endProgress);
   const { stopped, checkpoints } = replayed;
   // An op without a trace was never complete here, so this node has never acknowledged it.
   const isLost = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);

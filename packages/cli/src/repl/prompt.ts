@@ -1,5 +1,6 @@
 import { createInterface, type Interface } from 'node:readline';
 import { unreachable } from '@kimberlite/base';
+import { escapedMessage, fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { type Database, statusOf, withClient } from '../cluster.ts';
 import { commandsIn, type ExecRow, executeOne, printRow } from '../commands/exec.ts';
 import { ask, type QueryDocument, type Reader } from '../ask.ts';
@@ -9,7 +10,6 @@ import { describe, listTables, listTenants, printDescription, shortTable } from 
 import { type Context, printJson } from '../context.ts';
 import type { Endpoints } from '../endpoints.ts';
 import { grantOf, scopedReader } from '../token-scope.ts';
-import { fail, escapedMessage, reportOf, UsageFailure } from '../failure.ts';
 import { notText, readLines, textOf } from '../import-export/text.ts';
 import { line } from '../terminal.ts';
 import { historyFile, historyLinesMax, readHistory, writeHistory } from './history.ts';

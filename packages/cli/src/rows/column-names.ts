@@ -1,5 +1,5 @@
 import { nameLengthMax, validate } from '@kimberlite/kernel';
-import { UsageFailure } from '../failure.ts';
+import { UsageFailure } from '@kimberlite/tooling';
 import { quoted } from '../files/field.ts';
 
 /** Whether the cluster accepts this name for a table or column. */

@@ -1,5 +1,5 @@
+import { reportOf } from '@kimberlite/tooling';
 import type { Database } from '../cluster.ts';
-import { reportOf } from '../failure.ts';
 import type { ImportPlan } from './plan-import.ts';
 import type { Target } from './target.ts';
 

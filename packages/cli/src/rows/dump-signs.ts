@@ -1,4 +1,4 @@
-import { CliFailure } from '../failure.ts';
+import { CliFailure } from '@kimberlite/tooling';
 import { Bare, type FileRecord } from '../files/field.ts';
 import { cite, type Sample } from './value-failure.ts';
 

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { ColumnType } from '@kimberlite/kernel';
+import { UsageFailure } from '@kimberlite/tooling';
 import { wholeNumber } from '../context.ts';
-import { UsageFailure } from '../failure.ts';
 import { escapeStyles } from '../files/csv-lines.ts';
 import { encodingName } from '../files/encoding.ts';
 import { type FileFlags, fileFormats } from '../files/open-records.ts';

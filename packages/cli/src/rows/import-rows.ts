@@ -1,14 +1,22 @@
+import {
+  CliFailure,
+  counted,
+  fail,
+  graceAfter,
+  isAccessCode,
+  onInterrupt,
+  type Reporter,
+  reportOf,
+} from '@kimberlite/tooling';
 import { type Database, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
-import { CliFailure, fail, isAccessCode, reportOf } from '../failure.ts';
 import type { RecordSource } from '../files/field.ts';
 import { type Input, openInput } from '../files/input.ts';
 import { openRecords } from '../files/open-records.ts';
 import { noteProgress, refuseUnfinishedExport, removeProgress } from '../import-export/progress-file.ts';
-import { createProgressLine, type ProgressLine } from '../import-export/progress-line.ts';
-import { graceAfter, onInterrupt } from '../interrupt.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { rowsTable } from '../rows-table.ts';
-import { counted, line } from '../terminal.ts';
+import { line } from '../terminal.ts';
 import { grantOf, scopedReader } from '../token-scope.ts';
 import { checkName } from './column-names.ts';
 import { createMissing } from './create-missing.ts';
@@ -41,26 +49,27 @@ export async function importRows(context: Context, name: string, flags: Flags): 
   for (const [, column] of flags.rename ?? []) checkName('--rename', column);
   const endpoints = endpointsOf(context, flags);
   const input = await openInput(context, name);
-  const progressLine = createProgressLine(context.terminal);
+  const progressLine = terminalReporter(context.terminal);
   try {
     if (input.path !== null) refuseUnfinishedExport(input.path, name);
     await withClient(endpoints, async (client) => {
       const target = await findTarget(scopedReader(client, grantOf(endpoints)), flags);
       const { source, description } = await openRecords(input, flags, target.schema?.columns.map((c) => c.name) ?? []);
-      progressLine.say(`Reading ${description}.`);
-      const showCheck = (): void => progressLine.update(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
+      progressLine.note(`Reading ${description}.`);
+      const showCheck = (): void =>
+        progressLine.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
       const plan = await planImport(observed(source, showCheck), target, flags);
       const from = await resumePoint(client, { path: input.path, target, plan, flags });
-      progressLine.end();
+      progressLine.endProgress();
       if (flags.json !== true) printPlan(context.terminal, plan, target, flags.dryRun === true);
       const checked = { input, source, target, plan, from, flags };
       if (flags.dryRun === true) return reportDryRun(context, checked);
       const writer = await write(client, checked, progressLine);
-      progressLine.end();
+      progressLine.endProgress();
       report(context, checked, writer);
     });
   } finally {
-    progressLine.end();
+    progressLine.endProgress();
     await input.close();
   }
 }
@@ -76,7 +85,7 @@ function observed(source: RecordSource, onGroup: () => void): RecordSource {
   return { ...source, read };
 }
 
-async function write(client: Database, checked: Checked, progressLine: ProgressLine): Promise<RowWriter> {
+async function write(client: Database, checked: Checked, progressLine: Reporter): Promise<RowWriter> {
   const { input, target, plan, from, flags } = checked;
   const abort = new AbortController();
   const signal = graceAfter(abort.signal);
@@ -93,7 +102,7 @@ async function write(client: Database, checked: Checked, progressLine: ProgressL
   const onStored = (now: Stored): void => {
     stored = now;
     if (now.records - noted.records >= noteEveryRows) note();
-    progressLine.update(() => `${now.records} of ${plan.rows} rows, ${Math.floor((now.records / plan.rows) * 100)}%`);
+    progressLine.progress(() => `${now.records} of ${plan.rows} rows, ${Math.floor((now.records / plan.rows) * 100)}%`);
   };
   const source = observed(checked.source, () => {
     if (abort.signal.aborted) throw fail('Aborted', 'Interrupted.');

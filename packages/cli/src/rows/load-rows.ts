@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { commandsPerRequestMax } from '@kimberlite/base';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 import type { RecordSource } from '../files/field.ts';
 import { convertRow, type JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';

@@ -1,5 +1,5 @@
+import { counted } from '@kimberlite/tooling';
 import { type Field, quoted, trimmedText } from '../files/field.ts';
-import { counted } from '../terminal.ts';
 import { cite, type Doubt, type Sample } from './value-failure.ts';
 
 /** Databases write these for null. Other null words, such as `NA` and `-`, are often meant as text. */

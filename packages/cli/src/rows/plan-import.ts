@@ -1,5 +1,5 @@
 import { keyColumnsMax } from '@kimberlite/kernel';
-import { CliFailure, fail, UsageFailure } from '../failure.ts';
+import { CliFailure, fail, UsageFailure } from '@kimberlite/tooling';
 import { quoted, type RecordSource } from '../files/field.ts';
 import type { TableSchema } from '../table-schema.ts';
 import { freeName, selects } from './column-names.ts';

@@ -1,5 +1,5 @@
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import { ask, type Reader } from '../ask.ts';
-import { fail, UsageFailure } from '../failure.ts';
 import { progressFileOf, readProgress } from '../import-export/progress-file.ts';
 import type { RowFlags } from './flags.ts';
 import { changedSinceInterruption, type Stored } from './load-rows.ts';

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { ExecResult } from '@kimberlite/client';
 import type { CommandInput } from '@kimberlite/kernel';
+import { CliFailure, reportOf } from '@kimberlite/tooling';
 import type { Database } from '../cluster.ts';
 import { ask } from '../ask.ts';
-import { CliFailure, reportOf } from '../failure.ts';
 import type { JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 

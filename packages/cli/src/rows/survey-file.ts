@@ -1,5 +1,5 @@
 import { columnsMax, rowBytesMax } from '@kimberlite/kernel';
-import { fail, UsageFailure } from '../failure.ts';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import { type FileRecord, quoted, type RecordSource, trimmedText } from '../files/field.ts';
 import type { TableColumn } from '../table-schema.ts';
 import { columnNameOf, freeName, isName, refersTo, selects } from './column-names.ts';

@@ -1,7 +1,7 @@
 import type { ColumnType } from '@kimberlite/kernel';
+import { fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import { ask, type Reader } from '../ask.ts';
 import { listTables } from '../commands/tables.ts';
-import { fail, reportOf, UsageFailure } from '../failure.ts';
 import { schemaOf, type TableSchema } from '../table-schema.ts';
 
 /** The table that an import writes to. */

@@ -1,6 +1,5 @@
-import { CliFailure } from '../failure.ts';
+import { CliFailure, counted } from '@kimberlite/tooling';
 import { type Field, quoted } from '../files/field.ts';
-import { counted } from '../terminal.ts';
 import type { Problem } from '../values/problem.ts';
 
 /** A value and the line on which its row starts. */

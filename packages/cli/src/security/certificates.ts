@@ -1,7 +1,7 @@
 import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import { clusterUri } from '@kimberlite/node';
-import { fail } from '../failure.ts';
+import { fail } from '@kimberlite/tooling';
 
 /** A certificate and its private key, as PEM text. */
 export interface CertificatePair {

@@ -1,6 +1,6 @@
 import { closeSync, lstatSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fail, reportOf } from '../failure.ts';
+import { fail, reportOf } from '@kimberlite/tooling';
 import { syncPath } from '../offline/sync-path.ts';
 
 export interface NewFile {

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { decodeTextFile } from '@kimberlite/node';
-import { fail, reportOf, UsageFailure } from '../failure.ts';
+import { fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import type { CertificatePair } from './certificates.ts';
 
 /** Reads a key, certificate or token. An error never repeats a secret that was given in place of its path. */

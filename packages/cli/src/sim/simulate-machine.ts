@@ -10,9 +10,9 @@ import {
   type MachineRunResult,
   runMachineSeed,
 } from '@kimberlite/sim';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
-import { fail, UsageFailure } from '../failure.ts';
-import { createProgressLine } from '../import-export/progress-line.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { requireModule } from '../machine-option.ts';
 import { line } from '../terminal.ts';
 
@@ -92,7 +92,7 @@ export async function simulateMachine(context: Context, path: string, flags: Mac
   const untilMs = performance.now() + (minutes ?? Number.POSITIVE_INFINITY) * 60_000;
   const abort = new AbortController();
   process.once('SIGINT', () => abort.abort());
-  const progress = createProgressLine(terminal);
+  const progress = terminalReporter(terminal);
   const struck = new Set<FaultKind>();
   let [runs, commands] = [0, 0];
   let last: MachineRunResult;
@@ -108,10 +108,10 @@ export async function simulateMachine(context: Context, path: string, flags: Mac
     });
     commands += last.acknowledged;
     for (const kind of last.faults) struck.add(kind);
-    progress.update(() => `${runs} runs, ${commands} commands`);
+    progress.progress(() => `${runs} runs, ${commands} commands`);
     await nextTurn();
   } while (last.failure === null && runs < runsMax && performance.now() < untilMs && !abort.signal.aborted);
-  progress.end();
+  progress.endProgress();
   const failure = last.failure && { seed: last.seed, ...last.failure, replay: replayCommand(path, last.seed, flags) };
   if (flags.json === true) {
     const { traceHash } = last;

@@ -1,4 +1,4 @@
-import { UsageFailure } from '../failure.ts';
+import { UsageFailure } from '@kimberlite/tooling';
 
 const dayMs = 86_400_000;
 /** Days whose offsets are cached: about 270 years. */

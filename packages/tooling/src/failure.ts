@@ -2,9 +2,7 @@ import { escapeControls } from '@kimberlite/base';
 import { KimberliteError } from '@kimberlite/client';
 import { toJson } from '@kimberlite/wire';
 
-// How a command of the CLI fails. The exit code says which of the two it was: 1 the operation failed, 2 wrong usage.
-
-/** Fields beyond these depend on the code: an error of the kernel or of the SDK comes through as it is. */
+/** Fields beyond these depend on the code: kernel and SDK errors keep their own. */
 export interface ErrorReport {
   readonly code: string;
   readonly message: string;
@@ -16,7 +14,7 @@ export interface ErrorReport {
 /** Indents later lines, so that a newline in an argument cannot pass for separate output. */
 const printableLines = (text: string): string => text.split('\n').map(escapeControls).join('\n  ');
 
-/** The operation failed. `fix` is a sentence of its own: what the person does next. */
+/** The operation failed (exit code 1). `fix` is a sentence that says what to do next. */
 export class CliFailure extends Error {
   override readonly name = 'CliFailure';
   readonly report: ErrorReport;
@@ -32,17 +30,14 @@ export class CliFailure extends Error {
   }
 }
 
-/** The command line itself is wrong; nothing was done. */
+/** The command line is wrong (exit code 2). Nothing was done. */
 export class UsageFailure extends Error {
   override readonly name = 'UsageFailure';
 }
 
 export const fail = (code: string, message: string, fix?: string): CliFailure => new CliFailure({ code, message }, fix);
 
-/**
- * What is known of any thrown thing. Typed errors of the SDK have `code`, `outcome` and `retryable`, and a
- * kernel's rejection its own fields; the system has codes such as ENOSPC; anything else is a bug of ours and says so by its code.
- */
+/** Describes any thrown value. An error that is not from the CLI, the SDK or the system is a bug, with the code `Unexpected`. */
 export function reportOf(error: unknown): ErrorReport {
   if (error instanceof CliFailure) return error.report;
   if (error instanceof UsageFailure) return { code: 'WrongUsage', message: error.message };
@@ -68,7 +63,7 @@ export function escapedMessage(error: unknown): string {
   return escapeControls(reportOf(error).message);
 }
 
-/** A file that may not be read, a full disk: nothing that a stack would explain. */
+/** A failed system call, such as a write to a full disk. A stack would not help the user. */
 const isOfSystem = (error: unknown): error is Error & { readonly code: string } =>
   error instanceof Error && 'syscall' in error && 'code' in error && typeof error.code === 'string';
 

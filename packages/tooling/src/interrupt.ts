@@ -1,6 +1,6 @@
 const graceMs = 2000;
 
-/** Aborts a moment after the other does: calls under way may still end well, and without a majority do not hold up the end. */
+/** Aborts shortly after `signal`. Calls in flight can finish, but cannot delay the exit if the cluster has no quorum. */
 export function graceAfter(signal: AbortSignal): AbortSignal {
   const over = new AbortController();
   const begin = (): void => void setTimeout(() => over.abort(), graceMs).unref();
@@ -10,8 +10,8 @@ export function graceAfter(signal: AbortSignal): AbortSignal {
 }
 
 /**
- * The first Ctrl-C or TERM (of `timeout`, of a job that is cancelled) lets a command come to an orderly end; a second one
- * ends the process as ever. Gives back how to let go of them.
+ * Calls `stop` on the first SIGINT or SIGTERM, so that a command can end in order. A second one ends the process.
+ * Returns a function that removes the handlers.
  */
 export function onInterrupt(stop: () => void): () => void {
   const names = ['SIGINT', 'SIGTERM'] as const;

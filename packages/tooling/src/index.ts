@@ -1,0 +1,3 @@
+export * from './failure.ts';
+export * from './interrupt.ts';
+export * from './reporter.ts';
