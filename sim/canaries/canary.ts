@@ -1,4 +1,4 @@
-import type { FailureKind, FaultKind, Ploy, RunOptions, WorkloadOptions } from '@kimberlite/sim';
+import type { FailureKind, FaultKind, Scenario, RunOptions, WorkloadOptions } from '@kimberlite/sim';
 import type { Patch } from './patched-copy.ts';
 
 /** The world a seed is run in. The same one with the bug and without. */
@@ -11,7 +11,7 @@ export type World =
       readonly seconds: number;
       readonly plan?: RunOptions['plan'];
       /** A schedule that leads to where the bug hurts, for what random faults would take too many seeds to meet. */
-      readonly ploy?: Ploy;
+      readonly scenario?: Scenario;
     }
   /** The cost of a command with a backup gone, against that of the healthy and unpatched cluster. */
   | { readonly type: 'degraded'; readonly nodes: number; readonly fault: 'dead' | 'stopped' };
@@ -83,9 +83,9 @@ export const faults = (...kinds: readonly FaultKind[]): Extract<World, { readonl
   seconds: 4,
 });
 
-/** Three replicas without random faults, on which a ploy is played. */
-export const ploy = (
-  steps: Ploy,
+/** Three replicas without random faults, on which a scenario is played. */
+export const scenario = (
+  steps: Scenario,
   workload: Partial<WorkloadOptions> = {},
   plan: RunOptions['plan'] = {},
 ): Extract<World, { readonly type: 'run' }> => ({
@@ -104,12 +104,12 @@ export const ploy = (
     workload: { keys: 4, window: 1, thinkUs: 30_000, plenty: 100, readRate: 0.3, sharedRate: 0, ...workload },
     ...plan,
   },
-  ploy: steps,
+  scenario: steps,
 });
 
-/** As `ploy`, and replica 0 is not expected back: in these runs it is the last in the order of views. */
-export const lostForGood = (steps: Ploy): World => {
-  const world = ploy(steps);
+/** As `scenario`, and replica 0 is not expected back: in these runs it is the last in the order of views. */
+export const lostForGood = (steps: Scenario): World => {
+  const world = scenario(steps);
   return { ...world, plan: { ...world.plan, weak: [0], broken: [{ replica: 0, how: 'down' }], mendsBroken: false } };
 };
 

@@ -35,7 +35,7 @@ export const divergence: readonly Canary[] = [
     patches: [vsr('if (mayHaveDiverged(r))', 'if (false)', 'function acknowledge(')],
     caughtBy: { kind: 'divergence', message: 'sends prepare-ok' },
     // On a fast disk its state is made anew before the next prepare comes.
-    world: { ...faults('flip-state'), plan: { weak: [0], broken: [] }, ploy: slowDiskOf(0) },
+    world: { ...faults('flip-state'), plan: { weak: [0], broken: [] }, scenario: slowDiskOf(0) },
   },
   {
     ...plain,

@@ -1,4 +1,4 @@
-import { base, type Canary, client, faults, importing, kernel, plain, ploy, sim, vsr } from './canary.ts';
+import { base, type Canary, client, faults, importing, kernel, plain, scenario, sim, vsr } from './canary.ts';
 import { readAtOldPrimary, readReturns } from './scenarios.ts';
 import { crowdedOut, writeReturns, youngSession } from './scenarios-clients.ts';
 import { askedAgain, readBeforeInherited } from './scenarios-views.ts';
@@ -60,7 +60,7 @@ export const execution: readonly Canary[] = [
     ],
     // Witness: the replicas compare what their tables say, and differ before a client waits in vain for its answer.
     caughtBy: { kind: 'divergence' },
-    world: ploy(writeReturns),
+    world: scenario(writeReturns),
   },
   {
     ...plain,
@@ -70,7 +70,7 @@ export const execution: readonly Canary[] = [
     // Witness: the answer has no round of its view that began after the query, whether the state it shows is old or
     // not.
     caughtBy: { kind: 'read-confirmation' },
-    world: ploy(readReturns, { readRate: 0.7 }),
+    world: scenario(readReturns, { readRate: 0.7 }),
   },
   {
     ...plain,
@@ -84,7 +84,7 @@ export const execution: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'liveness' },
-    world: ploy(crowdedOut),
+    world: scenario(crowdedOut),
   },
   {
     ...plain,
@@ -201,7 +201,7 @@ export const execution: readonly Canary[] = [
     // Witness: an answer without the confirmation that its query needs, whether somebody else has gone on by then or
     // not.
     caughtBy: { kind: 'read-confirmation' },
-    world: ploy(readAtOldPrimary, { window: 4, thinkUs: 150_000 }, { giveUpUs: 1_000_000 }),
+    world: scenario(readAtOldPrimary, { window: 4, thinkUs: 150_000 }, { giveUpUs: 1_000_000 }),
   },
   {
     ...plain,
@@ -209,7 +209,7 @@ export const execution: readonly Canary[] = [
     name: 'a new primary answers before its inherited ops have committed',
     patches: [vsr('const needed = Math.max(r.commit, r.replication.inherited);', 'const needed = r.commit;')],
     caughtBy: { kind: 'stale-read' },
-    world: ploy(readBeforeInherited, { keys: 1, readRate: 0.6 }),
+    world: scenario(readBeforeInherited, { keys: 1, readRate: 0.6 }),
   },
   {
     ...plain,
@@ -223,7 +223,7 @@ export const execution: readonly Canary[] = [
     ],
     // Witness: the round began before the query arrived, and that is what the rule forbids.
     caughtBy: { kind: 'read-confirmation' },
-    world: ploy(readAtOldPrimary, { window: 4, thinkUs: 150_000 }, { giveUpUs: 1_000_000 }),
+    world: scenario(readAtOldPrimary, { window: 4, thinkUs: 150_000 }, { giveUpUs: 1_000_000 }),
   },
   {
     ...plain,
@@ -292,7 +292,7 @@ export const execution: readonly Canary[] = [
       vsr('for (let op = r.applied + 1; op <= r.head; op++) {', 'for (let op = r.head + 1; op <= r.head; op++) {'),
     ],
     caughtBy: { kind: 'exactly-once' },
-    world: ploy(askedAgain),
+    world: scenario(askedAgain),
   },
   {
     ...plain,
@@ -302,7 +302,7 @@ export const execution: readonly Canary[] = [
     // Witness: the word "evicted" itself, held against the sessions that the log makes. It follows the registrations of
     // the last committed op too, so it speaks long before a call that was given up for nothing could be missed.
     caughtBy: { kind: 'replies' },
-    world: ploy(youngSession),
+    world: scenario(youngSession),
   },
   {
     ...plain,

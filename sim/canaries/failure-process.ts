@@ -44,9 +44,10 @@ const commands = (await built('packages/cli/dist/commands/sim-failure.js')) as C
 const terminals = (await built('packages/cli/dist/terminal.js')) as { readonly processTerminal: () => object };
 
 const options = runOptionsOf(world);
-const { ploy } = options;
-// A ploy is no part of a schedule: it goes with the canary.
-const execute: Execute = (seed, of) => sim.runSeed(seed, ploy === undefined ? of : { ...of, ploy }, platformHasher);
+const { scenario } = world;
+// A scenario is no part of a schedule: it goes with the canary.
+const execute: Execute = (seed, of) =>
+  sim.runSeed(seed, scenario === undefined ? of : { ...of, ploy: scenario }, platformHasher);
 const context = {
   terminal: terminals.processTerminal(),
   env: process.env,

@@ -1,4 +1,4 @@
-import { type Canary, faults, importing, plain, ploy, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, scenario, vsr } from './canary.ts';
 import { deafBackup, deafPrimary, echoes, partlyIsolatedPrimary } from './scenarios.ts';
 import { twoHiccups, viewsApart, votesOfBefore } from './scenarios-clients.ts';
 import { slowPeer } from './scenarios-views.ts';
@@ -22,7 +22,7 @@ export const liveness: readonly Canary[] = [
       vsr('if (live && vote.view === r.view)', 'if (live)'),
     ],
     caughtBy: { kind: 'orderly-views' },
-    world: ploy(votesOfBefore),
+    world: scenario(votesOfBefore),
   },
   {
     ...plain,
@@ -60,7 +60,7 @@ export const liveness: readonly Canary[] = [
     name: 'a primary that receives nothing keeps sending heartbeats',
     patches: [vsr('r.detector.silent = true;', 'r.detector.silent = false;')],
     caughtBy: { kind: 'liveness' },
-    world: ploy(deafPrimary),
+    world: scenario(deafPrimary),
     fast: true,
   },
   {
@@ -74,7 +74,7 @@ export const liveness: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'liveness' },
-    world: ploy(deafBackup),
+    world: scenario(deafBackup),
     fast: true,
   },
   {
@@ -83,7 +83,7 @@ export const liveness: readonly Canary[] = [
     name: 'a primary that no majority answers keeps its view',
     patches: [vsr('isApplying && !isPartlyIsolated(r)', 'isApplying')],
     caughtBy: { kind: 'liveness', message: 'no write commits' },
-    world: { ...ploy(partlyIsolatedPrimary), nodes: 4 },
+    world: { ...scenario(partlyIsolatedPrimary), nodes: 4 },
     fast: true,
   },
   {
@@ -168,7 +168,7 @@ export const liveness: readonly Canary[] = [
       vsr('all.filter((peer) => pendingRepairs(r, peer) < ', 'all.filter(() => r.repair.fetches.size < '),
     ],
     caughtBy: { kind: 'liveness' },
-    world: ploy(slowPeer),
+    world: scenario(slowPeer),
   },
   {
     ...plain,
@@ -219,7 +219,7 @@ export const liveness: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'liveness' },
-    world: ploy(viewsApart),
+    world: scenario(viewsApart),
   },
   {
     ...plain,
@@ -227,7 +227,7 @@ export const liveness: readonly Canary[] = [
     name: 'votes never expire',
     patches: [vsr('const live = r.now - vote.receivedUs <= r.timing.voteWindowMs * 1000;', 'const live = true;')],
     caughtBy: { kind: 'liveness' },
-    world: ploy(twoHiccups),
+    world: scenario(twoHiccups),
   },
   {
     ...plain,
@@ -235,7 +235,7 @@ export const liveness: readonly Canary[] = [
     name: 'a start_view_change that is sent again counts as another replica',
     patches: [vsr('r.viewChange.votes.set(m.from, {', 'r.viewChange.votes.set(r.viewChange.votes.size, {')],
     caughtBy: { kind: 'liveness' },
-    world: ploy(deafBackup),
+    world: scenario(deafBackup),
   },
   {
     ...plain,
@@ -257,7 +257,7 @@ export const liveness: readonly Canary[] = [
     name: 'a replayed heartbeat resets the heartbeat timeout',
     patches: [vsr('if (m.number > r.detector.heartbeatSeen) {', 'if (m.number >= 0) {')],
     caughtBy: { kind: 'liveness' },
-    world: ploy(echoes),
+    world: scenario(echoes),
     fast: true,
   },
   {
@@ -301,6 +301,6 @@ export const liveness: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'liveness' },
-    world: ploy(deafPrimary),
+    world: scenario(deafPrimary),
   },
 ];

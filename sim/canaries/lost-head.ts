@@ -1,5 +1,5 @@
 import type { Stage } from '@kimberlite/sim';
-import { type Canary, faults, log, plain, ploy, vsr } from './canary.ts';
+import { type Canary, faults, log, plain, scenario, vsr } from './canary.ts';
 import { cast, commitOf, settle, type Steps, steady } from './scenarios.ts';
 
 // Bugs that make a backup forget an acknowledged op whose prepare and header record are both destroyed.
@@ -60,7 +60,7 @@ export const lostHeads: readonly Canary[] = bugs.flatMap(({ id, name, patches })
   // Witness: the backup's do_view_change ends below an op that it acknowledged.
   const bug = { ...plain, patches, caughtBy: { kind: 'nacks' }, fast: true } as const;
   return [
-    { ...bug, id: `${id}.1`, name, world: ploy(lostHead, {}, { checkpointInterval: 16_384 }) },
+    { ...bug, id: `${id}.1`, name, world: scenario(lostHead, {}, { checkpointInterval: 16_384 }) },
     { ...bug, id: `${id}.2`, name: `${name}, under random faults`, world: faults('lose-head') },
   ];
 });

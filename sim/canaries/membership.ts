@@ -1,5 +1,5 @@
 import type { FaultKind } from '@kimberlite/sim';
-import { type Canary, faults, importing, plain, ploy, sim, vsr, type World } from './canary.ts';
+import { type Canary, faults, importing, plain, scenario, sim, vsr, type World } from './canary.ts';
 import { leavesTooSoon, missesTheEpoch } from './scenarios-membership.ts';
 
 // Changing the group (pitfall 68), and machines that take the place of others (64).
@@ -83,7 +83,7 @@ export const membership: readonly Canary[] = [
     ground: [sim('checkWhole(replica, message.view)', 'undefined')],
     caughtBy: { kind: 'nothing-lost' },
     // The first primary of these runs is replica 1, and it is the one that is lost.
-    world: ploy(leavesTooSoon, {}, { weak: [1], broken: [{ replica: 1, how: 'down' }], mendsBroken: false }),
+    world: scenario(leavesTooSoon, {}, { weak: [1], broken: [{ replica: 1, how: 'down' }], mendsBroken: false }),
   },
   {
     ...plain,
@@ -91,7 +91,7 @@ export const membership: readonly Canary[] = [
     name: 'a message of a later epoch counts as one of a later view',
     patches: [vsr('if (epoch > r.group.epoch)\n            return askForEpoch(r, m.from);', '')],
     caughtBy: { kind: 'epochs', message: 'others have' },
-    world: ploy(missesTheEpoch),
+    world: scenario(missesTheEpoch),
   },
   {
     ...plain,

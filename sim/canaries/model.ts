@@ -1,4 +1,4 @@
-import { busy, type Canary, importing, log, plain, ploy, vsr } from './canary.ts';
+import { busy, type Canary, importing, log, plain, scenario, vsr } from './canary.ts';
 import { hole, inMemoryOnly, oldTailHeals } from './scenarios.ts';
 import { ghostTail, lateStartView, prepareComesTwice } from './scenarios-storage.ts';
 import { sentAgainInNextView } from './scenarios-views.ts';
@@ -18,7 +18,7 @@ export const model: readonly Canary[] = [
     ],
     // Witness: the ack leaves while its prepare is being written.
     caughtBy: { kind: 'persistence' },
-    world: ploy(prepareComesTwice),
+    world: scenario(prepareComesTwice),
   },
   {
     ...plain,
@@ -32,7 +32,7 @@ export const model: readonly Canary[] = [
     ],
     // Witness: what lies above the hole was acknowledged, and the next do_view_change disowns it.
     caughtBy: { kind: 'nacks' },
-    world: ploy(hole('split')),
+    world: scenario(hole('split')),
   },
   {
     ...plain,
@@ -48,7 +48,7 @@ export const model: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'agreement' },
-    world: { ...ploy(inMemoryOnly('rot')), nodes: 5 },
+    world: { ...scenario(inMemoryOnly('rot')), nodes: 5 },
   },
   {
     ...plain,
@@ -56,7 +56,7 @@ export const model: readonly Canary[] = [
     name: 'a delayed start_view of the current view is installed',
     patches: [vsr("f.sameView && !f.longer, action: 'ignore'", "f.sameView && !f.longer, action: 'install'")],
     caughtBy: { kind: 'agreement' },
-    world: ploy(lateStartView),
+    world: scenario(lateStartView),
   },
   {
     ...plain,
@@ -64,7 +64,7 @@ export const model: readonly Canary[] = [
     name: 'log selection uses one log of the highest log view instead of their union',
     patches: [vsr('dvcs.filter((d) => d.logView === logView)', 'dvcs.filter((d) => d.logView === logView).slice(-1)')],
     caughtBy: { kind: 'agreement' },
-    world: ploy(hole('split')),
+    world: scenario(hole('split')),
   },
   {
     ...plain,
@@ -75,7 +75,7 @@ export const model: readonly Canary[] = [
       log('header?.view === wanted.logView ? header.id : null', 'header !== null ? header.id : null'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(ghostTail),
+    world: scenario(ghostTail),
   },
   {
     ...plain,
@@ -89,7 +89,7 @@ export const model: readonly Canary[] = [
     ],
     // Witness: the commit counts acks of ops that nobody gave.
     caughtBy: { kind: 'commit-quorum' },
-    world: ploy(hole('above')),
+    world: scenario(hole('above')),
   },
   {
     ...plain,
@@ -106,7 +106,7 @@ export const model: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(oldTailHeals, busy),
+    world: scenario(oldTailHeals, busy),
   },
   {
     ...plain,
@@ -123,6 +123,6 @@ export const model: readonly Canary[] = [
     ],
     // Witness: its id is a right checksum of its new header; what is wrong is that the view has another prepare there.
     caughtBy: { kind: 'one-prepare-per-view' },
-    world: ploy(sentAgainInNextView),
+    world: scenario(sentAgainInNextView),
   },
 ];

@@ -1,4 +1,4 @@
-import { type Canary, faults, importing, plain, ploy, sim, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, scenario, sim, vsr } from './canary.ts';
 import { inMemoryOnly } from './scenarios.ts';
 import { viewWithoutLog } from './scenarios-views.ts';
 
@@ -19,7 +19,7 @@ export const published: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'agreement' },
-    world: { ...ploy(inMemoryOnly('young')), nodes: 5 },
+    world: { ...scenario(inMemoryOnly('young')), nodes: 5 },
   },
   {
     ...plain,
@@ -29,7 +29,7 @@ export const published: readonly Canary[] = [
       vsr('    leaveView(r);\n    r.view = view;', '    leaveView(r);\n    r.logView = r.view;\n    r.view = view;'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(viewWithoutLog),
+    world: scenario(viewWithoutLog),
   },
   {
     ...plain,

@@ -1,4 +1,4 @@
-import type { Ploy, Stage } from '@kimberlite/sim';
+import type { Scenario, Stage } from '@kimberlite/sim';
 import {
   cast,
   commitOf,
@@ -113,7 +113,7 @@ export function* newOpWhileWriting(stage: Stage): Steps {
 }
 
 /** While faults strike, everything that this replica reads or writes takes long. */
-export const slowDiskOf = (replica: number): Ploy =>
+export const slowDiskOf = (replica: number): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     stage.slowDisk(replica, 60);

@@ -1,9 +1,9 @@
-import type { Judge, Ploy, Stage } from '@kimberlite/sim';
+import type { Judge, Scenario, Stage } from '@kimberlite/sim';
 
 // Schedules that lead to where a bug hurts. `a` is the primary they begin with, `b` and `c` follow it in the order of
 // views: of three replicas, `b` leads the next view and `c` the one after that.
 
-export type Steps = ReturnType<Ploy>;
+export type Steps = ReturnType<Scenario>;
 
 interface Prepared {
   readonly op: number;
@@ -117,7 +117,7 @@ export function watchPrepare(a: number): { readonly judge: Judge; readonly seen:
  * go on without it. heard: `b` is in the last view, the op is committed, and `c` comes back with another op in its
  * place that was made in a higher view.
  */
-export const loneLogView = (how: 'unheard' | 'heard'): Ploy =>
+export const loneLogView = (how: 'unheard' | 'heard'): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const { a, b, c } = cast(stage);
@@ -195,7 +195,7 @@ export function* committedBy(
  * rot: it cannot read it any more, and has the log of the new view. young: it has heard of the new view and has not
  * got its log.
  */
-export const inMemoryOnly = (how: 'rot' | 'young'): Ploy =>
+export const inMemoryOnly = (how: 'rot' | 'young'): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const a = stage.primary() ?? 0;
@@ -237,7 +237,7 @@ export const inMemoryOnly = (how: 'rot' | 'young'): Ploy =>
  * A committed op that only `a` and `c` have; `a` is down, and something happens to the copy of `c`. It may not be
  * taken for an op that was never there.
  */
-export const lastCopy = (happens: (stage: Stage, c: number, op: number) => boolean, without = 0): Ploy =>
+export const lastCopy = (happens: (stage: Stage, c: number, op: number) => boolean, without = 0): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const { a, c } = cast(stage);
@@ -266,7 +266,7 @@ export const wiped = (stage: Stage, c: number): boolean => {
  * Two ops of which a backup has the second and not the first. split: the other backup has the first, so both are
  * committed; then all three go down, and the primary stays down. above: nobody but the primary has the first.
  */
-export const hole = (how: 'split' | 'above'): Ploy =>
+export const hole = (how: 'split' | 'above'): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const { a, b, c } = cast(stage);

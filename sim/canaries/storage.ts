@@ -1,4 +1,4 @@
-import { type Canary, faults, host, importing, log, lostForGood, plain, ploy, vsr } from './canary.ts';
+import { type Canary, faults, host, importing, log, lostForGood, plain, scenario, vsr } from './canary.ts';
 import { lastCopy, misplaced, rots, wiped } from './scenarios.ts';
 import {
   killedInFlush,
@@ -33,7 +33,7 @@ export const storage: readonly Canary[] = [
     // Witness: an ack is out and its prepare is not synced: that is the bug in its own words. Only a crash makes it a
     // loss.
     caughtBy: { kind: 'persistence' },
-    world: ploy(powerCutAfterAnswer),
+    world: scenario(powerCutAfterAnswer),
   },
   {
     ...plain,
@@ -41,7 +41,7 @@ export const storage: readonly Canary[] = [
     name: 'the header record is synced, the prepare is not',
     patches: [log(bodyWrite, 'disk.write(file, first.place.offset, bytes, (written) => {')],
     caughtBy: { kind: 'persistence' },
-    world: ploy(powerCutAfterAnswer),
+    world: scenario(powerCutAfterAnswer),
   },
   {
     ...plain,
@@ -62,7 +62,7 @@ export const storage: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'persistence' },
-    world: ploy(powerCutAfterAnswer),
+    world: scenario(powerCutAfterAnswer),
   },
   {
     ...plain,
@@ -107,7 +107,7 @@ export const storage: readonly Canary[] = [
     ],
     // Witness: the log that was cut disowns what was acknowledged from it; only a view made of that truncates it.
     caughtBy: { kind: 'nacks' },
-    world: ploy(lastCopy(rots)),
+    world: scenario(lastCopy(rots)),
   },
   {
     ...plain,
@@ -116,7 +116,7 @@ export const storage: readonly Canary[] = [
     patches: [log('index.holds(op, id) ? index.place(op) : null', 'index.place(op)', 'class GroupCommit ')],
     // Witness: the ack is for a prepare that is not on the disk, since another one lies in that slot.
     caughtBy: { kind: 'persistence' },
-    world: ploy(slotTakenTwice),
+    world: scenario(slotTakenTwice),
   },
   {
     ...plain,
@@ -157,7 +157,7 @@ export const storage: readonly Canary[] = [
     // Witness: what the misdirected record hides was acknowledged, and its replica says in a do_view_change that it was
     // not.
     caughtBy: { kind: 'nacks' },
-    world: ploy(lastCopy(misplaced)),
+    world: scenario(lastCopy(misplaced)),
   },
   {
     ...plain,
@@ -171,7 +171,7 @@ export const storage: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'persistence' },
-    world: ploy(syncsFail),
+    world: scenario(syncsFail),
   },
   {
     ...plain,
@@ -193,7 +193,7 @@ export const storage: readonly Canary[] = [
     // Witness: the rule itself, one write to a slot at a time. Which of the two lands last is chance, and the log finds
     // the newer prepare by itself unless that is damaged too.
     caughtBy: { kind: 'persistence' },
-    world: ploy(newOpWhileWriting),
+    world: scenario(newOpWhileWriting),
   },
   {
     ...plain,
@@ -214,7 +214,7 @@ export const storage: readonly Canary[] = [
       vsr("    r.viewChange.phase = 'installing';", "    r.viewChange.phase = 'installing';\n    startRepair(r);"),
     ],
     caughtBy: { kind: 'nacks' },
-    world: ploy(toldOfNewLog),
+    world: scenario(toldOfNewLog),
   },
   {
     ...plain,
@@ -232,7 +232,7 @@ export const storage: readonly Canary[] = [
     ],
     caughtBy: { kind: 'persistence' },
     // Each checkpoint writes all copies again.
-    world: { ...ploy(killedInFlush), plan: { checkpointInterval: 16_384 } },
+    world: { ...scenario(killedInFlush), plan: { checkpointInterval: 16_384 } },
   },
   {
     ...plain,
@@ -246,7 +246,7 @@ export const storage: readonly Canary[] = [
       log('            this.headers.push({ prepare, place });\n', ''),
     ],
     caughtBy: { kind: 'persistence' },
-    world: ploy(powerCutInWrite),
+    world: scenario(powerCutInWrite),
   },
   {
     ...plain,

@@ -1,4 +1,4 @@
-import { base, busy, type Canary, faults, importing, plain, ploy, vsr } from './canary.ts';
+import { base, busy, type Canary, faults, importing, plain, scenario, vsr } from './canary.ts';
 import { backInTurn, loneLogView, oldTailReturns, lastCopy, rots } from './scenarios.ts';
 import { lateRepair, primaryBlinks, writeOutlivesView } from './scenarios-storage.ts';
 import { slowClockLeads } from './scenarios-views.ts';
@@ -14,7 +14,7 @@ export const viewChange: readonly Canary[] = [
       vsr('dvcs.filter((d) => d.logView === logView)', '[...dvcs].sort((a, b) => b.head - a.head).slice(0, 1)'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(oldTailReturns, busy),
+    world: scenario(oldTailReturns, busy),
   },
   {
     ...plain,
@@ -29,7 +29,7 @@ export const viewChange: readonly Canary[] = [
       vsr('header ??= mark.header', 'header = mark.header'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(loneLogView('heard')),
+    world: scenario(loneLogView('heard')),
   },
   {
     ...plain,
@@ -37,7 +37,7 @@ export const viewChange: readonly Canary[] = [
     name: 'an op that no reporting replica has intact is truncated without a nack quorum',
     patches: [vsr('nacks >= quorums.nack', '!dvcs.some((d) => heldBy(d, entry))')],
     caughtBy: { kind: 'agreement' },
-    world: ploy(lastCopy(rots)),
+    world: scenario(lastCopy(rots)),
   },
   {
     ...plain,
@@ -82,7 +82,7 @@ export const viewChange: readonly Canary[] = [
     // Witness: commits are judged by the acks of one view at a time, so one that only acks of two views bear out is no
     // commit.
     caughtBy: { kind: 'commit-quorum' },
-    world: ploy(loneLogView('unheard')),
+    world: scenario(loneLogView('unheard')),
   },
   {
     ...plain,
@@ -93,7 +93,7 @@ export const viewChange: readonly Canary[] = [
       vsr('    r.viewChange.attempts = 0;\n    r.viewChange.dvcs.clear();', '    r.viewChange.attempts = 0;'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(backInTurn),
+    world: scenario(backInTurn),
   },
   {
     ...plain,
@@ -101,7 +101,7 @@ export const viewChange: readonly Canary[] = [
     name: 'a completed write is acknowledged regardless of view and status',
     patches: [vsr("r.status !== 'normal' || r.stateSync.syncing", 'r.stateSync.syncing')],
     caughtBy: { kind: 'persistence' },
-    world: ploy(writeOutlivesView),
+    world: scenario(writeOutlivesView),
   },
   {
     ...plain,
@@ -128,7 +128,7 @@ export const viewChange: readonly Canary[] = [
     ],
     // Witness: the new primary claims a commit that no acks and disks of its view bear out.
     caughtBy: { kind: 'commit-quorum' },
-    world: ploy(loneLogView('unheard')),
+    world: scenario(loneLogView('unheard')),
   },
   {
     ...plain,
@@ -149,7 +149,7 @@ export const viewChange: readonly Canary[] = [
     ],
     // Witness: after its boot it answers as the primary without having begun a view, which is to go on in the old one.
     caughtBy: { kind: 'effects' },
-    world: ploy(primaryBlinks),
+    world: scenario(primaryBlinks),
   },
   {
     ...plain,
@@ -157,7 +157,7 @@ export const viewChange: readonly Canary[] = [
     name: 'a new primary ignores the timestamps reported in do_view_change',
     patches: [vsr('    r.clock.timestamp = Math.max(r.clock.timestamp, selection.timestamp);\n', '')],
     caughtBy: { kind: 'timestamps' },
-    world: ploy(slowClockLeads, busy),
+    world: scenario(slowClockLeads, busy),
   },
   {
     ...plain,
@@ -177,7 +177,7 @@ export const viewChange: readonly Canary[] = [
       vsr("(r.status === 'view-change' && r.viewChange.phase === 'fetching')", "r.status === 'view-change'"),
     ],
     caughtBy: { kind: 'agreement' },
-    world: ploy(lateRepair),
+    world: scenario(lateRepair),
   },
   {
     ...plain,

@@ -102,9 +102,9 @@ function setDelays(cluster: Cluster, delays: Delays): void {
   cluster.network.setFaults(links);
   cluster.links.setFaults(links);
   if (delays === 'random') return;
-  for (const { platter } of cluster.machines) {
-    platter.faults.latencyUs = [60, 60];
-    platter.faults.syncLatencyUs = [500, 500];
+  for (const { storage } of cluster.machines) {
+    storage.faults.latencyUs = [60, 60];
+    storage.faults.syncLatencyUs = [500, 500];
   }
 }
 

@@ -55,7 +55,7 @@ export { type KnownWorld, knownWorlds } from './explorer/worlds.ts';
 export { type CoverageMark, coverageMarks } from './coverage-marks.ts';
 export { describeAction, type FaultAction } from './nemesis/action.ts';
 export { type RunPlan } from './plan.ts';
-export { type Judge, type MessageVerdict, type Ploy, type Stage } from './nemesis/scenario.ts';
+export { type Judge, type MessageVerdict, type Ploy, type Scenario, type Stage } from './nemesis/scenario.ts';
 export { type FaultKind, faultKinds, type Plants, type RunOptions } from './options.ts';
 export { type Execute, type RunResult, type RunStats, runSeed } from './run.ts';
 export { type CampaignSummary, type Distribution } from './statistics.ts';

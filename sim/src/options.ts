@@ -5,7 +5,7 @@ import type { CrashableDisk } from './environment/machine.ts';
 import type { FaultAction } from './nemesis/action.ts';
 import type { FaultKind } from './nemesis/kinds.ts';
 import type { RunPlan } from './plan.ts';
-import type { Ploy } from './nemesis/scenario.ts';
+import type { Scenario } from './nemesis/scenario.ts';
 import type { RunObserver } from './report/observer.ts';
 
 export { type FaultKind, faultKinds } from './nemesis/kinds.ts';
@@ -58,7 +58,7 @@ export interface RunOptions {
   /** Faults to inject instead of random ones. */
   readonly script?: readonly FaultAction[];
   /** A scripted scenario that runs alongside the faults. If it does not finish, the run fails as `hollow`. */
-  readonly ploy?: Ploy;
+  readonly ploy?: Scenario;
   /** Stops the run as `undecided` after this many events, for searches that only need short runs. */
   readonly eventsMax?: number;
   /**

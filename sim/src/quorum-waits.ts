@@ -42,7 +42,7 @@ function quorumAt(atUs: readonly (number | undefined)[], quorum: number, without
  */
 export function watchQuorumWaits(world: World): QuorumWaits {
   const quorum = replicationQuorumOf(world.nodes);
-  const disks = new Disks(world.platter);
+  const disks = new Disks(world.storage);
   const ops = new Map<number, Waited & { readonly bytes: Uint8Array; readonly primary: number }>();
   const rounds = new Map<number, Waited>();
 

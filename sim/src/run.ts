@@ -13,7 +13,7 @@ import { Nemesis } from './nemesis/nemesis.ts';
 import type { RunOptions } from './options.ts';
 import { PlainClient } from './clients/plain-client.ts';
 import { planRun, type RunPlan } from './plan.ts';
-import { PloyPlay, Stage } from './nemesis/scenario.ts';
+import { ScenarioRunner, Stage } from './nemesis/scenario.ts';
 import { rudeClientNumber } from './clients/misbehaving-clients.ts';
 import { Scheduler } from './environment/scheduler.ts';
 import { SdkClient } from './clients/sdk-client.ts';
@@ -75,8 +75,8 @@ const recoveredCallsMin = 20;
 const idleMessagesPerPairMax = 150;
 /** Times that the phase of faults goes on for half its length, for want of answers or of a fault that struck. */
 const extensionsMax = 8;
-/** A ploy gets so many virtual seconds more than the faults. */
-const ploySecondsMax = 20;
+/** A scenario gets so many virtual seconds more than the faults. */
+const scenarioSecondsMax = 20;
 /** Load after the first calls were answered again: none of it may stay without an answer. */
 const settledSeconds = 0.5;
 /**
@@ -99,7 +99,7 @@ class Run {
   private readonly plan: RunPlan;
   private readonly clients: readonly ClusterClient[];
   private readonly watchers: readonly Watcher[];
-  private readonly ploy: RunOptions['ploy'];
+  private readonly scenario: RunOptions['ploy'];
   private readonly eventsMax: number;
   private readonly endsWhenCalm: boolean;
   private viewChangesBefore = 0;
@@ -109,12 +109,12 @@ class Run {
   private readonly brokenNow = new Set<number>();
   private brokenSinceUs = 0;
   /** From the beginning of the faults to their end. */
-  private play: PloyPlay | null = null;
+  private play: ScenarioRunner | null = null;
   private playing = false;
 
   constructor(seed: number, options: RunOptions, hasher: Hasher | undefined) {
     const setup = { seed, options, createCheckers, ...(hasher === undefined ? {} : { hasher }) };
-    this.ploy = options.ploy;
+    this.scenario = options.ploy;
     this.eventsMax = options.eventsMax ?? Number.POSITIVE_INFINITY;
     this.endsWhenCalm = options.endsWhenCalm ?? false;
     this.plan = planRun(new Scheduler(seed).random('plan'), options);
@@ -194,7 +194,7 @@ class Run {
     for (const watcher of this.watchers) watcher.start(simTenant);
     this.viewChangesBefore = cluster.progress.counts.viewChanges;
     nemesis.start();
-    this.startPloy();
+    this.startScenario();
     this.endure();
     if (cluster.failure !== null) return;
     if (this.endsWhenCalm) return cluster.tellEnded({ history: workload.history, replicas: [] });
@@ -223,24 +223,24 @@ class Run {
       nemesis.extend(plan.seconds / 2);
       this.within(plan.seconds / 2, enough);
     }
-    this.endPloy();
+    this.endScenario();
     if (!failed()) nemesis.calm();
   }
 
-  private startPloy(): void {
-    if (this.ploy === undefined) return;
+  private startScenario(): void {
+    if (this.scenario === undefined) return;
     this.playing = true;
-    this.play = new PloyPlay(this.ploy, new Stage(this.cluster, this.workload));
+    this.play = new ScenarioRunner(this.scenario, new Stage(this.cluster, this.workload));
   }
 
-  private endPloy(): void {
+  private endScenario(): void {
     if (this.play === null) return;
-    this.within(ploySecondsMax, () => this.ployEnded);
+    this.within(scenarioSecondsMax, () => this.scenarioEnded);
     this.playing = false;
     this.cluster.network.intercept = null;
   }
 
-  private get ployEnded(): boolean {
+  private get scenarioEnded(): boolean {
     return this.play === null || this.play.ended;
   }
 
@@ -260,7 +260,7 @@ class Run {
   /** A cluster that cannot go on may be right to stop: an acknowledged op that is nowhere is worse than a stop. */
   private findLost(): number | null {
     const { cluster, workload } = this;
-    const disks = cluster.machines.map((machine) => machine.platter);
+    const disks = cluster.machines.map((machine) => machine.storage);
     const applied = Math.max(0, ...cluster.states.map((state) => state.applied));
     const ops = new Set<number>();
     for (const { end, type } of workload.history.calls) {
@@ -445,7 +445,7 @@ class Run {
     const seconds = cluster.scheduler.nowUs / 1_000_000;
     if (seconds < plan.simulatedSecondsMin) hollow(`it ran for ${seconds} virtual seconds only`);
     const silent = plan.faults.filter((kind) => !nemesis.fired.has(kind));
-    if (!this.ployEnded) hollow(`the scripted scenario stalled at wait ${this.play?.acts ?? 0}`);
+    if (!this.scenarioEnded) hollow(`the scripted scenario stalled at wait ${this.play?.acts ?? 0}`);
     if (silent.length > 0) hollow(`faults selected but never injected: ${silent.join(', ')}`);
   }
 

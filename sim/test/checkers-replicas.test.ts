@@ -111,7 +111,7 @@ const persistence: Record<string, Rejected> = {
     says: /on its disk it is: another prepare there/,
     make: after((scene) => {
       const prepare = third(scene);
-      scene.node(1).platter.flipBit('segment-00000001.wal', scene.node(1).end - 4096 + 70, 3);
+      scene.node(1).storage.flipBit('segment-00000001.wal', scene.node(1).end - 4096 + 70, 3);
       scene.reboot(1);
       scene.ack(1, prepare);
     }),
@@ -316,7 +316,7 @@ const execution: Record<string, Rejected> = {
     make: after((scene) => {
       third(scene);
       for (const index of [1, 2]) {
-        scene.node(index).platter.flipBit('segment-00000001.wal', scene.node(index).end - 4096 + 70, 3);
+        scene.node(index).storage.flipBit('segment-00000001.wal', scene.node(index).end - 4096 + 70, 3);
         scene.reboot(index);
         for (const prepare of scene.log) scene.execute(index, prepare);
       }

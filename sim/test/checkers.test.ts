@@ -160,7 +160,7 @@ const accepted: Record<string, () => Scene> = {
   'an ack of what the disk has damaged since the boot': () => {
     const scene = settled();
     const prepare = replicate(scene, [request(2, [upsert('a')])]);
-    scene.node(1).platter.flipBit('segment-00000001.wal', scene.node(1).end - 4096 + 70, 3);
+    scene.node(1).storage.flipBit('segment-00000001.wal', scene.node(1).end - 4096 + 70, 3);
     scene.ack(1, prepare);
     return scene;
   },

@@ -1,7 +1,7 @@
 import { runSeed, type Stage } from '@kimberlite/sim';
 import { defaultTiming } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { ploy } from '../canaries/canary.ts';
+import { scenario } from '../canaries/canary.ts';
 import { runOptionsOf } from '../canaries/run-options.ts';
 import { cast, leads, settle, type Steps, steady, viewOf } from '../canaries/scenarios.ts';
 import { platformHasher } from './hasher.ts';
@@ -22,7 +22,7 @@ function failoverMs(startVersion: number): number {
     tookUs = scheduler.nowUs - startUs;
     yield* settle(stage);
   }
-  expect(runSeed(1, { ...runOptionsOf(ploy(steps)), startVersion }, platformHasher).failure).toBeNull();
+  expect(runSeed(1, { ...runOptionsOf(scenario(steps)), startVersion }, platformHasher).failure).toBeNull();
   return tookUs / 1000;
 }
 

@@ -52,7 +52,7 @@ function grownCluster(
 
 function worldOf(cluster: Cluster, workload: Workload, weak: readonly number[]) {
   const atlas = new Atlas(cluster, weak);
-  const traps = cluster.machines.map(({ platter }) => new DiskTraps(platter));
+  const traps = cluster.machines.map(({ storage }) => new DiskTraps(storage));
   const struck: FaultKind[] = [];
   const world: FaultWorld = {
     cluster,
@@ -92,23 +92,23 @@ describe('the atlas', () => {
   test('a prepare may rot where another replica that is not weak has it, and then nowhere else but at the weak one', () => {
     expect([0, 1, weak].map((replica) => atlas.allows(prepareAt(replica)))).toEqual([true, true, true]);
     const { file, offset } = prepareAt(0);
-    cluster.machines[0]?.platter.flipBit(file, offset, 3);
+    cluster.machines[0]?.storage.flipBit(file, offset, 3);
     expect([0, 1, weak].map((replica) => atlas.allows(prepareAt(replica)))).toEqual([true, false, true]);
-    cluster.machines[0]?.platter.flipBit(file, offset, 3);
+    cluster.machines[0]?.storage.flipBit(file, offset, 3);
     expect(atlas.allows(prepareAt(1))).toBe(true);
   });
 
   test('a copy that a crash could still take away does not count', () => {
     const { file, offset } = prepareAt(0);
-    const platter = cluster.machines[0]?.platter;
-    const bytes = platter?.bytesAt(file, offset, 1) ?? new Uint8Array(0);
+    const storage = cluster.machines[0]?.storage;
+    const bytes = storage?.bytesAt(file, offset, 1) ?? new Uint8Array(0);
     // Whole again as reads see it, with a version on the way that a crash could bring back.
     for (const written of [bytes.map((byte) => byte ^ 1), bytes]) {
-      platter?.write(file, offset, written, () => {});
+      storage?.write(file, offset, written, () => {});
       cluster.scheduler.runUntil(cluster.scheduler.nowUs + 1_000);
     }
     expect(atlas.allows(prepareAt(1))).toBe(false);
-    platter?.sync(file, () => {});
+    storage?.sync(file, () => {});
     cluster.scheduler.runUntil(cluster.scheduler.nowUs + 10_000);
     expect(atlas.allows(prepareAt(1))).toBe(true);
   });
@@ -124,7 +124,7 @@ describe('the atlas', () => {
     const { world } = worldOf(trimmed, workload, [0]);
     const lost = { kind: 'lost-write', atUs: 0, replica: 0, target: 'segment', op } as const;
     const file = world.atlas.recordOf(0, op)?.file ?? '';
-    trimmed.machines[0]?.platter.remove(file, () => {});
+    trimmed.machines[0]?.storage.remove(file, () => {});
     trimmed.scheduler.runUntil(trimmed.scheduler.nowUs + 1_000);
     expect(world.atlas.inspect(0, op)?.header.state).toBe('header');
     expect(world.atlas.recordOf(0, op)).toBeNull();
@@ -133,7 +133,7 @@ describe('the atlas', () => {
 
   test('a checkpoint that a crash has left empty has no place for damage', () => {
     const { cluster: young } = grownCluster(1);
-    young.machines[0]?.platter.create('checkpoint-0000000000000012.ckp', 0, () => {});
+    young.machines[0]?.storage.create('checkpoint-0000000000000012.ckp', 0, () => {});
     young.scheduler.runUntil(young.scheduler.nowUs + 1_000);
     const draw = { cluster: young, atlas: new Atlas(young, [0]), random: young.scheduler.random('damage'), atUs: 0 };
     expect(drawDamage(draw, 'rot-checkpoint')).toBeNull();
@@ -142,7 +142,7 @@ describe('the atlas', () => {
   test('one copy of a superblock at a time', () => {
     const at = (copy: number) => ({ replica: 1, file: 'superblock', offset: copy * 16_384 + 40 });
     expect(atlas.allows(at(0))).toBe(true);
-    cluster.machines[1]?.platter.flipBit('superblock', at(0).offset, 1);
+    cluster.machines[1]?.storage.flipBit('superblock', at(0).offset, 1);
     expect(atlas.allows(at(3))).toBe(false);
     atlas.exceeded = true;
     expect(atlas.allows(at(3))).toBe(true);
@@ -266,7 +266,7 @@ describe('actions', () => {
     const { world, atlas, struck } = worldOf(cluster, workload, [replica]);
     expect(applyAction(world, { kind: 'superblock-astray', atUs: 0, replica, fate: 'misdirected' })).toBe('waiting');
     // The next boot writes that copy again, and has to get it there.
-    machines[replica]?.platter.flipBit('superblock', 3 * 16_384 + 40, 1);
+    machines[replica]?.storage.flipBit('superblock', 3 * 16_384 + 40, 1);
     cluster.crash(replica);
     cluster.boot(replica);
     scheduler.runUntil(scheduler.nowUs + 100_000);

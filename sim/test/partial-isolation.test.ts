@@ -1,7 +1,7 @@
 import { runSeed, type Stage } from '@kimberlite/sim';
 import { defaultTiming } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { ploy } from '../canaries/canary.ts';
+import { scenario } from '../canaries/canary.ts';
 import { cast, settle, type Steps, steady } from '../canaries/scenarios.ts';
 import { runOptionsOf } from '../canaries/run-options.ts';
 import { platformHasher } from './hasher.ts';
@@ -34,7 +34,7 @@ function afterLongPartition(links: readonly Link[]) {
     seen.keepsView = cluster.states.every((state) => state.view === view);
     yield* settle(stage);
   }
-  const world = ploy(steps, { thinkUs: 300_000, plenty: 1_000 }, { acknowledgedMin: 10, scrubSeconds: 60 });
+  const world = scenario(steps, { thinkUs: 300_000, plenty: 1_000 }, { acknowledgedMin: 10, scrubSeconds: 60 });
   const { failure } = runSeed(1, { ...runOptionsOf(world), nodes: links.length + 1 }, platformHasher);
   expect(failure).toBeNull();
   return seen;

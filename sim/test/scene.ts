@@ -76,7 +76,7 @@ export interface Write {
 }
 
 interface Node {
-  readonly platter: SimDisk;
+  readonly storage: SimDisk;
   readonly disk: CrashableDisk;
   replica: Replica<KernelState>;
   /** End of what the segment holds. */
@@ -113,17 +113,17 @@ export class Scene {
       hasher: sha256Hasher,
       versions: ownVersions,
       nowUs: () => this.nowUs,
-      platter: (replica: number): SimDisk => this.node(replica).platter,
+      storage: (replica: number): SimDisk => this.node(replica).storage,
       flips: this.flips,
     };
     this.observer = new Observer((superblock) =>
       createCheckers({ ...world, superblock }, (kind, message) => void this.failures.push({ kind, message })),
     );
     this.nodes = Array.from({ length: nodes }, (_, index) => {
-      const platter = new SimDisk({ schedule: (_delayUs, run) => run(), random: seedRandom(index) });
-      const disk = this.observer.watchDisk(platter, index);
+      const storage = new SimDisk({ schedule: (_delayUs, run) => run(), random: seedRandom(index) });
+      const disk = this.observer.watchDisk(storage, index);
       const replica = this.createReplica(index, nodes);
-      return { platter, disk, replica, end: blockBytes, round: 0 };
+      return { storage, disk, replica, end: blockBytes, round: 0 };
     });
     this.codecs = this.nodes.map((_, index) => this.observer.watchCodec(this.codec, index, () => true));
     this.nodes.forEach(({ disk }, index) => {
@@ -172,7 +172,7 @@ export class Scene {
     this.observer.down(index);
     const node = this.node(index);
     node.replica = this.createReplica(index, this.nodes.length);
-    node.platter.forgetDamage();
+    node.storage.forgetDamage();
     this.boot(index);
   }
 

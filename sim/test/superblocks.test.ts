@@ -19,13 +19,13 @@ function writeCopies(disk: ReturnType<typeof watchDisk>, copies: readonly number
 }
 
 function watched(): {
-  readonly platter: SimDisk;
+  readonly storage: SimDisk;
   readonly disk: ReturnType<typeof watchDisk>;
   readonly heard: number[];
 } {
-  const platter = new SimDisk({ schedule: (_, run) => run(), random: seedRandom(1) });
+  const storage = new SimDisk({ schedule: (_, run) => run(), random: seedRandom(1) });
   const heard: number[] = [];
-  const disk = watchDisk(platter, {
+  const disk = watchDisk(storage, {
     wrote: () => {},
     superblockWritten: () => {},
     superblockSynced: ({ view }) => heard.push(view),
@@ -37,7 +37,7 @@ function watched(): {
   disk.syncDirectory(() => {});
   writeCopies(disk, [0, 1, 2, 3], 5);
   disk.sync('superblock', done);
-  return { platter, disk, heard };
+  return { storage, disk, heard };
 }
 
 test('a superblock is heard of once the sync of its last copies has ended', () => {
@@ -51,9 +51,9 @@ test('a superblock is heard of once the sync of its last copies has ended', () =
 });
 
 test('copies that outlived their process count once the next one has synced them', () => {
-  const { platter, disk, heard } = watched();
+  const { storage, disk, heard } = watched();
   writeCopies(disk, [0, 1, 2, 3], 6);
-  platter.nextCrashKeeps = 'everything';
+  storage.nextCrashKeeps = 'everything';
   disk.crash();
   expect(heard).toEqual([5]);
   disk.sync('superblock', done);
@@ -61,9 +61,9 @@ test('copies that outlived their process count once the next one has synced them
 });
 
 test('copies that went with the power never count', () => {
-  const { platter, disk, heard } = watched();
+  const { storage, disk, heard } = watched();
   writeCopies(disk, [0, 1, 2, 3], 6);
-  platter.nextCrashKeeps = 'nothing';
+  storage.nextCrashKeeps = 'nothing';
   disk.crash();
   disk.sync('superblock', done);
   expect(heard).toEqual([5]);
@@ -82,13 +82,13 @@ test('a write that was cut short counts once the copies it lacks are written', (
 });
 
 test('of a write that was cut short nothing has to be left', () => {
-  const { platter, disk, heard } = watched();
+  const { storage, disk, heard } = watched();
   writeCopies(disk, [0, 1], 6);
   disk.sync('superblock', done);
   disk.crash();
   // One copy went where the other lies.
-  platter.replaceBytes('superblock', 0, copyOfView(5));
-  platter.replaceBytes('superblock', copyBytes, new Uint8Array(copyBytes));
+  storage.replaceBytes('superblock', 0, copyOfView(5));
+  storage.replaceBytes('superblock', copyBytes, new Uint8Array(copyBytes));
   disk.sync('superblock', done);
   writeCopies(disk, [1], 5);
   disk.sync('superblock', done);

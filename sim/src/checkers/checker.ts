@@ -12,7 +12,7 @@ import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
 import type { ToldChanges } from '../clients/watcher.ts';
-import type { HeaderClaim, Platter, SegmentRecord } from './durable-bytes.ts';
+import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
 
 /** The checkers by name; a failure's `kind` is one of them, or says where else the run broke. */
 const checkerNames = [
@@ -126,7 +126,7 @@ export interface World {
   /** What the newest release in the run speaks: no log goes beyond it. */
   readonly versions: VersionRange;
   readonly nowUs: () => number;
-  readonly platter: (replica: number) => Platter;
+  readonly storage: (replica: number) => DurableStorage;
   /** The latest superblock of which every copy was synced, read off the replica's disk. */
   readonly superblock: (replica: number) => SuperblockView;
   /** Whose memory was changed, and is not known to be good again: what these execute is not judged. */

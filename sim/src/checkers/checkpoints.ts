@@ -1,6 +1,6 @@
 import { type Hasher, replicasMax } from '@kimberlite/base';
 import type { CheckpointView, World } from './checker.ts';
-import type { Platter } from './durable-bytes.ts';
+import type { DurableStorage } from './durable-bytes.ts';
 
 // Checkpoints on the disks, read from the bytes: a second reading of the format (packages/log checkpoint-file.ts,
 // packages/base checkpoint.ts).
@@ -15,11 +15,11 @@ const alignToBlock = (sizeBytes: number): number => Math.ceil(sizeBytes / blockB
 const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /** Whether the file of that checkpoint is whole, and no crash can undo it; or a fault has hit it since the boot. */
-export function isCheckpointThere(platter: Platter, checkpoint: CheckpointView, hasher: Hasher): boolean {
+export function isCheckpointThere(storage: DurableStorage, checkpoint: CheckpointView, hasher: Hasher): boolean {
   const file = `checkpoint-${`${checkpoint.op}`.padStart(16, '0')}.ckp`;
-  const bytes = platter.contentsOf(file);
+  const bytes = storage.contentsOf(file);
   if (bytes === undefined) return false;
-  if (platter.isDamaged(file, 0, bytes.length)) return true;
+  if (storage.isDamaged(file, 0, bytes.length)) return true;
   const { contentBytes, checksum } = checkpoint;
   const parts = Math.ceil(contentBytes / partBytes);
   const manifestAt = blockBytes + alignToBlock(contentBytes);
@@ -31,14 +31,14 @@ export function isCheckpointThere(platter: Platter, checkpoint: CheckpointView, 
     const hashAt = manifestHeadBytes + part * hashBytes;
     if (hasher(bytes.subarray(at, end)) !== hexOf(manifest.subarray(hashAt, hashAt + hashBytes))) return false;
   }
-  return platter.isSynced(file, 0, bytes.length);
+  return storage.isSynced(file, 0, bytes.length);
 }
 
 /** By replica: everything up to this op is in a checkpoint that its superblock names and that is there. */
 export function coveredBy(world: World): readonly number[] {
   return Array.from({ length: replicasMax }, (_, replica) => {
     const { checkpoints } = world.superblock(replica);
-    const there = checkpoints.find((checkpoint) => isCheckpointThere(world.platter(replica), checkpoint, world.hasher));
+    const there = checkpoints.find((checkpoint) => isCheckpointThere(world.storage(replica), checkpoint, world.hasher));
     return there?.op ?? 0;
   });
 }

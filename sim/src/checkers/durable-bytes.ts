@@ -13,7 +13,7 @@ import type { Checker, World } from './checker.ts';
 // header-record.ts), so that no checker has to believe the log about its own files.
 
 /** A simulated disk as the checkers look at it. */
-export interface Platter {
+export interface DurableStorage {
   /** A read would give exactly these bytes. */
   readonly holds: (file: string, offset: number, bytes: Uint8Array) => boolean;
   /** A crash at this moment would leave exactly these bytes. */
@@ -113,7 +113,7 @@ const claimAt = (bytes: Uint8Array, at: number): HeaderClaim => ({
 
 /** Calls `visit` for each header record that a write to a headers file changes. */
 export function eachHeaderRecord(
-  disk: Pick<Platter, 'holds'>,
+  disk: Pick<DurableStorage, 'holds'>,
   file: string,
   offset: number,
   bytes: Uint8Array,
@@ -126,34 +126,34 @@ export function eachHeaderRecord(
   }
 }
 
-const isRecordSynced = (platter: Platter, claim: HeaderClaim): boolean =>
-  platter.isSynced(claim.segment, claim.offset, frameBytes + claim.lengthBytes);
+const isRecordSynced = (storage: DurableStorage, claim: HeaderClaim): boolean =>
+  storage.isSynced(claim.segment, claim.offset, frameBytes + claim.lengthBytes);
 
 /** The prepare that a header record names is synced, or was and has been damaged since. */
-export const isClaimSynced = (platter: Platter, claim: HeaderClaim): boolean =>
-  isRecordSynced(platter, claim) || platter.isDamaged(claim.segment, claim.offset, frameBytes + claim.lengthBytes);
+export const isClaimSynced = (storage: DurableStorage, claim: HeaderClaim): boolean =>
+  isRecordSynced(storage, claim) || storage.isDamaged(claim.segment, claim.offset, frameBytes + claim.lengthBytes);
 
 const headerFileOf = (op: number): string => fileOf('headers', Math.floor((op - 1) / simHeaderSlots) + 1);
 const headerOffsetOf = (op: number): number => blockBytes + ((op - 1) % simHeaderSlots) * headerRecordBytes;
 
 /** The write of that header record is over: it is there, and no crash can undo it, or a fault of the disk has hit it. */
-export function isHeaderWritten(platter: Platter, { op, segment, offset, lengthBytes }: HeaderClaim): boolean {
+export function isHeaderWritten(storage: DurableStorage, { op, segment, offset, lengthBytes }: HeaderClaim): boolean {
   const file = headerFileOf(op);
   const at = headerOffsetOf(op);
-  if (platter.isDamaged(file, at, headerRecordBytes)) return true;
+  if (storage.isDamaged(file, at, headerRecordBytes)) return true;
   const place = new Uint8Array(12);
   const words = new DataView(place.buffer);
   words.setUint32(0, Number.parseInt(segment.slice('segment-'.length), 10), true);
   words.setUint32(4, offset / blockBytes, true);
   words.setUint32(8, lengthBytes, true);
-  return platter.holds(file, at + placeAt, place) && platter.isSynced(file, at, headerRecordBytes);
+  return storage.holds(file, at + placeAt, place) && storage.isSynced(file, at, headerRecordBytes);
 }
 
 /**
- * What the platter has of a prepare. synced: whole, and no crash can undo it. damaged: a fault of the disk has hit it
+ * What the storage has of a prepare. synced: whole, and no crash can undo it. damaged: a fault of the disk has hit it
  * since the boot, so its replica cannot know. Anything else must not be acknowledged.
  */
-export type OnPlatter = 'synced' | 'damaged' | 'not written' | 'another prepare there' | 'not synced';
+export type StorageStatus = 'synced' | 'damaged' | 'not written' | 'another prepare there' | 'not synced';
 
 /** Where a replica wrote a prepare. */
 interface Place {
@@ -162,33 +162,33 @@ interface Place {
   readonly offset: number;
 }
 
-function lookAt(platter: Platter, { segment, offset }: Place, prepare: Uint8Array): OnPlatter {
+function lookAt(storage: DurableStorage, { segment, offset }: Place, prepare: Uint8Array): StorageStatus {
   const lengthBytes = frameBytes + prepare.length;
-  if (platter.isDamaged(segment, offset, lengthBytes)) return 'damaged';
-  if (!platter.holds(segment, offset + frameBytes, prepare)) return 'another prepare there';
-  return platter.isSynced(segment, offset, lengthBytes) ? 'synced' : 'not synced';
+  if (storage.isDamaged(segment, offset, lengthBytes)) return 'damaged';
+  if (!storage.holds(segment, offset + frameBytes, prepare)) return 'another prepare there';
+  return storage.isSynced(segment, offset, lengthBytes) ? 'synced' : 'not synced';
 }
 
 /** The header record of that op names the prepare, and no crash can undo that. */
-function isRecorded(platter: Platter, op: number, prepare: Uint8Array): boolean {
+function isRecorded(storage: DurableStorage, op: number, prepare: Uint8Array): boolean {
   const file = headerFileOf(op);
   const at = headerOffsetOf(op);
-  if (platter.isDamaged(file, at, headerRecordBytes)) return true;
-  if (!platter.holds(file, at + headerAt, prepare.subarray(0, prepareHeaderBytes))) return false;
-  return platter.isSynced(file, at, headerRecordBytes);
+  if (storage.isDamaged(file, at, headerRecordBytes)) return true;
+  if (!storage.holds(file, at + headerAt, prepare.subarray(0, prepareHeaderBytes))) return false;
+  return storage.isSynced(file, at, headerRecordBytes);
 }
 
 /** The prepares on the disks of a cluster. */
 export class Disks {
   readonly checker: Checker;
-  private readonly platterOf: World['platter'];
+  private readonly storageOf: World['storage'];
   /** By replica and op: where its prepares were written. */
   private readonly places: Map<number, Place[]>[] = [];
   /** By replica: prepares that were found synced. Until the next boot nothing but a fault of the disk changes that. */
   private readonly synced: Set<Uint8Array>[] = [];
 
-  constructor(platterOf: World['platter']) {
-    this.platterOf = platterOf;
+  constructor(storageOf: World['storage']) {
+    this.storageOf = storageOf;
     this.checker = {
       name: 'persistence',
       booted: (replica) => void this.synced[replica]?.clear(),
@@ -201,15 +201,15 @@ export class Disks {
   }
 
   /** What an acknowledgement needs. */
-  lookUp(replica: number, op: number, prepare: Uint8Array): OnPlatter {
+  lookUp(replica: number, op: number, prepare: Uint8Array): StorageStatus {
     const known = (this.synced[replica] ??= new Set());
     if (known.has(prepare)) return 'synced';
     const places = this.places[replica]?.get(op) ?? [];
-    let best: OnPlatter = 'not written';
+    let best: StorageStatus = 'not written';
     for (let i = places.length - 1; i >= 0; i--) {
       const place = places[i];
       if (place === undefined || !bytesEqual(prepare.subarray(0, place.id.length), place.id)) continue;
-      best = lookAt(this.platterOf(replica), place, prepare);
+      best = lookAt(this.storageOf(replica), place, prepare);
       if (best === 'synced' || best === 'damaged') break;
     }
     if (best === 'synced') known.add(prepare);
@@ -218,7 +218,7 @@ export class Disks {
 
   /** The header record follows an acknowledgement, and then names this prepare. */
   isRecorded(replica: number, op: number, prepare: Uint8Array): boolean {
-    return isRecorded(this.platterOf(replica), op, prepare);
+    return isRecorded(this.storageOf(replica), op, prepare);
   }
 
   /**
@@ -228,8 +228,8 @@ export class Disks {
   highestIn(replica: number, file: string): number {
     const [, sequence] = /^headers-(\d+)\.wal$/.exec(file) ?? [];
     if (sequence !== undefined) return Number.parseInt(sequence, 10) * simHeaderSlots;
-    const platter = this.platterOf(replica);
-    const isThere = ({ segment, offset, id }: Place): boolean => platter.holds(segment, offset + frameBytes, id);
+    const storage = this.storageOf(replica);
+    const isThere = ({ segment, offset, id }: Place): boolean => storage.holds(segment, offset + frameBytes, id);
     const wasThere = ({ segment }: Place): boolean => segment === file;
     let highest = 0;
     for (const [op, places] of this.places[replica] ?? []) {
@@ -257,7 +257,11 @@ export function indexOfBytes(bytes: Uint8Array, wanted: Uint8Array, from: number
 }
 
 /** True when a whole, intact copy of the prepare lies on any of the disks, wherever: then it can be repaired. */
-export function isOnSomeDisk(disks: readonly Pick<Platter, 'snapshot'>[], id: Checksum, hasher: Hasher): boolean {
+export function isOnSomeDisk(
+  disks: readonly Pick<DurableStorage, 'snapshot'>[],
+  id: Checksum,
+  hasher: Hasher,
+): boolean {
   const wanted = new Uint8Array(id.length / 2);
   hexInto(id, wanted, 0);
   for (const disk of disks) {

@@ -23,12 +23,12 @@ export function erasure(world: World, ledger: Ledger, fail: Fail): Checker {
       const erased = Number(fields['op']);
       const due = deletions.filter(({ op }) => op > (checked[replica] ?? 0) && op <= erased);
       checked[replica] = erased;
-      const platter = world.platter(replica);
-      for (const [file, bytes] of due.length === 0 ? [] : platter.snapshot()) {
+      const storage = world.storage(replica);
+      for (const [file, bytes] of due.length === 0 ? [] : storage.snapshot()) {
         for (const { tenantId } of due) {
           const at = indexOfBytes(bytes, encodeUtf8(secretOf(tenantId)), 0);
           // A misdirected write can leave a copy anywhere, until the scrubber finds it.
-          if (at < 0 || platter.isDamaged(file, at, 1)) continue;
+          if (at < 0 || storage.isDamaged(file, at, 1)) continue;
           fail('erasure', `replica ${replica} erased up to op ${erased}, but ${file} holds data of tenant ${tenantId}`);
         }
       }

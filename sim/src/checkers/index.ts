@@ -39,7 +39,7 @@ import { simTenant } from '../workloads/workload.ts';
  */
 export function createCheckers(world: World, fail: Fail): readonly Checker[] {
   const groups = new Groups(world);
-  const disks = new Disks(world.platter);
+  const disks = new Disks(world.storage);
   const prepares = new Prepares(world, groups, fail);
   const operations = operationsOnce();
   const commits = new Commits(world, groups, disks, prepares, fail);

@@ -55,7 +55,7 @@ export function persistence(world: World, disks: Disks, prepares: Prepares, fail
     const ops = (recorded[replica] ??= new Map());
     const before = ops.get(claim.op);
     ops.set(claim.op, claim);
-    if (before === undefined || isHeaderWritten(world.platter(replica), before)) return;
+    if (before === undefined || isHeaderWritten(world.storage(replica), before)) return;
     fail(
       'persistence',
       `replica ${replica} writes the header record of op ${claim.op} while another write to it is under way`,
@@ -118,7 +118,7 @@ export function persistence(world: World, disks: Disks, prepares: Prepares, fail
     booted: (replica) => void recorded[replica]?.clear(),
     headerRecorded: (replica, claim) => {
       checkHeaderOrder(replica, claim);
-      if (isClaimSynced(world.platter(replica), claim)) return;
+      if (isClaimSynced(world.storage(replica), claim)) return;
       fail('persistence', `replica ${replica} writes the header record of op ${claim.op} before its body is synced`);
     },
     told: (replica, _connection, messages) => {

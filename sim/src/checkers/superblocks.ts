@@ -2,7 +2,7 @@ import { bytesEqual, checksum, type Checksum, FixedReader } from '@kimberlite/ba
 import { type Membership, readMembership, viewsPerEpoch } from '@kimberlite/vsr';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { CheckpointView, SuperblockView } from './checker.ts';
-import type { Platter } from './durable-bytes.ts';
+import type { DurableStorage } from './durable-bytes.ts';
 
 // Where a superblock copy keeps the replica's part (packages/log superblock.ts, packages/vsr durable-codec.ts). Read
 // here from the bytes at the port, so that the checkers believe the disk and nobody else.
@@ -90,7 +90,7 @@ export interface DiskListener {
   readonly synced: ((file: string) => void) | null;
 }
 
-export type WatchableDisk = CrashableDisk & Pick<Platter, 'holds' | 'isSynced'>;
+export type WatchableDisk = CrashableDisk & Pick<DurableStorage, 'holds' | 'isSynced'>;
 
 interface Copy {
   readonly offset: number;

@@ -127,14 +127,14 @@ export class Cluster {
     this.codec = createCodec({ hasher: this.hasher });
     const { scheduler, trace, hasher, codec, watcher, flips } = this;
     watcher?.watch({ codec, nowUs: () => scheduler.nowUs });
-    const platter = (replica: number): SimDisk => {
+    const storage = (replica: number): SimDisk => {
       const machine = this.machines[replica];
       assert(machine !== undefined, 'a replica has a machine');
-      return machine.platter;
+      return machine.storage;
     };
     const { versions } = codec;
     const nowUs = (): number => scheduler.nowUs;
-    const world = { nodes: setup.nodes, cluster: simCluster, hasher, versions, platter, nowUs, flips };
+    const world = { nodes: setup.nodes, cluster: simCluster, hasher, versions, storage, nowUs, flips };
     const fail: Fail = (kind, message) => this.fail(kind, message);
     this.observer = new Observer((superblock) => setup.createCheckers({ ...world, superblock }, fail));
     this.network = new SimNetwork({
@@ -157,19 +157,19 @@ export class Cluster {
     const { scheduler, watcher, setup } = this;
     const index = this.machines.length;
     assert(index < replicasMax, 'a cluster has no more replicas');
-    const platter = new SimDisk({
+    const storage = new SimDisk({
       schedule: (delayUs, run) => void scheduler.after(delayUs, run),
       random: scheduler.random(`disk ${index}`),
     });
-    // The platter itself is watched, below any broken part: what is told of it is what it did.
-    const told = watcher?.watchDisk(index, platter) ?? platter;
+    // The storage itself is watched, below any broken part: what is told of it is what it did.
+    const told = watcher?.watchDisk(index, storage) ?? storage;
     const watched = this.observer.watchDisk(told, index);
     const disk = setup.options.plants?.disk?.(watched, index) ?? watched;
     const clock = new SimClock(scheduler);
     const machine = new Machine({
       replica: index as ReplicaId,
       disk,
-      platter,
+      storage,
       clock,
       scheduler,
       outlets: this.outlets(),
@@ -245,7 +245,7 @@ export class Cluster {
     const told = this.tellExecuted(planted, index, alive);
     const { admit, watch, routing, messages } = machineOf;
     const stateMachine = { ...this.observer.watchMachine(told, index, alive), admit, watch, routing, messages };
-    machine.platter.forgetDamage();
+    machine.storage.forgetDamage();
     this.observer.booted(index);
     machine.boot(
       randomInt(this.random, 0, 1_000_000_000),

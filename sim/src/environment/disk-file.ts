@@ -40,7 +40,7 @@ interface DirtySector {
 const allSectors = (1 << sectorsPerPage) - 1;
 
 /**
- * One file as a page cache over a platter. Reads see the current pages. For every sector that was written and not
+ * One file as a page cache over a storage. Reads see the current pages. For every sector that was written and not
  * synced, all versions since the last durable one are kept, since a crash may leave any of them.
  */
 export class SimDiskFile {

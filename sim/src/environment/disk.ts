@@ -16,7 +16,7 @@ export interface DiskFaults {
   misdirectedWriteChance: number;
   /** The write is reported as done and never happened. */
   lostWriteChance: number;
-  /** After a read, a bit somewhere in what was read is found to have flipped on the platter. */
+  /** After a read, a bit somewhere in what was read is found to have flipped on the storage. */
   rotChance: number;
   /** Bytes of all files; creating one beyond fails with `no-space`. */
   capacityBytes: number;
@@ -342,14 +342,14 @@ export class SimDisk implements Disk {
     this.flying = new Set();
   }
 
-  /** Flips one bit on the platter, silently. */
+  /** Flips one bit on the storage, silently. */
   flipBit(file: string, offset: number, bit: number): void {
     const found = this.existing(file);
     assert(offset < found.length, 'the bit is within the file');
     found.flipBit(offset, bit);
   }
 
-  /** Other bytes are found on the platter, silently. */
+  /** Other bytes are found on the storage, silently. */
   replaceBytes(file: string, offset: number, bytes: Uint8Array): void {
     const before = this.bytesAt(file, offset, bytes.length);
     assert(before !== undefined, 'the bytes are within the file');

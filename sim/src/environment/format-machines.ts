@@ -54,7 +54,7 @@ export function formatReplacement(
 export function formatJoining(cluster: Cluster, index: number, membership: Membership, done: () => void): void {
   const { checkpointInterval } = cluster;
   const machine = cluster.machineFor(index);
-  machine.platter.nextCrashKeeps = 'nothing';
+  machine.storage.nextCrashKeeps = 'nothing';
   cluster.crash(index);
   machine.disk.wipe();
   cluster.gone.add(index);

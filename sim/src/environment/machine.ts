@@ -44,8 +44,8 @@ export type Power = 'off' | 'on' | 'paused';
 export class Machine {
   readonly replica: ReplicaId;
   readonly disk: CrashableDisk;
-  /** The platter below `disk`, for faults. */
-  readonly platter: SimDisk;
+  /** The storage below `disk`, for faults. */
+  readonly storage: SimDisk;
   readonly clock: SimClock;
   power: Power = 'off';
   /** Counts boots. What was under way for an earlier one is dropped. */
@@ -61,17 +61,22 @@ export class Machine {
   constructor(options: {
     readonly replica: ReplicaId;
     readonly disk: CrashableDisk;
-    readonly platter: SimDisk;
+    readonly storage: SimDisk;
     readonly clock: SimClock;
     readonly scheduler: Scheduler;
     readonly outlets: MachineOutlets;
   }) {
     this.replica = options.replica;
     this.disk = options.disk;
-    this.platter = options.platter;
+    this.storage = options.storage;
     this.clock = options.clock;
     this.scheduler = options.scheduler;
     this.outlets = options.outlets;
+  }
+
+  /** @deprecated Use `storage`. Scenarios can reach this through `Stage.cluster`. */
+  get platter(): SimDisk {
+    return this.storage;
   }
 
   /** Starts a process. `createHost` gets the ports of this boot, which go dead with it. */

@@ -49,7 +49,7 @@ export function failCall(
   const machine = world.cluster.machines[replica];
   const traps = world.traps(replica);
   if (machine === undefined || traps === null) return 'nothing';
-  const { faults } = machine.platter;
+  const { faults } = machine.storage;
   const chance = kind === 'failed-sync' ? 'syncErrorChance' : 'writeErrorChance';
   faults[chance] = 1;
   const callOff = excuseStops(world, replica, forUs);
@@ -69,11 +69,11 @@ export function failCall(
 
 /** Nobody stops for it. On every other machine it is a quota, of which the file system does not tell. */
 export function fillDisk(world: FaultWorld, { kind, replica, forUs }: ActionOf<'full-disk'>): ActionEffect {
-  const platter = world.cluster.machines[replica]?.platter;
+  const storage = world.cluster.machines[replica]?.storage;
   const traps = world.traps(replica);
-  if (platter === undefined || traps === null) return 'nothing';
-  platter.faults.capacityBytes = platter.usedBytes();
-  platter.faults.capacityUntold = replica % 2 === 0;
+  if (storage === undefined || traps === null) return 'nothing';
+  storage.faults.capacityBytes = storage.usedBytes();
+  storage.faults.capacityUntold = replica % 2 === 0;
   // A file that is begun empty has room; what is appended to it then has not.
   const callsOff = (['create', 'append'] as const).map((call) =>
     traps.set({ on: 'failure', call, spring: () => strike() }),
@@ -83,7 +83,7 @@ export function fillDisk(world: FaultWorld, { kind, replica, forUs }: ActionOf<'
     world.struck(kind);
   };
   world.later(forUs, () => {
-    platter.faults.capacityBytes = noFaults.capacityBytes;
+    storage.faults.capacityBytes = noFaults.capacityBytes;
   });
   return 'waiting';
 }
@@ -92,7 +92,7 @@ export function slowDisk(
   { cluster, later }: FaultWorld,
   { replica, factor, forUs }: ActionOf<'slow-disk'>,
 ): ActionEffect {
-  const faults = cluster.machines[replica]?.platter.faults;
+  const faults = cluster.machines[replica]?.storage.faults;
   if (faults === undefined) return 'nothing';
   const set = (by: number): void => {
     const slower = ([low, high]: readonly [number, number]): [number, number] => [low * by, high * by];
@@ -107,9 +107,9 @@ export function slowDisk(
 const garbage = (sizeBytes: number): Uint8Array => new Uint8Array(sizeBytes).fill(0xa5);
 
 /** Overwrites a prepare and its header record, so that recovery cannot tell whether the slot ever held an op. */
-export function destroyRecord(platter: SimDisk, { file, offset, sizeBytes, headerAt }: KeptRecord): void {
-  platter.replaceBytes(file, offset, garbage(sizeBytes));
-  platter.replaceBytes(headerAt.file, headerAt.offset, garbage(headerRecordBytes));
+export function destroyRecord(storage: SimDisk, { file, offset, sizeBytes, headerAt }: KeptRecord): void {
+  storage.replaceBytes(file, offset, garbage(sizeBytes));
+  storage.replaceBytes(headerAt.file, headerAt.offset, garbage(headerRecordBytes));
 }
 
 type Damaging = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';
@@ -117,26 +117,26 @@ type Damaging = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'r
 /** As far as the atlas lets it: also when a list of faults is replayed in part, and other things lie there. */
 export function damage({ cluster, atlas }: FaultWorld, action: ActionOf<Damaging>): ActionEffect {
   const { replica, file, offset } = action;
-  const platter = cluster.machines[replica]?.platter;
-  if (platter === undefined || !atlas.allows(action)) return 'nothing';
-  if (action.kind === 'bad-sector') platter.breakSector(file, offset);
-  else if (action.bit < everyBit) platter.flipBit(file, offset, action.bit);
+  const storage = cluster.machines[replica]?.storage;
+  if (storage === undefined || !atlas.allows(action)) return 'nothing';
+  if (action.kind === 'bad-sector') storage.breakSector(file, offset);
+  else if (action.bit < everyBit) storage.flipBit(file, offset, action.bit);
   else if (!atlas.isWeak(replica)) return 'nothing';
-  else platter.replaceBytes(file, offset - (offset % headerRecordBytes), garbage(headerRecordBytes));
+  else storage.replaceBytes(file, offset - (offset % headerRecordBytes), garbage(headerRecordBytes));
   return 'struck';
 }
 
 export function failReads(world: FaultWorld, { kind, replica, rate, forUs }: ActionOf<'read-errors'>): ActionEffect {
-  const platter = world.cluster.machines[replica]?.platter;
+  const storage = world.cluster.machines[replica]?.storage;
   const traps = world.traps(replica);
-  if (platter === undefined || traps === null || !(world.atlas.exceeded || world.atlas.isWeak(replica)))
+  if (storage === undefined || traps === null || !(world.atlas.exceeded || world.atlas.isWeak(replica)))
     return 'nothing';
-  platter.faults.readErrorChance = rate;
+  storage.faults.readErrorChance = rate;
   traps.mayFailToRead = (file, offset, sizeBytes) => world.atlas.mayBeUnreadable(replica, file, offset, sizeBytes);
   traps.set({ on: 'failure', call: 'read', spring: () => world.struck(kind) });
   const callOff = excuseStops(world, replica, rebootUs);
   world.later(forUs, () => {
-    platter.faults.readErrorChance = 0;
+    storage.faults.readErrorChance = 0;
     // A read that failed just now may be what ends it.
     world.later(rebootUs, callOff);
   });
@@ -146,28 +146,28 @@ export function failReads(world: FaultWorld, { kind, replica, rate, forUs }: Act
 /** Nothing that was reported as done is there. */
 export function loseWrite({ cluster, atlas }: FaultWorld, action: ActionOf<'lost-write'>): ActionEffect {
   const { replica, op, target } = action;
-  const platter = cluster.machines[replica]?.platter;
+  const storage = cluster.machines[replica]?.storage;
   const record = atlas.recordOf(replica, op);
-  if (platter === undefined || record === null || !atlas.allowsLoss(replica, op, target)) return 'nothing';
+  if (storage === undefined || record === null || !atlas.allowsLoss(replica, op, target)) return 'nothing';
   const { file, offset } = target === 'segment' ? record : record.headerAt;
-  platter.replaceBytes(file, offset, new Uint8Array(target === 'segment' ? record.sizeBytes : headerRecordBytes));
+  storage.replaceBytes(file, offset, new Uint8Array(target === 'segment' ? record.sizeBytes : headerRecordBytes));
   return 'struck';
 }
 
 export function misdirectWrite(world: FaultWorld, action: ActionOf<'misdirected-write'>): ActionEffect {
   const { replica, op, toOp, target } = action;
   const { atlas } = world;
-  const platter = world.cluster.machines[replica]?.platter;
+  const storage = world.cluster.machines[replica]?.storage;
   const from = atlas.recordOf(replica, op);
   const to = atlas.recordOf(replica, toOp);
-  if (platter === undefined || from === null || to === null || op === toOp) return 'nothing';
+  if (storage === undefined || from === null || to === null || op === toOp) return 'nothing';
   if (!atlas.allowsLoss(replica, toOp, target) || !atlas.allowsLoss(replica, op, target)) return 'nothing';
   const [source, aim] = target === 'segment' ? [from, to] : [from.headerAt, to.headerAt];
   const sizeBytes = target === 'segment' ? Math.min(from.sizeBytes, to.sizeBytes) : headerRecordBytes;
-  const bytes = platter.bytesAt(source.file, source.offset, sizeBytes);
+  const bytes = storage.bytesAt(source.file, source.offset, sizeBytes);
   if (bytes === undefined) return 'nothing';
   loseWrite(world, { kind: 'lost-write', atUs: action.atUs, replica, op, target });
-  platter.replaceBytes(aim.file, aim.offset, bytes);
+  storage.replaceBytes(aim.file, aim.offset, bytes);
   return 'struck';
 }
 

@@ -96,10 +96,10 @@ export class Atlas {
 
   /** The op as its own log code finds it on that disk now; null when there is no such disk or superblock. */
   inspect(replica: number, op: number): OpInspection | null {
-    const platter = this.cluster.machines[replica]?.platter;
-    if (platter === undefined) return null;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (storage === undefined) return null;
     let found: OpInspection | null = null;
-    inspectOp({ disk: peekDisk(platter), hasher: this.cluster.hasher, crc32 }, op, (result) => {
+    inspectOp({ disk: peekDisk(storage), hasher: this.cluster.hasher, crc32 }, op, (result) => {
       if (result.ok) found = result.value;
     });
     return found;
@@ -107,15 +107,15 @@ export class Atlas {
 
   allows(damage: Damage): boolean {
     const { replica, file, offset } = damage;
-    const platter = this.cluster.machines[replica]?.platter;
-    if (platter === undefined || offset >= platter.sizeOf(file)) return false;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (storage === undefined || offset >= storage.sizeOf(file)) return false;
     if (file === 'superblock') return this.exceeded || this.hasFourCopies(replica);
     // Only those who may lose everything: nobody else's has a copy of which one knows that it is whole.
     if (isCheckpoint(file)) return this.exceeded || this.isWeak(replica);
     if (offset < fileHeaderBytes) return true;
     if (file.startsWith('headers')) {
       // One that was never used looks like none also with a bit in it.
-      const slot = platter.bytesAt(file, offset - (offset % headerRecordBytes), headerRecordBytes);
+      const slot = storage.bytesAt(file, offset - (offset % headerRecordBytes), headerRecordBytes);
       return this.exceeded || this.isWeak(replica) || (slot !== undefined && isZero(slot));
     }
     const record = this.recordOf(replica, damage.op ?? 0);
@@ -133,10 +133,10 @@ export class Atlas {
 
   /** Losing any one copy loses nothing, so one is lost only when the others are there and equal. */
   hasFourCopies(replica: number): boolean {
-    const platter = this.cluster.machines[replica]?.platter;
-    if (platter === undefined || !platter.isSynced('superblock', 0, platter.sizeOf('superblock'))) return false;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (storage === undefined || !storage.isSynced('superblock', 0, storage.sizeOf('superblock'))) return false;
     let equal = false;
-    inspectSuperblock({ disk: peekDisk(platter), hasher: this.cluster.hasher, crc32 }, (result) => {
+    inspectSuperblock({ disk: peekDisk(storage), hasher: this.cluster.hasher, crc32 }, (result) => {
       if (!result.ok) return;
       const sequences = result.value.copies.map((copy) => (copy.state === 'intact' ? copy.superblock.sequence : -1));
       equal = sequences.every((sequence) => sequence >= 0 && sequence === sequences[0]);
@@ -151,14 +151,14 @@ export class Atlas {
    */
   recordOf(replica: number, op: number): KeptRecord | null {
     const found = op < 1 ? null : this.inspect(replica, op);
-    const platter = this.cluster.machines[replica]?.platter;
-    if (found === null || platter === undefined || found.header.state !== 'header') return null;
-    if (!platter.isSynced(found.file, found.offset, headerRecordBytes)) return null;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (found === null || storage === undefined || found.header.state !== 'header') return null;
+    if (!storage.isSynced(found.file, found.offset, headerRecordBytes)) return null;
     const { place, header } = found.header;
     const file = fileName('segment', place.segment);
     const sizeBytes = frameBytes + place.lengthBytes;
-    if (platter.sizeOf(file) < place.offset + sizeBytes) return null;
-    const isIntact = found.prepare?.header.id === header.id && platter.isSynced(file, place.offset, sizeBytes);
+    if (storage.sizeOf(file) < place.offset + sizeBytes) return null;
+    const isIntact = found.prepare?.header.id === header.id && storage.isSynced(file, place.offset, sizeBytes);
     const headerAt = { file: found.file, offset: found.offset };
     return { op, id: header.id, file, offset: place.offset, sizeBytes, headerAt, isIntact };
   }
@@ -168,14 +168,14 @@ export class Atlas {
    * would look like a torn write, and be cleared away.
    */
   mayBeUnreadable(replica: number, file: string, offset: number, sizeBytes: number): boolean {
-    const platter = this.cluster.machines[replica]?.platter;
+    const storage = this.cluster.machines[replica]?.storage;
     // Of a longer range each block is read by itself next.
-    if (platter === undefined || !file.startsWith('segment') || sizeBytes > blockBytes) return true;
-    const bytes = platter.bytesAt(file, offset, sizeBytes);
+    if (storage === undefined || !file.startsWith('segment') || sizeBytes > blockBytes) return true;
+    const bytes = storage.bytesAt(file, offset, sizeBytes);
     if (bytes === undefined || isZero(bytes)) return true;
     let known = false;
     listLog(
-      { disk: peekDisk(platter), hasher: this.cluster.hasher, crc32 },
+      { disk: peekDisk(storage), hasher: this.cluster.hasher, crc32 },
       (_, record) => {
         if (record.state !== 'header' || fileName('segment', record.place.segment) !== file) return;
         const endsAt = record.place.offset + frameBytes + record.place.lengthBytes;

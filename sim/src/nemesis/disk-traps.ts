@@ -29,8 +29,8 @@ export class DiskTraps implements DiskWatcher {
   mayFailToRead: DiskWatcher['mayFailToRead'] = () => true;
   private traps: DiskTrap[] = [];
 
-  constructor(platter: SimDisk) {
-    platter.watcher = this;
+  constructor(storage: SimDisk) {
+    storage.watcher = this;
   }
 
   /** Takes the trap away again if it has not sprung. */

@@ -63,19 +63,19 @@ function placeOn(draw: DamageDraw, kind: DamageKind, replica: number): FaultActi
       return { kind, atUs, replica, file: 'superblock', offset, bit };
     }
     case 'rot-file-header': {
-      const files = draw.cluster.machines[replica]?.platter.fileNames() ?? [];
+      const files = draw.cluster.machines[replica]?.storage.fileNames() ?? [];
       const numbered = files.filter((file) => file.endsWith('.wal') && !file.startsWith('unfinished'));
       if (numbered.length === 0) return null;
       const file = randomPick(random, numbered);
       return { kind, atUs, replica, file, offset: randomInt(random, 0, fileHeaderBytes - 1), bit };
     }
     case 'rot-checkpoint': {
-      const platter = draw.cluster.machines[replica]?.platter;
+      const storage = draw.cluster.machines[replica]?.storage;
       // One that a crash has cut off may be empty.
-      const files = platter?.fileNames().filter((file) => isCheckpoint(file) && platter.sizeOf(file) > 0) ?? [];
-      if (platter === undefined || files.length === 0) return null;
+      const files = storage?.fileNames().filter((file) => isCheckpoint(file) && storage.sizeOf(file) > 0) ?? [];
+      if (storage === undefined || files.length === 0) return null;
       const file = randomPick(random, files);
-      return { kind, atUs, replica, file, offset: randomInt(random, 0, platter.sizeOf(file) - 1), bit };
+      return { kind, atUs, replica, file, offset: randomInt(random, 0, storage.sizeOf(file) - 1), bit };
     }
   }
 }

@@ -71,7 +71,7 @@ function strike(
   if (records.length === 0) return false;
   const primary = message.from;
   takeDown(world, replica, rebootUs, 'nothing');
-  for (const record of records) destroyRecord(cluster.machineFor(replica).platter, record);
+  for (const record of records) destroyRecord(cluster.machineFor(replica).storage, record);
   world.struck(kind);
   // The primary must not receive the new boot's request, or its answer would restore the head.
   cluster.network.cut(replica, primary, true);

@@ -89,7 +89,7 @@ export class Nemesis {
   private trapsOf(replica: number): DiskTraps | null {
     const machine = this.cluster.machines[replica];
     if (machine === undefined) return null;
-    return (this.traps[replica] ??= new DiskTraps(machine.platter));
+    return (this.traps[replica] ??= new DiskTraps(machine.storage));
   }
 
   start(): void {
@@ -153,7 +153,7 @@ export class Nemesis {
     this.traps.forEach((traps) => traps.clear());
     for (const machine of cluster.machines) {
       machine.clock.setError(trueClock);
-      Object.assign(machine.platter.faults, noFaults);
+      Object.assign(machine.storage.faults, noFaults);
       machine.disarm();
     }
     cluster.excuse = (replica, error) => {

@@ -6,16 +6,16 @@ const missing = (file: string): DiskError => ({ code: 'missing', file, message: 
 const refuse = (): never => assert(false, 'an inspected disk is read-only') as never;
 
 /** A simulated disk as it is at this moment, to be read by the log's own code at once and without a trace. */
-export const peekDisk = (platter: SimDisk): Disk => ({
-  list: (done) => done(ok(platter.fileNames())),
+export const peekDisk = (storage: SimDisk): Disk => ({
+  list: (done) => done(ok(storage.fileNames())),
   size: (file, done) => {
-    const sizeBytes = platter.sizeOf(file);
+    const sizeBytes = storage.sizeOf(file);
     done(sizeBytes === 0 ? err(missing(file)) : ok(sizeBytes));
   },
   read: (file, offset, lengthBytes, done) => {
-    const bytes = platter.bytesAt(file, offset, lengthBytes);
+    const bytes = storage.bytesAt(file, offset, lengthBytes);
     if (bytes === undefined) return done(err(missing(file)));
-    if (platter.isUnreadable(file, offset, lengthBytes)) {
+    if (storage.isUnreadable(file, offset, lengthBytes)) {
       return done(err({ code: 'io', file, message: `${file} cannot be read at ${offset}` }));
     }
     done(ok(bytes));

@@ -19,7 +19,7 @@ export function loseMachine({ cluster, atlas }: FaultWorld, replica: number): Ac
     return 'nothing';
   // Elsewhere it might take the last copy of something.
   if (!atlas.exceeded && !atlas.maySpare(replica)) return 'nothing';
-  machine.platter.nextCrashKeeps = 'nothing';
+  machine.storage.nextCrashKeeps = 'nothing';
   cluster.crash(replica);
   machine.disk.wipe();
   cluster.lost.add(replica);

@@ -19,9 +19,12 @@ export type Judge = (from: number, to: number, message: Message, frame: Uint8Arr
  * A schedule with eyes: a generator that yields what it waits for, and goes on once that holds after an event. For
  * bugs that hurt only in one order of events, which random faults would take very many seeds to meet.
  */
-export type Ploy = (stage: Stage) => Generator<() => boolean, void, void>;
+export type Scenario = (stage: Stage) => Generator<() => boolean, void, void>;
 
-/** What a ploy sees of a running cluster, and what it can do to it. */
+/** @deprecated Use `Scenario`. */
+export type Ploy = Scenario;
+
+/** What a scenario sees of a running cluster, and what it can do to it. */
 export class Stage {
   readonly cluster: Cluster;
   readonly workload: Workload;
@@ -144,8 +147,8 @@ export class Stage {
   }
 
   private keep(replica: number, keeps: 'nothing' | 'everything'): void {
-    const platter = this.cluster.machines[replica]?.platter;
-    if (platter !== undefined) platter.nextCrashKeeps = keeps;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (storage !== undefined) storage.nextCrashKeeps = keeps;
   }
 
   boot(...replicas: readonly number[]): void {
@@ -166,10 +169,10 @@ export class Stage {
   /** The op as the log code finds it on that disk now. */
   private inspect(replica: number, op: number): OpInspection | null {
     const { machines, hasher } = this.cluster;
-    const platter = machines[replica]?.platter;
-    if (platter === undefined) return null;
+    const storage = machines[replica]?.storage;
+    if (storage === undefined) return null;
     let found: OpInspection | null = null;
-    inspectOp({ disk: peekDisk(platter), hasher, crc32 }, op, (result) => {
+    inspectOp({ disk: peekDisk(storage), hasher, crc32 }, op, (result) => {
       if (result.ok) found = result.value;
     });
     return found;
@@ -181,7 +184,7 @@ export class Stage {
     if (found === null || found.header.state !== 'header') return false;
     const { segment, offset } = found.header.place;
     // Behind the frame and the header of the prepare: also the shortest has a body there.
-    this.cluster.machines[replica]?.platter.flipBit(fileName('segment', segment), offset + 200, 0);
+    this.cluster.machines[replica]?.storage.flipBit(fileName('segment', segment), offset + 200, 0);
     this.note(`rot of op ${op} at ${replica}`);
     return true;
   }
@@ -190,7 +193,7 @@ export class Stage {
   destroy(replica: number, op: number): void {
     const record = new Atlas(this.cluster, []).recordOf(replica, op);
     assert(record !== null, () => `replica ${replica} has no durable op ${op} to destroy`);
-    destroyRecord(this.cluster.machineFor(replica).platter, record);
+    destroyRecord(this.cluster.machineFor(replica).storage, record);
     this.note(`op ${op} destroyed at ${replica}`);
   }
 
@@ -198,11 +201,11 @@ export class Stage {
   misplaceHeader(replica: number, op: number, into: number): boolean {
     const from = this.inspect(replica, op);
     const to = this.inspect(replica, into);
-    const platter = this.cluster.machines[replica]?.platter;
-    if (from === null || to === null || platter === undefined) return false;
-    const record = platter.bytesAt(from.file, from.offset, headerRecordBytes);
+    const storage = this.cluster.machines[replica]?.storage;
+    if (from === null || to === null || storage === undefined) return false;
+    const record = storage.bytesAt(from.file, from.offset, headerRecordBytes);
     if (record === undefined) return false;
-    platter.replaceBytes(to.file, to.offset, record);
+    storage.replaceBytes(to.file, to.offset, record);
     this.note(`header record of op ${op} in the slot of op ${into} at ${replica}`);
     return true;
   }
@@ -210,22 +213,22 @@ export class Stage {
   /** The next sync of that disk fails, if it ends within the given time; whoever stops for it is excused. */
   failNextSync(replica: number): void {
     const { cluster } = this;
-    const platter = cluster.machines[replica]?.platter;
-    if (platter === undefined) return;
-    const before = platter.completed['sync'] ?? 0;
-    platter.faults.syncErrorChance = 1;
+    const storage = cluster.machines[replica]?.storage;
+    if (storage === undefined) return;
+    const before = storage.completed['sync'] ?? 0;
+    storage.faults.syncErrorChance = 1;
     this.excused.add(replica);
     this.note(`the next sync at ${replica} fails`);
     this.watchers.push(() => {
-      if ((platter.completed['sync'] ?? 0) === before) return false;
-      platter.faults.syncErrorChance = 0;
+      if ((storage.completed['sync'] ?? 0) === before) return false;
+      storage.faults.syncErrorChance = 0;
       return true;
     });
   }
 
   /** The directory of a machine that is down is gone; whoever refuses to start for it is excused. */
   wipe(replica: number): void {
-    this.cluster.machines[replica]?.platter.wipe();
+    this.cluster.machines[replica]?.storage.wipe();
     this.excused.add(replica);
     this.note(`wipe ${replica}`);
   }
@@ -247,7 +250,7 @@ export class Stage {
   }
 
   private setLatency(replica: number, factor: number): void {
-    const faults = this.cluster.machines[replica]?.platter.faults;
+    const faults = this.cluster.machines[replica]?.storage.faults;
     if (faults === undefined) return;
     const slower = ([low, high]: readonly [number, number]): [number, number] => [low * factor, high * factor];
     faults.latencyUs = slower(noFaults.latencyUs);
@@ -256,8 +259,8 @@ export class Stage {
 
   /** The same for writes and syncs of files whose names begin so, from now on. */
   slowFiles(replica: number, prefix: string, factor: number): void {
-    const platter = this.cluster.machines[replica]?.platter;
-    if (platter === undefined) return;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (storage === undefined) return;
     const slow = this.slow.get(replica) ?? new Map<string, number>();
     if (!this.slow.has(replica)) this.watchFiles(replica, slow);
     slow.set(prefix, factor);
@@ -266,15 +269,15 @@ export class Stage {
 
   /** Sets the latency of each call just before it is drawn. */
   private watchFiles(replica: number, slow: Map<string, number>): void {
-    const platter = this.cluster.machines[replica]?.platter;
-    if (platter === undefined) return;
+    const storage = this.cluster.machines[replica]?.storage;
+    if (storage === undefined) return;
     this.slow.set(replica, slow);
-    const before = platter.watcher;
+    const before = storage.watcher;
     const set = (file: string): void => {
       const found = [...slow].find(([prefix]) => file.startsWith(prefix));
       this.setLatency(replica, found?.[1] ?? 1);
     };
-    platter.watcher = {
+    storage.watcher = {
       write: (file) => {
         set(file);
         return before?.write(file) ?? 'kept';
@@ -295,8 +298,8 @@ export class Stage {
   }
 }
 
-/** Plays a ploy along a run. */
-export class PloyPlay {
+/** Plays a scenario along a run. */
+export class ScenarioRunner {
   /** It has come to its end. */
   ended = false;
   /** Conditions that came true. */
@@ -305,9 +308,9 @@ export class PloyPlay {
   private readonly steps: Generator<() => boolean, void, void>;
   private waiting: () => boolean = () => true;
 
-  constructor(ploy: Ploy, stage: Stage) {
+  constructor(scenario: Scenario, stage: Stage) {
     this.stage = stage;
-    this.steps = ploy(stage);
+    this.steps = scenario(stage);
   }
 
   /** After an event: goes on for as long as what it waits for holds. */

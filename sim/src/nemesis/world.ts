@@ -44,7 +44,7 @@ export function takeDown(
 ): boolean {
   const machine = cluster.machines[replica];
   if (machine === undefined || machine.power === 'off') return false;
-  machine.platter.nextCrashKeeps = keeps;
+  machine.storage.nextCrashKeeps = keeps;
   cluster.crash(replica);
   if (keeps === 'everything') cluster.downReports.exited(replica);
   later(forUs, () => cluster.boot(replica));
