@@ -16,15 +16,15 @@ const mocking = [
 ];
 
 /** These observe memory, CPU time or pauses, so they run alone. */
-const measuring = ['test/bad-input/pressure.test.ts', 'test/idle-work.test.ts'];
+const measuring = ['test/e2e/bad-input/overload.alone.test.ts', 'test/e2e/cluster/idle-work.alone.test.ts'];
 
 /** The longest end-to-end tests. They start first, so that no worker idles while the last one finishes. */
 const longest = [
-  'test/install/tarballs.test.ts',
-  'test/failover/failover.test.ts',
-  'test/failover/scenarios.test.ts',
-  'test/dev-stop.test.ts',
-  'test/short-campaign.test.ts',
+  'test/e2e/install/tarballs.test.ts',
+  'test/e2e/drills/failover.test.ts',
+  'test/e2e/drills/scenarios.test.ts',
+  'test/e2e/cli/dev-stop.test.ts',
+  'test/e2e/sim/short-campaign.test.ts',
 ];
 
 class LongestFirst extends BaseSequencer {

@@ -10,7 +10,7 @@
 import { readFileSync } from 'node:fs';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { createKernelStateMachine, encodeCommands } from '@kimberlite/wire';
-import { readArguments } from '../fuzz/processes.mjs';
+import { readArguments } from '../e2e/fuzz/processes.mjs';
 
 const sharedBytes = 4_194_304;
 const headerBytes = 16;

@@ -4,7 +4,7 @@
 //     [--warm-up 0] [--value-bytes 256] [--mode write]
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readArguments } from '../fuzz/processes.mjs';
+import { readArguments } from '../e2e/fuzz/processes.mjs';
 import { packr, WebSocket } from './bare-pipeline-libraries.mjs';
 
 const options = readArguments({

@@ -6,7 +6,7 @@
 // With --backups it is the primary. It sends its URL to the parent process once it serves.
 import { once } from 'node:events';
 import { fdatasync, fsyncSync, openSync, write, writeSync } from 'node:fs';
-import { readArguments } from '../fuzz/processes.mjs';
+import { readArguments } from '../e2e/fuzz/processes.mjs';
 import { packr, WebSocket, WebSocketServer } from './bare-pipeline-libraries.mjs';
 
 const options = readArguments({ file: '', backups: '' });

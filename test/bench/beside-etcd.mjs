@@ -17,7 +17,7 @@ import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ProcessCluster } from '@kimberlite/drill';
-import { cpuSeconds, median, readArguments, shipped } from '../fuzz/processes.mjs';
+import { cpuSeconds, median, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { startBarePipeline } from './bare-pipeline-cluster.mjs';
 import { startEtcd } from './etcd-cluster.mjs';
 import { timedRun } from './timed-run.mjs';

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
-import { readArguments, shipped } from '../fuzz/processes.mjs';
+import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const options = readArguments({ writers: 50, seconds: 2, rounds: 5, workers: 10, jobs: 300, json: false });
 const counters = { tenantId: 1, table: 'counters' };

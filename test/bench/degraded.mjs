@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ProcessCluster } from '@kimberlite/drill';
-import { median, readArguments, shipped } from '../fuzz/processes.mjs';
+import { median, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { OfferedLoad } from './offered-load.mjs';
 
 const options = readArguments({ rounds: 5, seconds: 5, rate: 0, json: false });

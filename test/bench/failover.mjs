@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { waitFor } from '@kimberlite/drill';
-import { median, readArguments } from '../fuzz/processes.mjs';
+import { median, readArguments } from '../e2e/fuzz/processes.mjs';
 import { etcdSystem, kimberliteSystem } from './failover-systems.mjs';
 import { interpose } from './flapping-links.mjs';
 

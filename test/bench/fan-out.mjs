@@ -21,7 +21,7 @@ import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import { nodeCrc32, nodeHasher } from '@kimberlite/node';
 import { createCodec, encodeChangeFilter } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
-import { cpuSeconds, readArguments, shipped } from '../fuzz/processes.mjs';
+import { cpuSeconds, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const options = readArguments({ watchers: 1000, writes: 100, idleMs: 5000, topic: false, json: false });
 /** Watchers that connect at the same time: a node greets them one after the other. */

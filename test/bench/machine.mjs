@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '@kimberlite/client';
 import { connectMachine } from '@kimberlite/client/machine';
 import { ProcessCluster } from '@kimberlite/drill';
-import { readArguments, shipped } from '../fuzz/processes.mjs';
+import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const options = readArguments({ window: 1000, keys: 10_000, seconds: 2, rounds: 5, json: false });
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-machine-'));

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
-import { memoryMiB, readArguments, shipped } from '../fuzz/processes.mjs';
+import { memoryMiB, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const wide = (count, value) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`c${i}`, value(i)]));
 const flags = wide(100, (i) => i % 2 === 0);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
-import { readArguments, shipped } from '../fuzz/processes.mjs';
+import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { timedRun } from './timed-run.mjs';
 
 const options = readArguments({

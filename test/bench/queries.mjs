@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
-import { readArguments, shipped } from '../fuzz/processes.mjs';
+import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { formatWithRows } from './filled-node.mjs';
 
 const options = readArguments({ rows: '200000,2000000', repeats: 9, json: false });

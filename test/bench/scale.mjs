@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
-import { cpuSeconds, memoryMiB, readArguments, shipped } from '../fuzz/processes.mjs';
+import { cpuSeconds, memoryMiB, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { formatWithRows } from './filled-node.mjs';
 
 const options = readArguments({ rows: '1000000,10000000', valueBytes: 100, callers: 1000, seconds: 90, json: false });

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { median, readArguments, shipped } from '../fuzz/processes.mjs';
+import { median, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const options = readArguments({ rounds: 3, seconds: 5, levels: '1,100,1000', basePort: 31_001 });
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-secure-'));

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
-import { readArguments, shipped } from '../fuzz/processes.mjs';
+import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const options = readArguments({ timers: 100_000, rounds: 150, writes: 5000, megabytes: 400, json: false });
 const replicas = [0, 1, 2];

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
-import { memoryMiB, readArguments, shipped } from '../fuzz/processes.mjs';
+import { memoryMiB, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
 const options = readArguments({
   writes: 86_400,

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProcessCluster } from '@kimberlite/drill';
 import { connect } from '../../packages/client/dist/index.js';
-import { readArguments, shipped } from '../fuzz/processes.mjs';
+import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { usage } from './usage.mjs';
 
 const options = readArguments({ subscriptions: 100_000, live: 10_000, rate: 200, seconds: 15, perClient: 1_000 });

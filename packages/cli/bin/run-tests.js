@@ -11,7 +11,7 @@ const lintPaths = [...formatPaths, 'vitest.config.ts'];
 /** Each must end with 0. They are not counted as tests that passed, but a failing one counts as a failure. */
 const checks = [
   { name: "the SDK's public types", args: ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.sdk-types.json'] },
-  { name: 'lint', args: ['node_modules/oxlint/bin/oxlint', '--ignore-pattern', 'test/probe/**', ...lintPaths] },
+  { name: 'lint', args: ['node_modules/oxlint/bin/oxlint', '--ignore-pattern', 'test/repo/probe/**', ...lintPaths] },
   { name: 'format', args: ['node_modules/@biomejs/biome/bin/biome', 'format', ...formatPaths] },
 ];
 

@@ -13,7 +13,7 @@ import { SocketBudget } from '../src/network/socket-budget.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
 import { quietMetrics, RecordingLogger } from './records.ts';
 
-// The HTTP API in front of a node that never answers. test/http has it on real clusters.
+// The HTTP API in front of a node that never answers. test/e2e/http has it on real clusters.
 
 const silentStream = (): Duplex => new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
 const anyQuery = '{"tenantId":1,"table":"notes"}';

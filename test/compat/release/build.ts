@@ -1,0 +1,68 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
+import { inject } from 'vitest';
+import { repository } from '../../support/dev-cluster.ts';
+import type { Release } from './releases.ts';
+
+/** The modules that these tests load from a build, typed as they are in the working tree. */
+interface Modules {
+  'cli/program': typeof import('../../../packages/cli/src/program.ts');
+  'cli/offline/directory': typeof import('../../../packages/cli/src/offline/directory.ts');
+  'cli/offline/whole-log': typeof import('../../../packages/cli/src/offline/whole-log.ts');
+  'client/index': typeof import('@kimberlite/client');
+  'client/machine/index': typeof import('@kimberlite/client/machine');
+  'kernel/index': typeof import('@kimberlite/kernel');
+  'node/index': typeof import('@kimberlite/node');
+  'node/admin/metrics': typeof import('../../../packages/node/src/admin/metrics.ts');
+  'vsr/index': typeof import('@kimberlite/vsr');
+  'vsr/execution/apply': { applyOp: (replica: unknown, prepare: unknown) => void };
+  'wire/index': typeof import('@kimberlite/wire');
+}
+
+/** A built checkout of this repository. */
+export interface Build {
+  readonly root: string;
+  readonly bin: string;
+  readonly load: <Name extends keyof Modules>(name: Name) => Modules[Name];
+}
+
+function buildAt(root: string): Build {
+  // `require` bypasses Vitest's aliases, which would mix current packages into the release.
+  const require = createRequire(import.meta.url);
+  return {
+    root,
+    bin: join(root, 'packages/cli/bin/kimberlite.js'),
+    load: (name) => require(join(root, 'packages', `${moduleIn(root, name).replace('/', '/dist/')}.js`)),
+  };
+}
+
+export const currentBuild: Build = buildAt(repository);
+
+/**
+ * Builds a release in the directory of `builds-directory.ts`, unless its subdirectory there already holds a finished build.
+ */
+export function buildRelease({ id, commit }: Release): Build {
+  const root = resolve(inject('releaseBuilds'), id);
+  const unfinished = `${root}.tar`;
+  if (existsSync(join(root, 'packages/cli/dist')) && !existsSync(unfinished)) return buildAt(root);
+  mkdirSync(root, { recursive: true });
+  try {
+    execFileSync('git', ['archive', '--output', unfinished, commit], { cwd: repository });
+  } catch (cause) {
+    throw new Error(`cannot read commit ${commit}; in a shallow clone, run \`git fetch --unshallow\``, { cause });
+  }
+  execFileSync('tar', ['-xf', unfinished, '-C', root]);
+  const env = { ...process.env, NODE_PATH: undefined };
+  execFileSync('npm', ['run', 'build'], { cwd: root, env, stdio: 'inherit' });
+  rmSync(unfinished);
+  return buildAt(root);
+}
+
+/** Where release 0.1.0 keeps internal modules that have moved since. */
+const releasedPaths = { 'node/admin/metrics': 'node/metrics', 'vsr/execution/apply': 'vsr/apply' };
+
+function moduleIn(root, name) {
+  return existsSync(join(root, 'packages', `${name.replace('/', '/src/')}.ts`)) ? name : releasedPaths[name];
+}

@@ -1,0 +1,191 @@
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { protocolVersion } from '@kimberlite/base';
+import { connect } from '@kimberlite/client';
+import { ProcessCluster } from '@kimberlite/drill';
+import { createCodec, createKernelStateMachine, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
+import { isCompact } from '@kimberlite/wire/client';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket } from 'ws';
+import { readEntries } from '../golden/golden-text.ts';
+import { bin, cli, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { currentBuild } from './build.ts';
+import { Fixtures, unpackDirectory } from './fixtures.ts';
+import { expectSameFrames, unwrap } from './frames.ts';
+import { runGeneratedCases } from './generated.ts';
+import { releases } from './releases.ts';
+import { traceReplay } from './replay.ts';
+import { listServed } from './surface.ts';
+import { readChanges, readRows } from './workload.ts';
+
+// A failure here means that the code broke compatibility. Gate the change behind a protocol version; keep the fixtures.
+
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
+
+const codec = createCodec();
+const outcomesIn = (messages: readonly ServerMessage[]) =>
+  messages.flatMap((message) => (message.type === 'reply' && message.reply.type === 'outcome' ? message.reply : []));
+const statusFieldsIn = (messages: readonly ServerMessage[]) =>
+  messages.flatMap((message) => (message.type === 'status' ? [Object.keys(message.row).sort()] : [])).at(0);
+
+async function start(node: ProcessCluster): Promise<void> {
+  node.startAll();
+  await until(
+    'the newest version is in force',
+    async () => (await node.status(0))?.versionInForce === protocolVersion,
+    180_000,
+  );
+}
+
+/** By protocol version. */
+const released: Readonly<Record<number, { commands: number; codes: number }>> = {
+  1: { commands: 20, codes: 23 },
+  2: { commands: 29, codes: 24 },
+};
+
+/** From version 2 a rejection is stored without its wording. */
+const withoutWording = (body: Uint8Array) =>
+  unwrap(decodeOutcomes(body)).map((outcome) => (outcome.ok ? outcome : [outcome.position, outcome.error.code]));
+
+describe.each(releases)('release $name', (release) => {
+  const { protocol } = release;
+  const fixtures = new Fixtures(release);
+  const { clusterId } = fixtures;
+  const scratch = temporaryDirectory();
+  const path = (...names: string[]): string => join(scratch.path, ...names);
+  beforeAll(() => {
+    for (const name of fixtures.copies) unpackDirectory(fixtures.text(`${name}.txt`), path(name));
+  });
+  afterAll(scratch.remove);
+
+  const frames = readEntries(fixtures.text('frames.txt'));
+  const sent = frames.flatMap(({ name, bytes }) => (name === 'client' ? unwrap(codec.decodeClientFrame(bytes)) : []));
+  const received = frames.flatMap(({ name, bytes }) =>
+    name === 'server' ? unwrap(codec.decodeServerFrame(bytes)) : [],
+  );
+
+  const createNode = (name: string, settings: Record<string, string> = {}): Promise<ProcessCluster> =>
+    ProcessCluster.create({ bin, nodes: 1, directory: path(name), settings });
+
+  test('the fixtures hold every command and rejection code of the release', () => {
+    const distinct = (pattern: RegExp) =>
+      new Set((fixtures.text('frames.txt') + fixtures.text('generated.txt')).match(pattern));
+    const commands = distinct(/"type":"[A-Z]\w+"/g);
+    // From version 2, Compact is only in the data directory.
+    commands.add('"type":"Compact"');
+    expect({ commands: commands.size, codes: distinct(/"code":"\w+"/g).size }).toEqual(released[protocol]);
+    const hasCompactRequest = sent.some((message) => message.type === 'request' && isCompact(message.request.body));
+    expect(hasCompactRequest).toBe(protocol >= 2);
+  });
+
+  test('client frames decode to the same messages and encode to the same bytes', () => {
+    expectSameFrames(fixtures.text('frames.txt'), protocol);
+  });
+
+  test('the log replays to the same replies, state hashes, session hashes and checkpoint bytes', async () => {
+    const { hashes, replies } = await traceReplay(currentBuild, path('backup'));
+    const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
+    const { restoreReply } = createKernelStateMachine();
+    for (const { op, body } of outcomesIn(received)) {
+      const stored = replies.get(op) ?? new Uint8Array();
+      if (protocol === 1) expect(text(stored), `op ${op}`).toBe(text(body));
+      else expect(withoutWording(restoreReply?.(stored) ?? stored), `op ${op}`).toEqual(withoutWording(body));
+    }
+    expect(hashes).toEqual(fixtures.lines('replay.txt'));
+  });
+
+  test('limits, quotas and background work give the same replies and state hashes', () => {
+    expect(runGeneratedCases(currentBuild, protocol)).toEqual(readEntries(fixtures.text('generated.txt')));
+  });
+
+  test.each(fixtures.copies)('the %s verifies with the same report', async (name) => {
+    const { code, out } = await cli(['verify', path(name), '--json']);
+    expect({ code, report: JSON.parse(out) }).toMatchObject({
+      code: 0,
+      report: JSON.parse(fixtures.text(`${name}-verify.txt`)),
+    });
+  });
+
+  describe('a node on the released data directory', () => {
+    let node: ProcessCluster;
+    beforeAll(async () => {
+      node = await createNode('opened', { clusterId });
+      unpackDirectory(fixtures.text('directory.txt'), path('opened', 'node-0'));
+      await start(node);
+    });
+    afterAll(() => node?.close());
+
+    test('has the same rows and history, and accepts writes', async () => {
+      await using db = await connect({ endpoints: node.endpoints });
+      expect(await readRows(db, protocol)).toEqual(fixtures.lines('rows.txt'));
+      expect(await readChanges(db, protocol)).toEqual(fixtures.lines('changes.txt'));
+      if (protocol >= 2) {
+        const fired = await db.tenant(8).subscribe('news', { from: 0 })[Symbol.asyncIterator]().next();
+        expect(fired.value, 'the overdue timer').toMatchObject({ message: { from: 'a timer' } });
+        const added = await db.exec({ type: 'Insert', tenantId: 7, table: 'jobs', row: { task: 'next' } });
+        expect(added.result, 'a deleted id is not generated again').toMatchObject({ row: { id: 5 } });
+      }
+      // This tenant exists only in the log after the last checkpoint.
+      await db.deleteTenant(8);
+    });
+
+    test('sends a released client its original reply on a retry, and no status field that it would refuse', async () => {
+      const socket = new WebSocket(node.endpoints.join());
+      onTestFinished(() => socket.terminate());
+      const answers: ServerMessage[] = [];
+      socket.on('message', (data: Buffer) => answers.push(...unwrap(codec.decodeServerFrame(new Uint8Array(data)))));
+      await once(socket, 'open');
+      socket.send(codec.encodeClientFrame(sent.slice(0, 1), protocol));
+      const retry = sent.filter(({ type }) => type === 'request').slice(-1);
+      socket.send(codec.encodeClientFrame([...retry, { type: 'status' }], protocol));
+      await until('both are answered', () => outcomesIn(answers).length > 0 && statusFieldsIn(answers) !== undefined);
+      expect(answers[0]).toMatchObject({ type: 'welcome', protocolVersion: protocol });
+      expect(outcomesIn(answers)).toEqual(outcomesIn(received).slice(-1));
+      expect(statusFieldsIn(answers)).toEqual(statusFieldsIn(received));
+    });
+
+    test('serves every released route, JSON field and gauge', async () => {
+      await expect
+        .poll(async () => fixtures.missing('served.txt', await listServed(currentBuild, node, clusterId)), {
+          timeout: 30_000,
+        })
+        .toEqual([]);
+    });
+
+    test('leaves a directory that verifies across the version change', async () => {
+      await node.signal(0, 'SIGTERM');
+      expect(await cli(['verify', path('opened', 'node-0')])).toMatchObject({ code: 0 });
+    });
+  });
+
+  test.each(fixtures.copies.slice(1))('the %s restores to the same rows', async (copy) => {
+    const name = `restored-${copy}`;
+    const node = await createNode(name);
+    onTestFinished(() => node.close());
+    rmSync(path(name, 'node-0'), { recursive: true });
+    expect(await cli(['restore', path(copy), '--config', path(name, 'node-0.json')])).toMatchObject({
+      code: 0,
+    });
+    await start(node);
+    await using db = await connect({ endpoints: node.endpoints });
+    expect(await readRows(db, protocol)).toEqual(fixtures.lines('rows.txt'));
+  });
+
+  test('the export imports to the same rows and exports to the same commands', async () => {
+    const node = await createNode('imported');
+    onTestFinished(() => node.close());
+    await start(node);
+    const endpoints = ['--endpoints', node.endpoints.join()];
+    expect(await cli(['import', '-', ...endpoints], { stdin: fixtures.text('export.jsonl') })).toMatchObject({
+      code: 0,
+    });
+    await using db = await connect({ endpoints: node.endpoints });
+    const withoutVersion = (row: string): string => row.replace(/"\$version":\d+/, '');
+    // An export has neither timers nor revocations.
+    const isExported = (row: string): boolean => !/"(timer|revokedAt)":/.test(row);
+    const comparable = (rows: readonly string[]): string[] => rows.filter(isExported).map(withoutVersion);
+    expect(comparable(await readRows(db, protocol))).toEqual(comparable(fixtures.lines('rows.txt')));
+    expect((await cli(['export', ...endpoints])).out).toBe(fixtures.text('export.jsonl'));
+  });
+});

@@ -1,0 +1,29 @@
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished, test } from 'vitest';
+import { writeEntries } from '../golden/golden-text.ts';
+import { temporaryDirectory } from '../../support/dev-cluster.ts';
+import { buildRelease } from './build.ts';
+import { listExports } from './exports.ts';
+import { Fixtures } from './fixtures.ts';
+import { runGeneratedCases } from './generated.ts';
+import { recordMachine } from './record-machine.ts';
+import { recordTables } from './record-tables.ts';
+import { Recorder } from './recorder.ts';
+import { releases } from './releases.ts';
+import { listNames } from './surface.ts';
+
+test.for(releases)('record the fixtures with a build of release $name', async (release, { skip }) => {
+  const folder = new Fixtures(release).path('');
+  skip(existsSync(folder), 'a release is recorded only once');
+  const scratch = temporaryDirectory();
+  onTestFinished(scratch.remove);
+  const build = buildRelease(release);
+  const recorder = new Recorder(release, build);
+  mkdirSync(folder);
+  recorder.writeLines('exports.txt', await listExports(build));
+  recorder.writeLines('names.txt', await listNames(build));
+  recorder.write('generated.txt', writeEntries(runGeneratedCases(build, release.protocol)));
+  await recordTables(recorder, join(scratch.path, 'tables'));
+  if (release.protocol >= 2) await recordMachine(recorder, join(scratch.path, 'machine'));
+});

@@ -1,0 +1,64 @@
+import { join } from 'node:path';
+import { ProcessCluster } from '@kimberlite/drill';
+import { onTestFinished } from 'vitest';
+import { writeEntries } from '../golden/golden-text.ts';
+import { Spoken, until } from '../../support/dev-cluster.ts';
+import { packDirectory } from './fixtures.ts';
+import { recordFrames } from './frames.ts';
+import type { Recorder } from './recorder.ts';
+import { traceReplay } from './replay.ts';
+import { listServed } from './surface.ts';
+import { overdue, readChanges, readRows, runWorkload } from './workload.ts';
+
+async function recordClient(recorder: Recorder, node: ProcessCluster): Promise<void> {
+  const { build, release } = recorder;
+  using proxy = await recordFrames(build, node.endpoints.join());
+  await using db = await build.load('client/index').connect({ endpoints: [proxy.endpoint] });
+  await runWorkload(db, release.protocol);
+  recorder.writeLines('rows.txt', await readRows(db, release.protocol));
+  recorder.writeLines('changes.txt', await readChanges(db, release.protocol));
+  await db.status();
+  recorder.write('frames.txt', writeEntries(proxy.frames));
+}
+
+/** Follows the log until one more write is archived. */
+async function recordArchive(recorder: Recorder, node: ProcessCluster, path: string): Promise<void> {
+  const follower = new Spoken(process.execPath, [recorder.build.bin, 'backup', '--follow', path, ...node.flags]);
+  onTestFinished(() => void follower.child.kill('SIGKILL'));
+  await follower.says('base');
+  const archived = '{"type":"CreateTenant","tenantId":9,"name":"archived"}';
+  const [{ position }] = JSON.parse(recorder.cli('exec', archived, '--json', ...node.flags));
+  await until('the write is archived', () => JSON.parse(recorder.cli('verify', path, '--json')).position >= position);
+  follower.child.kill('SIGINT');
+  await follower.ended;
+}
+
+export async function recordTables(recorder: Recorder, directory: string): Promise<void> {
+  const { build, fixtures, release } = recorder;
+  const settings = { clusterId: fixtures.clusterId };
+  const node = await ProcessCluster.create({ bin: build.bin, nodes: 1, directory, settings });
+  onTestFinished(() => node.close());
+  const exec = (command: object): string => recorder.cli('exec', JSON.stringify(command), ...node.flags);
+  const pathOf = (name: string): string => join(directory, name === 'directory' ? 'node-0' : name);
+  await recorder.start(node);
+  await recordClient(recorder, node);
+  recorder.writeLines('served.txt', await listServed(build, node, fixtures.clusterId));
+  recorder.write('export.jsonl', recorder.cli('export', ...node.flags));
+  recorder.cli('backup', pathOf('directory'), pathOf('backup'));
+  recorder.writeLines('replay.txt', (await traceReplay(build, pathOf('backup'))).hashes);
+  if (release.protocol >= 2) await recordArchive(recorder, node, pathOf('archive'));
+
+  // A second checkpoint trims the log, so the directory can be opened only through a checkpoint.
+  await recorder.checkpoint(node);
+  if (release.protocol >= 2) {
+    exec({ type: 'Compact' });
+    await until('the deleted tenants are erased', () => node.logTail(0).includes('erasure complete'));
+  }
+  exec({ type: 'CreateTenant', tenantId: 8, name: 'after the checkpoint' });
+  if (release.protocol >= 2) exec(overdue);
+  await node.signal(0, 'SIGKILL');
+  for (const name of fixtures.copies) {
+    recorder.write(`${name}.txt`, packDirectory(pathOf(name)));
+    recorder.write(`${name}-verify.txt`, recorder.cli('verify', pathOf(name), '--json'));
+  }
+}

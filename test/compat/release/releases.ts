@@ -1,0 +1,27 @@
+import { releaseOfVersion } from '@kimberlite/base';
+
+/** A release whose data and public surface are frozen. */
+export interface Release {
+  readonly name: string;
+  readonly commit: string;
+  /** The abbreviated commit, which names the fixture directory. */
+  readonly id: string;
+  /** The newest protocol version that it supports. */
+  readonly protocol: number;
+  /** The start of the SHA-256 of that version's files in `test/compat/golden`, concatenated in name order. */
+  readonly goldenHash: string;
+}
+
+const release = (protocol: number, commit: string, goldenHash: string): Release => ({
+  name: String(releaseOfVersion[protocol]),
+  commit,
+  id: commit.slice(0, 7),
+  protocol,
+  goldenHash,
+});
+
+/** Oldest first. */
+export const releases = [
+  release(1, '729117888ab7703437707a201983450337ff87d7', '268ceeea6abad1e9f5a4da138b02627a'),
+  release(2, '6afc87dad66a5c54ad9e0a62835e2dc6ad9fc2e6', '9ded3b642d0d000debb482507c492d98'),
+] as const;

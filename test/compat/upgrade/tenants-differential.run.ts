@@ -1,0 +1,177 @@
+import { concatBytes, sha256Hasher } from '@kimberlite/base';
+import type { Command, KernelState } from '@kimberlite/kernel';
+import { type AppliedRequest, systemClient } from '@kimberlite/vsr';
+import { encodeCommands, type KernelStateMachine } from '@kimberlite/wire';
+import { expect, test } from 'vitest';
+import { Draw } from '../../../packages/kernel/test/histories/draw.ts';
+import { type Build, buildRelease, currentBuild } from '../release/build.ts';
+import { unwrap } from '../release/frames.ts';
+import { releases } from '../release/releases.ts';
+
+// Applies random histories of several tenants to a released state machine and to this one, under the release's protocol
+// version: timers, expiries, rate quotas, bulk writes, messages and history trimming. DIFFERENTIAL_HISTORIES sets how many.
+
+const histories = Math.ceil(Number(process.env['DIFFERENTIAL_HISTORIES'] ?? 400) / 8);
+const opsPerHistory = 150;
+const tenants = [1, 2, 3];
+const table = 't';
+const many = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
+
+const setUp = (tenantId: number): object[] => [
+  { type: 'CreateTenant', tenantId, name: 'tenant' },
+  {
+    type: 'CreateTable',
+    tenantId,
+    table,
+    columns: { id: { type: 'int', generated: 'id' }, n: 'int', text: 'text?' },
+    primaryKey: ['id'],
+  },
+];
+
+function someWrite(draw: Draw): object {
+  const row = () => ({ n: draw.below(10), text: 'x'.repeat(draw.oneOf([0, 10, 300])) });
+  const where = { n: { lt: draw.below(11) } };
+  const key = { id: 1 + draw.below(40) };
+  return draw.weighted<object>([
+    [4, () => ({ type: 'Insert', table, row: row(), ttlMs: 1 + draw.below(2000) })],
+    [2, () => ({ type: 'InsertMany', table, rows: many(draw.oneOf([1, 5, 40]), row) })],
+    [2, () => ({ type: 'Increment', table, key, add: { n: 1 }, returning: true })],
+    [1, () => ({ type: 'Delete', table, key })],
+    [2, () => ({ type: 'UpdateWhere', table, where, set: row(), limit: draw.oneOf([3, 200]) })],
+    [1, () => ({ type: 'DeleteWhere', table, where, limit: draw.oneOf([3, 200]) })],
+    [2, () => ({ type: 'Publish', topic: draw.oneOf(['a', 'b']), message: row() })],
+    [1, () => ({ type: 'Send', inbox: 'ada', message: row() })],
+  ]);
+}
+
+function someRequest(draw: Draw, position: number): object[] {
+  const tenantId = draw.oneOf(tenants);
+  const timer = () => `timer ${draw.below(500)}`;
+  const schedule = () => ({
+    type: 'Schedule',
+    timer: timer(),
+    ...(draw.chance(0.05) ? { everyMs: 100 + draw.below(2000) } : { afterMs: draw.below(1500) }),
+    commands: many(1 + draw.below(2), () => someWrite(draw)),
+  });
+  const expiring = () => ({ type: 'Insert', table, row: { n: 0 }, ttlMs: 500 });
+  return draw
+    .weighted<object[]>([
+      [30, () => many(1 + draw.below(5), () => someWrite(draw))],
+      [4, () => [{ ...someWrite(draw), idempotencyId: `${draw.below(8)}` }]],
+      [12, () => [schedule()]],
+      [1, () => many(300, schedule)],
+      [3, () => many(500, expiring)],
+      [
+        1,
+        () => [
+          { type: 'InsertMany', table, rows: many(3000, (n) => ({ n })) },
+          { type: 'UpdateWhere', table, where: {}, add: { n: 1 } },
+        ],
+      ],
+      [2, () => [{ type: 'Cancel', timer: timer() }]],
+      [
+        4,
+        () => [
+          {
+            type: 'SetQuota',
+            quotaCommandsPerSecond: draw.oneOf([null, null, 5, 200]),
+            idempotencyWindow: draw.oneOf([null, 3]),
+          },
+        ],
+      ],
+      [
+        4,
+        () => [
+          {
+            type: 'SetRetention',
+            retainBytes: draw.oneOf([null, 2000, 100_000]),
+            retainSeconds: draw.oneOf([null, 1, 60]),
+          },
+        ],
+      ],
+      [4, () => [{ type: 'Query', table, at: draw.below(position + 1), limit: 3 }]],
+      [3, () => [{ type: 'Query', table: draw.oneOf(['$timers', '$tenants']), limit: 20 }]],
+      [1, () => [{ type: 'DeleteTenant' }, ...setUp(tenantId)]],
+    ])
+    .map((command) => ({ ...command, tenantId }));
+}
+
+class Side {
+  readonly machine: KernelStateMachine;
+  state: KernelState;
+
+  constructor(build: Build) {
+    this.machine = build.load('wire/index').createKernelStateMachine();
+    this.state = this.machine.initial();
+  }
+
+  /** Returns what replicas store or compare after the request. */
+  apply(request: AppliedRequest) {
+    const { state, reply, storedReply = reply } = this.machine.apply(this.state, request);
+    this.state = state;
+    return {
+      reply,
+      compared: {
+        stored: sha256Hasher(storedReply),
+        hash: this.machine.stateHash(state),
+        bytes: this.machine.sizeBytes?.(state),
+      },
+    };
+  }
+
+  checkpoint(): Uint8Array {
+    return concatBytes([...this.machine.encode(this.state)]);
+  }
+
+  load(checkpoint: Uint8Array): void {
+    const decoder = this.machine.decoder();
+    unwrap(decoder.push(checkpoint));
+    this.state = unwrap(decoder.finish());
+  }
+}
+
+function compare(release: Build, version: number, seed: number, seen: Set<string>): void {
+  const draw = new Draw(seed);
+  const [ours, theirs] = [new Side(currentBuild), new Side(release)];
+  const { decodeOutcomes } = currentBuild.load('wire/index');
+  let timestamp = 0;
+  for (let op = 1; op <= opsPerHistory; op++) {
+    const where = `seed ${seed}, op ${op}`;
+    timestamp += draw.oneOf([1, 1000, 20_000, 400_000]);
+    // The primary, which proposes due work, may run either release.
+    const primary = draw.oneOf([ours, theirs]);
+    const due = primary.machine.due?.(primary.state);
+    const isDue = due != null && due.atUs <= timestamp && draw.chance(0.4);
+    const commands = op === 1 ? tenants.flatMap(setUp) : someRequest(draw, ours.state.position);
+    const body = isDue ? due.body : encodeCommands(commands as Command[]);
+    const client = isDue ? systemClient : 'c'.repeat(32);
+    const request = {
+      op,
+      timestamp,
+      client,
+      session: 1,
+      checksum: sha256Hasher(body),
+      body,
+      version,
+    } as AppliedRequest;
+    const { reply, compared } = ours.apply(request);
+    expect(compared, where).toEqual(theirs.apply(request).compared);
+    for (const outcome of unwrap(decodeOutcomes(reply)))
+      seen.add(outcome.ok ? (isDue ? 'due' : 'ok') : outcome.error.code);
+    if (op < opsPerHistory && !draw.chance(0.03)) continue;
+    const checkpoint = theirs.checkpoint();
+    expect(sha256Hasher(ours.checkpoint()), where).toBe(sha256Hasher(checkpoint));
+    ours.load(checkpoint);
+  }
+}
+
+test.each(releases.filter(({ protocol }) => protocol >= 2))(
+  'several tenants get the replies, hashes and checkpoints of release $name',
+  (release) => {
+    const seen = new Set<string>();
+    const build = buildRelease(release);
+    for (let seed = 1; seed <= histories; seed++) compare(build, release.protocol, seed, seen);
+    const expected = ['ok', 'due', 'QuotaExceeded', 'PositionUnavailable', 'RowNotFound', 'DuplicateIdempotencyId'];
+    expect([...seen]).toEqual(expect.arrayContaining(expected));
+  },
+);

@@ -1,0 +1,159 @@
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect } from '@kimberlite/client';
+import { checkConfig, explainProblems, formatNode, startNode } from '@kimberlite/node';
+import { expect, onTestFinished } from 'vitest';
+import { follow } from '../../../packages/cli/src/backup/follow.ts';
+import { run } from '../../../packages/cli/test/harness.ts';
+import { spawnForTest } from '../network/nodes.ts';
+import { bin, freeBasePort, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+
+// Everything here is cleaned up when the calling test ends.
+
+/** A directory in which to run the CLI. */
+export function workspace() {
+  const { path: directory, remove } = temporaryDirectory();
+  onTestFinished(remove);
+  const path = (...names: string[]): string => join(directory, ...names);
+  const cli = (...argv: string[]) => run(argv, { directory });
+  const json = async (...argv: string[]) => JSON.parse((await cli(...argv, '--json')).out);
+  /** The names of the files in a directory that contain the text. */
+  const filesWith = (name: string, text: string): string[] =>
+    readdirSync(path(name)).filter((file) => readFileSync(path(name, file)).includes(text));
+  return { path, cli, json, filesWith };
+}
+
+export type Workspace = ReturnType<typeof workspace>;
+
+/** Writes the configuration files of a cluster. */
+export async function configure({ path }: Workspace, count: number, settings: Record<string, string> = {}) {
+  const base = await freeBasePort(count);
+  const clusterId = settings['clusterId'] ?? randomBytes(16).toString('hex');
+  const ids = Array.from({ length: count }, (_, id) => id);
+  return ids.map((id) => {
+    const values = {
+      clusterId,
+      replica: String(id),
+      dataDir: path(`node-${randomBytes(4).toString('hex')}`),
+      replicas: ids.map((other) => `127.0.0.1:${base + 10 + other}`),
+      client: `127.0.0.1:${base + id}`,
+      admin: `127.0.0.1:${base + 20 + id}`,
+      ...settings,
+    };
+    const checked = checkConfig(values);
+    if (!checked.ok) throw new Error(explainProblems(checked.error));
+    const file = `${values.dataDir}.json`;
+    writeFileSync(file, JSON.stringify(values));
+    return { config: checked.value.config, file, endpoint: `ws://${values.client}`, admin: `http://${values.admin}` };
+  });
+}
+
+export type Configured = Awaited<ReturnType<typeof configure>>[number];
+
+/** Runs a node with a prepared data directory in this process. */
+export async function serve({ config }: Configured) {
+  const node = await startNode({ config, journal: { write: () => {} }, processMetrics: false });
+  onTestFinished(node.stop);
+  await node.opened;
+  return node;
+}
+
+export async function clientOf(nodes: readonly Configured[]) {
+  const db = await connect({ endpoints: nodes.map(({ endpoint }) => endpoint), connectTimeoutMs: 30_000 });
+  onTestFinished(() => db.close());
+  return db;
+}
+
+export const statusOf = async ({ admin }: Configured) => JSON.parse(await (await fetch(`${admin}/status`)).text());
+
+export async function metricOf({ admin }: Configured, name: string): Promise<number | undefined> {
+  const text = await (await fetch(`${admin}/metrics`)).text();
+  const value = new RegExp(`^kimberlite_${name} (.+)$`, 'm').exec(text)?.[1];
+  return value === undefined ? undefined : Number(value);
+}
+
+/** A single node with the table `t` in tenant 1. */
+export async function singleNode(space: Workspace, settings: Record<string, string> = {}) {
+  const [node] = (await configure(space, 1, settings)) as [Configured];
+  await formatNode(node.config);
+  const running = await serve(node);
+  const db = await clientOf([node]);
+  await db.createTenant({ tenantId: 1, name: 'one' });
+  await db.tenant(1).createTable('t', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
+  let id = 0;
+  /** Inserts rows in one op each, and returns the last position. */
+  const insert = async (count: number, text = 'row'): Promise<number> => {
+    for (let i = 0; i < count; i++) await db.tenant(1).table('t').insert({ id: ++id, text });
+    return (await statusOf(node)).position;
+  };
+  const checkpoint = async (): Promise<number> => {
+    const { op } = await db.exec({ type: 'Checkpoint' });
+    await until('the checkpoint is durable', async () => (await statusOf(node)).checkpoint >= op);
+    return op;
+  };
+  return { ...node, running, db, insert, checkpoint };
+}
+
+/** Starts `backup --follow` in a process of its own. */
+export function startFollower(space: Workspace, nodes: readonly Configured[], ...flags: string[]) {
+  const endpoints = nodes.map(({ endpoint }) => endpoint).join(',');
+  const argv = ['backup', space.path('archive'), '--follow', '--endpoints', endpoints, ...flags];
+  const spoken = spawnForTest(process.execPath, [bin, ...argv]);
+  const reaches = (op: number): Promise<void> =>
+    until(`the archive reaches op ${op}`, async () => {
+      if (spoken.child.exitCode !== null) throw new Error(spoken.err);
+      const { ranges = [] } = await space.json('inspect', 'archive', 'archive');
+      return ranges.at(-1)?.lastOp >= op;
+    });
+  const stop = async (): Promise<void> => {
+    spoken.child.kill('SIGTERM');
+    expect((await spoken.ended).code, spoken.err).toBe(0);
+  };
+  return { spoken, reaches, stop };
+}
+
+/** Follows an archive in this process, which allows periods below a second. */
+export function followHere(space: Workspace, { endpoint }: Configured, periods: object = {}) {
+  const path = space.path('archive');
+  mkdirSync(path, { recursive: true });
+  const interrupt = new AbortController();
+  const events = [];
+  let error: unknown = null;
+  const options = { path, endpoints: { urls: [endpoint] }, machine: null, signal: interrupt.signal, ...periods };
+  const ended = follow({ ...options, onEvent: (event) => events.push(event) }).catch((cause) => (error = cause));
+  const stop = async (): Promise<void> => {
+    interrupt.abort();
+    await ended;
+  };
+  onTestFinished(stop);
+  return { events, stop, error: () => error, saw: (name: string) => events.some(({ event }) => event === name) };
+}
+
+/** Makes a node trim its whole log. */
+export async function eraseLog(
+  node: Configured & { db: Awaited<ReturnType<typeof clientOf>> },
+  beforeTrim = async () => {},
+): Promise<void> {
+  await node.db.createTenant({ tenantId: 99, name: 'erased' });
+  await node.db.exec({ type: 'DeleteTenant', tenantId: 99 });
+  const { op } = await node.db.exec({ type: 'Checkpoint' });
+  await beforeTrim();
+  await node.db.exec({ type: 'Compact' });
+  const request = { method: 'POST', headers: { 'x-kimberlite-action': node.config.clusterId } };
+  let tenantId = 100;
+  await until('the log is trimmed', async () => {
+    // A node also serves its latest ops from memory.
+    for (let i = 0; i < 16; i++) await node.db.createTenant({ tenantId: ++tenantId, name: `filler-${tenantId}` });
+    const reader = (await fetch(`${node.admin}/backup/log?after=${op - 1}`, request)).body.getReader();
+    const { value = [] } = await reader.read();
+    await reader.cancel();
+    return Buffer.from(value).includes('"Trimmed"');
+  });
+}
+
+/** Runs `restore` for a new single node. */
+export async function restoreOne(space: Workspace, from: string, ...flags: string[]) {
+  const [node] = (await configure(space, 1)) as [Configured];
+  return { node, answer: await space.json('restore', from, '--config', node.file, ...flags) };
+}

@@ -1,0 +1,78 @@
+import { rmSync } from 'node:fs';
+import { formatNode } from '@kimberlite/node';
+import { expect, test } from 'vitest';
+import { createTable, kill, spawnForTest } from '../network/nodes.ts';
+import { bin, until } from '../../support/dev-cluster.ts';
+import { clientOf, configure, metricOf, serve, startFollower, statusOf, workspace } from './fixture.ts';
+
+const writers = 8;
+
+test('an archive taken under load and failover restores every row of a deleted tenant', async () => {
+  const space = workspace();
+  const nodes = await configure(space, 3);
+  for (const { config } of nodes) await formatNode(config);
+  const processes = nodes.map(({ file }) => spawnForTest(process.execPath, [bin, 'start', '--config', file]));
+  const db = await clientOf(nodes);
+  const [doomed, other] = [await createTable(db, 7), await createTable(db, 8)];
+  let follower = startFollower(space, nodes, '--base-every', '1s');
+  await follower.reaches(1);
+
+  // Both tenants are written until the deletion makes the writes of one fail.
+  const acknowledged = new Map<number, number>();
+  let next = 0;
+  const load = Array.from({ length: writers }, async () => {
+    for (;;) {
+      const id = ++next;
+      const result = await doomed.insert({ id }).catch((error) => void expect(error.code).toBe('TenantNotFound'));
+      if (result === undefined) return;
+      acknowledged.set(id, result.position);
+      await other.insert({ id });
+    }
+  });
+  const moreRows = (): Promise<void> => {
+    const wanted = acknowledged.size + 300;
+    return until('more rows are acknowledged', () => acknowledged.size >= wanted);
+  };
+  await moreRows();
+  const { op: checkpointOp } = await db.exec({ type: 'Checkpoint' });
+  await kill(follower.spoken);
+  follower = startFollower(space, nodes, '--base-every', '1s');
+  await follower.spoken.says(`verified the base at op ${checkpointOp}:`);
+  const { primary } = await statusOf(nodes[0]);
+  await kill(processes[primary]);
+  await moreRows();
+  const deletion = await db.exec({ type: 'DeleteTenant', tenantId: 7 });
+  await Promise.all(load);
+
+  const survivors = nodes.filter((_, id) => id !== primary);
+  const live = await statusOf(survivors[0]);
+  await follower.reaches(Math.max(deletion.op, live.stateHashOp));
+  for (const node of survivors) {
+    await until(
+      'the node has a report',
+      async () => (await metricOf(node, 'archive_last_success_timestamp_seconds')) > 0,
+    );
+  }
+  await Promise.all(processes.map(kill));
+  for (const { config } of nodes) rmSync(config.dataDir, { recursive: true });
+  await follower.stop();
+
+  const verdict = await space.json('verify', 'archive', '--op', String(live.stateHashOp));
+  expect(verdict).toMatchObject({ ok: true, gaps: [], stateHash: live.stateHash });
+  const { rows: found } = await space.json('inspect', 'commands', 'archive', '--type', 'DeleteTenant');
+  expect(found).toMatchObject([{ position: deletion.position, outcome: 'ok', command: { tenantId: 7 } }]);
+
+  const fresh = await configure(space, 3);
+  const restored = [];
+  for (const { file } of fresh) {
+    restored.push(await space.json('restore', 'archive', '--before', String(found[0].position), '--config', file));
+  }
+  const { op, stateHash } = restored[0];
+  expect(restored).toMatchObject(fresh.map(() => ({ ok: true, op, stateHash, position: deletion.position - 1 })));
+  await Promise.all(fresh.map(serve));
+  const again = await clientOf(fresh);
+  const ids = [];
+  for await (const { id } of again.tenant(7).table('t').scan()) ids.push(id);
+  expect(ids).toEqual([...acknowledged.keys()].sort((a, b) => a - b));
+  expect((await again.tenant(7).table('t').insert({ id: 0 })).position).toBeGreaterThan(live.position);
+});

@@ -1,0 +1,81 @@
+import { spawnSync } from 'node:child_process';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Browser, requireBrowser } from '../../support/browser.ts';
+import { type DevCluster, freeBasePort, repository, startDev, temporaryDirectory } from '../../support/dev-cluster.ts';
+
+// The SDK as a web application has it: bundled with a bundler's defaults, on a page of its own, at a cluster that knows the page.
+
+const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const directory = temporaryDirectory();
+const browser = new Browser();
+let dev: DevCluster;
+let known: Server;
+let strange: Server;
+
+async function servePage(): Promise<Server> {
+  const server = createServer((_request, response) => {
+    response
+      .setHeader('content-type', 'text/html')
+      .end('<!doctype html><link rel="icon" href="data:,"><p>an application');
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  return server;
+}
+
+const addressOf = (server: Server): string => `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+
+async function bundle(): Promise<string> {
+  const { outputFiles } = await build({
+    entryPoints: [here('web-application/application.ts')],
+    bundle: true,
+    write: false,
+    target: 'es2022',
+    logLevel: 'silent',
+  });
+  return outputFiles[0]?.text ?? '';
+}
+
+beforeAll(async () => {
+  [known, strange] = await Promise.all([servePage(), servePage()]);
+  const variables = { KIMBERLITE_ALLOWED_ORIGINS: addressOf(known) };
+  dev = await startDev(join(directory.path, 'data'), await freeBasePort(), [], variables);
+  await browser.start();
+}, 90_000);
+afterAll(async () => {
+  await browser.stop();
+  await dev?.stop();
+  for (const server of [known, strange]) server?.close();
+  directory.remove();
+});
+
+const roundTrip = (page: Page): Promise<unknown> =>
+  page.evaluate(`roundTrip(${JSON.stringify(`ws://127.0.0.1:${dev.basePort}`)}).catch((error) => error.message)`);
+
+test('an application in a browser reads, writes and watches, and hears why a node may turn its page away', async ({
+  skip,
+}) => {
+  requireBrowser({ skip });
+  const content = await bundle();
+  const { page } = await browser.visit(`${addressOf(known)}/`, 'p');
+  await page.addScriptTag({ content });
+  const ada = { id: 1, name: 'Ada' };
+  expect(await roundTrip(page)).toEqual([ada, ada]);
+
+  const { page: stranger } = await browser.visit(`${addressOf(strange)}/`, 'p');
+  await stranger.addScriptTag({ content });
+  expect(await roundTrip(stranger)).toContain(`allowedOrigins; this page's origin is ${addressOf(strange)}`);
+});
+
+test('an application compiles with what the SDK alone says of its types', () => {
+  const compiler = join(repository, 'node_modules/typescript/bin/tsc');
+  const { stdout, status } = spawnSync(process.execPath, [compiler, '-p', here('web-application')], {
+    encoding: 'utf8',
+  });
+  expect({ stdout, status }).toEqual({ stdout: '', status: 0 });
+});

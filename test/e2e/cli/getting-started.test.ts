@@ -1,0 +1,75 @@
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { bin, freeBasePort, repository, Spoken, temporaryDirectory, upLine } from '../../support/dev-cluster.ts';
+
+const defaultBasePort = 7001;
+
+function extract(text: string, pattern: RegExp): string {
+  const found = pattern.exec(text)?.[1];
+  if (found === undefined) throw new Error(`the page has no match for ${pattern}`);
+  return found;
+}
+
+/** Creates a project that links to this checkout. The tests in install/ cover real installations. */
+function createProject(): string {
+  const { path, remove } = temporaryDirectory();
+  onTestFinished(remove);
+  mkdirSync(join(path, 'node_modules/.bin'), { recursive: true });
+  symlinkSync(repository, join(path, 'node_modules/kimberlite'));
+  symlinkSync(bin, join(path, 'node_modules/.bin/kimberlite'));
+  writeFileSync(join(path, 'package.json'), '{}');
+  return path;
+}
+
+/** Runs a shell command, and presses Ctrl-C if it outlives the test. npx must not download anything. */
+function run(command: string, cwd: string): Spoken {
+  const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|KIMBERLITE_|FORCE_COLOR)/i.test(name));
+  const env = { ...Object.fromEntries(inherited), npm_config_offline: 'true', npm_config_yes: 'false' };
+  const shell = new Spoken('sh', ['-c', command], { cwd, env });
+  onTestFinished(async () => {
+    if (shell.child.exitCode === null && shell.child.signalCode === null) shell.signalGroup('SIGINT');
+    await shell.ended;
+  });
+  return shell;
+}
+
+function readPage(name: string, basePort: number): string {
+  const page = readFileSync(join(repository, 'docs', name), 'utf8');
+  return page.replace(/(?<=127\.0\.0\.1:)\d+/g, (port) => String(Number(port) - defaultBasePort + basePort));
+}
+
+/** Saves the page's files, runs its console commands and compares their output. */
+async function follow(page: string, project: string): Promise<void> {
+  for (const [, name = '', code = ''] of page.matchAll(/Save (?:this|it) as `(.+?)`.*?```js\n(.+?)```/gs)) {
+    writeFileSync(join(project, name), code);
+  }
+  const steps = [...page.matchAll(/```console\n\$ (.+?)```/gs)].flatMap(([, block = '']) => block.split(/^\$ /m));
+  expect(steps.length).toBeGreaterThan(1);
+  for (const step of steps) {
+    const [command = '', ...expected] = step.split('\n');
+    const shell = run(command, project);
+    const { code } = await shell.ended;
+    expect(code, `${command}\n${shell.err}`).toBe(0);
+    const lines = shell.out.split('\n').map((line) => line.trimEnd());
+    expect(lines, command).toEqual(expected);
+  }
+}
+
+it('runs the getting-started guide and the tutorial, and gets the output that they show', async () => {
+  const project = createProject();
+  const basePort = await freeBasePort();
+  const guide = readPage('getting-started.md', basePort);
+
+  const start = extract(guide, /## Start a cluster\s+```sh\n([^#\n]+)/);
+  const dev = run(`${start} --base-port ${basePort}`, project);
+  await dev.says(upLine);
+  expect(dev.out).toContain(extract(guide, /nodes at (ws:\S+)/));
+
+  const dashboard = await fetch(extract(guide, /dashboard is at <(.+?)>/));
+  expect(await dashboard.text()).toContain('<title>Kimberlite</title>');
+
+  await follow(guide, project);
+  await follow(readPage('tutorial.md', basePort), project);
+  expect(dev.err).toContain('ended by SIGKILL');
+});

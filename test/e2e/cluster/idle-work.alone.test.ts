@@ -1,0 +1,35 @@
+import { connect, type Database } from '@kimberlite/client';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { type DevCluster, freeBasePort, startDev, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+// What is too much for one command is finished by the cluster itself, while nobody asks for anything.
+
+const directory = temporaryDirectory();
+let dev: DevCluster;
+let db: Database;
+
+beforeAll(async () => {
+  dev = await startDev(directory.path, await freeBasePort());
+  db = await connect({ endpoints: dev.endpoints.split(',') });
+}, 90_000);
+afterAll(async () => {
+  await db?.close();
+  await dev?.stop();
+  directory.remove();
+});
+
+test('an index on a table of many rows becomes ready in an idle cluster', async () => {
+  await db.createTenant({ tenantId: 1, name: 'clinic' });
+  const clinic = db.tenant(1);
+  await clinic.createTable('patients', { columns: { id: 'int', name: 'text' }, primaryKey: ['id'] });
+  const patients = clinic.table('patients');
+  await Promise.all(Array.from({ length: 5_000 }, (_, id) => patients.insert({ id, name: `n${id}` })));
+  const created = await clinic.createIndex('patients', 'by_name', { columns: ['name'] });
+  expect(created.result).toMatchObject({ state: 'building' });
+  const index = async () => (await db.query({ tenantId: 1, table: '$indexes' })).rows[0];
+  await until('the index is ready', async () => (await index())?.['state'] === 'ready');
+  const found = await patients.query({ where: { name: 'n4999' }, explain: true });
+  expect(found).toMatchObject({ rows: [{ id: 4_999 }], plan: { access: 'index' } });
+});

@@ -1,0 +1,48 @@
+import { readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { checkpointPartBytes } from '@kimberlite/base';
+import { afterEach, expect, test } from 'vitest';
+import { logOf, missing, problemsOf, startTrouble, type Trouble, until, write } from '../disk/trouble-cluster.ts';
+import { rot } from '../../../packages/drill/src/rig/rot.ts';
+
+// The only checkpoint of every node is damaged, each in another place, and the log does not go back to the first op.
+
+let trouble: Trouble | undefined;
+afterEach(async () => {
+  await trouble?.close();
+  trouble = undefined;
+});
+
+const replicas = [0, 1, 2];
+
+test('nodes that all start with a damaged checkpoint put it together from what each of them has', async () => {
+  const nodes = await startTrouble();
+  trouble = nodes;
+  const { cluster, db } = nodes;
+  const directoryOf = (replica: number): string => join(dirname(cluster.members[0]?.config ?? ''), `node-${replica}`);
+  const checkpointsOf = (replica: number): readonly string[] =>
+    readdirSync(directoryOf(replica)).filter((file) => /^checkpoint-\d+\.ckp$/.test(file));
+  for (let id = 0; id < 120; id++) expect(await write(nodes, id, id)).toBe(null);
+  const steps = [
+    ['Checkpoint', 1],
+    ['Checkpoint', 2],
+    ['Compact', 1],
+  ] as const;
+  for (const [type, kept] of steps) {
+    await db.exec({ type });
+    const isDone = async (): Promise<boolean> => replicas.every((replica) => checkpointsOf(replica).length === kept);
+    await until(`${kept} after ${type}`, isDone);
+  }
+  expect(await write(nodes, 500, 1)).toBe(null);
+  for (const replica of replicas) await cluster.signal(replica, 'SIGKILL');
+  for (const replica of replicas) {
+    const [file = ''] = checkpointsOf(replica);
+    rot(join(directoryOf(replica), file), replica * checkpointPartBytes);
+  }
+  cluster.startAll();
+  await cluster.converged(60_000);
+  expect(await missing(nodes)).toEqual([]);
+  for (const replica of replicas) expect(logOf(nodes, replica)).toMatch(/a damaged checkpoint was repaired/);
+  for (const replica of replicas) await cluster.signal(replica, 'SIGTERM');
+  for (const replica of replicas) expect(await problemsOf(directoryOf(replica))).toEqual([]);
+});

@@ -1,0 +1,82 @@
+import { randomBytes } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { logOf, missing, rows, startTrouble, type Trouble, until, write } from '../disk/trouble-cluster.ts';
+import { asIdempotencyId, asLastCell, asString, countText, flipText, whyNoMemory } from './process-memory.ts';
+
+// One value of one running node changes behind its back.
+
+const skipped = whyNoMemory();
+const title = skipped === null ? 'values that change in memory' : `values that change in memory (skipped: ${skipped})`;
+
+/** A text that is in nothing but the value it is put into. */
+const unique = (): string => randomBytes(24).toString('hex');
+
+describe.skipIf(skipped !== null)(title, () => {
+  let trouble: Trouble;
+
+  beforeAll(async () => {
+    trouble = await startTrouble({ settings: { checkpointInterval: 16 } });
+    for (let id = 0; id < 40; id++) expect(await write(trouble, id, 0, { bytes: 100 })).toBe(null);
+  }, 120_000);
+  afterAll(async () => trouble?.close());
+
+  const primary = () => trouble.cluster.primary();
+  const backup = async (): Promise<number> => ((await primary()) + 1) % 3;
+  const quarantines = (replica: number): number =>
+    logOf(trouble, replica).split('this replica is quarantined').length - 1;
+
+  const keepText = async (text: string) => void (await rows(trouble).upsert({ id: 1000, value: 0, text }));
+  const keepOutcome = async (idempotencyKey: string) =>
+    void (await rows(trouble).upsert({ id: 1001, value: 0, text: '' }, { idempotencyKey }));
+  const keepName = async (name: string) => void (await trouble.db.createTenant({ tenantId: 2, name }));
+
+  /** Clients that write and read while `act` runs: what they were told that they should not have been. */
+  async function problemsDuring(act: () => Promise<void>): Promise<readonly unknown[]> {
+    const problems: unknown[] = [];
+    let stopped = false;
+    const client = async (id: number): Promise<void> => {
+      for (let value = 1; !stopped; value++) {
+        const error = await write(trouble, id, value, { bytes: 100 });
+        const row = await rows(trouble).get({ id });
+        if (error !== null || row?.['value'] !== value) problems.push({ id, value, error, row });
+      }
+    };
+    const clients = [1, 2, 3].map(client);
+    try {
+      await act();
+    } finally {
+      stopped = true;
+      await Promise.all(clients);
+    }
+    return problems;
+  }
+
+  test.each([
+    { what: 'a row of a backup', keep: keepText, form: asLastCell, pick: backup },
+    { what: 'a row of the primary', keep: keepText, form: asLastCell, pick: primary },
+    { what: 'an idempotency id of a backup', keep: keepOutcome, form: asIdempotencyId, pick: backup },
+    { what: 'the name of a tenant of a backup', keep: keepName, form: asString, pick: backup },
+  ])(
+    '$what: it is quarantined within seconds, heals by itself, and clients notice nothing',
+    async ({ keep, form, pick }) => {
+      const text = unique();
+      await keep(text);
+      await trouble.cluster.converged();
+      const replica = await pick();
+      const pid = trouble.cluster.pid(replica) ?? 0;
+      const before = [0, 1, 2].map(quarantines);
+
+      const problems = await problemsDuring(async () => {
+        expect(flipText(pid, text, form)).toBeGreaterThan(0);
+        await until('the replica to be quarantined', async () => quarantines(replica) > (before[replica] ?? 0), 10_000);
+        await until('its state to be right again', async () => countText(pid, text, form) > 0);
+      });
+      expect(problems).toEqual([]);
+      await trouble.cluster.converged();
+      const isTold = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
+      expect(isTold).toEqual([0, 1, 2].map((other) => other === replica));
+      expect(trouble.cluster.pid(replica)).toBe(pid);
+      expect(await missing(trouble)).toEqual([]);
+    },
+  );
+});

@@ -1,0 +1,238 @@
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { type DrillReport, scenarios } from '@kimberlite/drill';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { run as runInProcess } from '../../../packages/cli/test/harness.ts';
+import {
+  cli,
+  freeBasePort,
+  kimberlite,
+  repository,
+  Spoken,
+  startDev,
+  temporaryDirectory,
+  until,
+} from '../../support/dev-cluster.ts';
+
+// Real processes, several a test: a busy machine takes its time.
+vi.setConfig({ testTimeout: 180_000 });
+
+// `kimberlite drill` as an operator or a script would type it.
+
+let directory: ReturnType<typeof temporaryDirectory>;
+let temporary = '';
+
+beforeEach(() => {
+  directory = temporaryDirectory();
+  temporary = join(directory.path, 'tmp');
+  mkdirSync(temporary);
+});
+afterEach(() => directory.remove());
+
+/** Whatever it puts into a temporary directory can be seen. */
+const drill = (...args: string[]): Spoken =>
+  kimberlite(['drill', ...args], { env: { ...process.env, TMPDIR: temporary } });
+
+/** Processes whose command line names a file below the test's directory: its nodes, running or stopped. */
+function nodePids(): number[] {
+  return readdirSync('/proc').flatMap((name) => {
+    if (!/^\d+$/.test(name)) return [];
+    try {
+      const isNode = readFileSync(`/proc/${name}/cmdline`, 'utf8').includes(directory.path);
+      // One that has ended and was not waited for yet has no command line any more.
+      return isNode ? [Number(name)] : [];
+    } catch {
+      return [];
+    }
+  });
+}
+
+const isStopped = (pid: number): boolean => / T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+
+describe('a drill', () => {
+  it('ends with a report, as one document for a script, and leaves nothing behind', async () => {
+    const run = drill('kill-all', '--rounds', '1', '--acknowledged', '200', '--json');
+    expect((await run.ended).code).toBe(0);
+    const report = JSON.parse(run.out) as Record<string, unknown>;
+    expect(report).toMatchObject({
+      scenario: 'kill-all',
+      verdict: 'pass',
+      lost: 0,
+      duplicated: 0,
+      linearizable: true,
+      tested: { cluster: 'scratch', nodes: 3 },
+      faults: [{ kind: 'kill-all', replicas: [0, 1, 2] }],
+      problems: [],
+    });
+    expect(report['acknowledged']).toBeGreaterThan(800);
+    expect(report['unknown']).toBeTypeOf('number');
+    const { p50, max } = report['writeGapMs'] as { p50: number; max: number };
+    expect(p50).toBeGreaterThan(0);
+    expect(max).toBeGreaterThanOrEqual(p50);
+    expect(run.err).toMatch(/kill-all: 3 nodes are up\n.*kill-all 1\/1: gap \d+ ms/s);
+    expect(nodePids()).toEqual([]);
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('keeps data and logs where it was told to, and starts with nothing of somebody else', async () => {
+    const out = join(directory.path, 'kept');
+    const run = drill('kill-primary', '--rounds', '1', '--acknowledged', '200', '--out', out);
+    expect((await run.ended).code).toBe(0);
+    expect(run.out).toMatch(
+      /^kill-primary: PASS after 1 faults\n.*lost 0 .*\n.*linearizable yes.*\n.*write gap: median/,
+    );
+    expect(run.err).toContain(`data and node logs: ${out}`);
+    expect(readdirSync(out).sort()).toEqual(expect.arrayContaining(['node-0', 'node-0.json', 'node-0.log']));
+    const again = drill('kill-primary', '--out', out, '--json');
+    expect((await again.ended).code).toBe(1);
+    expect(JSON.parse(again.out)).toMatchObject({ ok: false, error: { code: 'OutNotEmpty' } });
+  });
+
+  it('leaves the cluster in KIMBERLITE_ENDPOINTS alone, and says so', async () => {
+    let connections = 0;
+    const server = createServer((socket) => {
+      connections += 1;
+      socket.destroy();
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const endpoint = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const page = join(directory.path, 'report.html');
+    const run = kimberlite(['drill', 'transfer', '--rounds', '1', '--acknowledged', '20', '--report', page], {
+      env: { ...process.env, TMPDIR: temporary, KIMBERLITE_ENDPOINTS: endpoint },
+    });
+    expect((await run.ended).code).toBe(0);
+    expect(run.err).toMatch(/^This drill starts a scratch cluster.*\n.*add --endpoints "\$KIMBERLITE_ENDPOINTS"/);
+    expect(run.out).toMatch(/^transfer: PASS after 1 faults on a scratch cluster\n.*NOT tested: the cluster in KIMB/s);
+    expect(readFileSync(page, 'utf8')).toMatch(/Not tested<\/dt><dd>the cluster in KIMBERLITE_ENDPOINTS/);
+    expect(connections).toBe(0);
+  });
+
+  it('is no verdict when there can be no cluster', async () => {
+    writeFileSync(join(directory.path, 'file'), '');
+    const run = drill('kill-all', '--out', join(directory.path, 'file', 'below'), '--json');
+    expect((await run.ended).code).toBe(1);
+    expect(JSON.parse(run.out)).toMatchObject({ ok: false, error: { code: 'DrillFailed' } });
+  });
+});
+
+describe('--all', () => {
+  it('keeps the other results when scenarios cannot run', async () => {
+    const out = join(directory.path, 'kept');
+    const page = join(out, 'report.html');
+    const run = drill('--all', '--rounds', '1', '--acknowledged', '20', '--out', out, '--report', page, '--json');
+    const [first = '', ...blocked] = Object.keys(scenarios).filter((name) => name !== 'rolling-upgrade');
+    await until('the first scenario starts', () => existsSync(join(out, first)), 60_000);
+    for (const name of blocked) writeFileSync(join(out, name), 'a file in place of a directory');
+    expect((await run.ended).code).toBe(1);
+    expect(JSON.parse(run.out) as DrillReport[]).toMatchObject([
+      { scenario: first, verdict: 'pass' },
+      ...blocked.map((scenario) => ({ scenario, verdict: 'fail', error: { code: 'DrillFailed' } })),
+      { scenario: 'transfer', verdict: 'pass', faults: [{ kind: 'transfer' }] },
+    ]);
+    expect(run.err).toContain('rolling-upgrade is skipped');
+    expect(readFileSync(page, 'utf8')).toContain(`2 of ${blocked.length + 2} scenarios passed`);
+  });
+});
+
+describe('a drill does not start', () => {
+  const on = '--endpoints CLOSED';
+  it.each([
+    ['kill-all --report missing/report.html', 'ReportNotWritable', 'ENOENT'],
+    ['kill-all --report .', 'ReportNotWritable', 'EISDIR'],
+    ['kill-all --max-gap-ms 0.5', 'WrongUsage', '--max-gap-ms must be a whole number'],
+    ['kill-all --command true', 'WrongUsage', 'apply only to observe'],
+    ['kill-all --from old.js', 'WrongUsage', '--from applies only to rolling-upgrade'],
+    ['--all --from old.js', 'WrongUsage', 'old.js is not a file'],
+    ['rolling-upgrade', 'WrongUsage', 'needs an older build'],
+    ['observe', 'WrongUsage', 'Select it with --endpoints'],
+    [`partition-primary ${on}`, 'WrongUsage', 'needs a cluster that the drill starts itself'],
+    [`transfer --secure ${on}`, 'WrongUsage', '--secure applies only to a new cluster'],
+    [`transfer --rate 50 --acknowledged 5000 ${on}`, 'WrongUsage', 'Lower it to 1000'],
+    [`observe --repair-command true ${on}`, 'WrongUsage', 'need --command'],
+    [`observe --duration 3600 ${on}`, 'WrongUsage', 'would make 1800000 calls'],
+  ])('with %s', async (words, code, message) => {
+    const args = words.replace('CLOSED', `ws://127.0.0.1:${await freeBasePort(1)}`).split(' ');
+    const { out } = await runInProcess(['drill', ...args, '--json'], { directory: directory.path });
+    expect(JSON.parse(out)).toMatchObject({ error: { code, message: expect.stringContaining(message) } });
+  });
+});
+
+describe('a drill on a running cluster', () => {
+  it('kills a node of it, and leaves it and its tenants as they were', async () => {
+    const dev = await startDev(join(directory.path, 'dev'), await freeBasePort());
+    const on = ['--endpoints', dev.endpoints, '--json'];
+    try {
+      await cli(['exec', '{"type":"CreateTenant","tenantId":1,"name":"clinic"}', ...on]);
+      const before = nodePids();
+      const run = drill('kill-primary', '--rounds', '1', '--acknowledged', '200', ...on);
+      expect((await run.ended).code).toBe(0);
+      expect(JSON.parse(run.out)).toMatchObject({ verdict: 'pass', lost: 0, faults: [{ kind: 'kill-primary' }] });
+      expect(before.filter((pid) => !nodePids().includes(pid))).toHaveLength(1);
+      const { out } = await cli(['query', '{"table":"$tenants","select":["tenantId"]}', ...on]);
+      expect(JSON.parse(out)).toMatchObject({ rows: [{ tenantId: 1 }] });
+    } finally {
+      await dev.stop();
+    }
+  });
+});
+
+describe('the command with everything that can be turned', () => {
+  it.each([
+    { args: ['kill-all', '--cliens', '2'], why: "Unknown option '--cliens'" },
+    { args: ['kill-two', '--nodes', '3'], why: 'kill-two needs --nodes 5' },
+  ])('says what is wrong with $args', async ({ args, why }) => {
+    const run = new Spoken(process.execPath, [join(repository, 'packages/drill/dist/main.js'), ...args]);
+    expect((await run.ended).code).toBe(2);
+    expect(run.err.startsWith(why)).toBe(true);
+    expect(run.err).toContain('usage: ');
+  });
+});
+
+describe('Ctrl-C', () => {
+  const interrupt = async (when: string, press: (run: Spoken) => void, ...args: string[]): Promise<Spoken> => {
+    const run = drill(...args);
+    await until(`"${when}" is said`, () => run.err.includes(when) || run.child.exitCode !== null, 60_000);
+    expect(run.err).toContain(when);
+    press(run);
+    const pressedAt = performance.now();
+    expect((await run.ended).code).toBe(1);
+    expect(performance.now() - pressedAt).toBeLessThan(10_000);
+    expect(nodePids()).toEqual([]);
+    return run;
+  };
+
+  it('ends it, its nodes and its directory, as a terminal sends it: to all of them', async () => {
+    const run = await interrupt(
+      'nodes are up',
+      (r) => r.signalGroup('SIGINT'),
+      'kill-primary',
+      '--rounds',
+      '50',
+      '--json',
+    );
+    expect(JSON.parse(run.out)).toMatchObject({ ok: false, error: { code: 'Interrupted' } });
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('ends a node that stands still too', async () => {
+    const press = (run: Spoken): void => {
+      expect(nodePids().filter((pid) => pid !== run.pid && isStopped(pid))).toHaveLength(1);
+      run.child.kill('SIGINT');
+    };
+    await interrupt('pause-primary hit replica', press, 'pause-primary', '--acknowledged', '100');
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('before there is a cluster is a stop as well', async () => {
+    const run = drill('kill-all', '--rounds', '1');
+    await until('its directory is there', () => readdirSync(temporary).length > 0);
+    run.signalGroup('SIGINT');
+    expect((await run.ended).code).toBe(1);
+    expect(run.err).toContain('interrupted');
+    expect(nodePids()).toEqual([]);
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+});

@@ -1,0 +1,101 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { runScenario, type ScenarioName, type ScenarioOptions } from '@kimberlite/drill';
+import { afterAll, describe, expect, it, vi } from 'vitest';
+import type { Inject } from '../../../packages/drill/src/faults.ts';
+import { Rig } from '../../../packages/drill/src/rig/rig.ts';
+import { drillCluster } from '../../../packages/drill/src/scenario.ts';
+import { noisyTenant } from '../../../packages/drill/src/scenarios/noisy-tenant/noisy-tenant.ts';
+import { sample } from '../../../sim/test/sample.ts';
+import { acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
+
+// One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
+
+vi.setConfig({ testTimeout: 600_000 });
+
+const scratch = mkdtempSync(join(tmpdir(), 'kimberlite-scenarios-'));
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+const short = (more: Partial<ScenarioOptions> = {}): ScenarioOptions => ({
+  bin: shippedBin,
+  // The preload's path passes through NODE_OPTIONS, which splits at spaces.
+  directory: mkdtempSync(join(scratch, 'a drill-')),
+  nodes: 3,
+  rounds: 1,
+  acknowledgedMin: 50,
+  pauseMs: 0,
+  ...more,
+});
+
+describe('a drill passes, with evidence of its fault', () => {
+  it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>(
+    sample(
+      [
+        ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
+        ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
+        ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
+        ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
+      ],
+      3,
+    ),
+  )('%s %j', async (name, options, evidence) => {
+    expect(await runScenario(name, short(options))).toMatchObject({
+      verdict: 'pass',
+      problems: [],
+      faults: [{ kind: name, evidence: expect.stringMatching(evidence) }],
+    });
+  });
+});
+
+it('noisy-tenant drains its backlog, loses no message and measures every delay', async () => {
+  const options = short({ clients: 1, concurrency: 2 });
+  const rig = await Rig.create({}, options);
+  rig.cluster.startAll();
+  // The delays depend on the machine, so they are not judged here.
+  const fault = noisyTenant({ scale: 0.05, judge: () => [] });
+  const inject: Inject = async (stage, round) => ({ kind: 'noisy', ...(await fault({ ...stage, rig }, round)) });
+  const drill = drillCluster({ name: 'noisy', inject }, rig.cluster, { ...options, rig, tenantId: 1 });
+  const evidence =
+    /51 timers, 500 expiries, [1-9]\d* applied and [1-9]\d* rejected .* 50 subscriptions.* timer [1-9]\d* ms, lock [1-9]/;
+  expect(await drill.finally(() => rig.close())).toMatchObject({
+    verdict: 'pass',
+    problems: [],
+    faults: [{ evidence: expect.stringMatching(evidence) }],
+  });
+});
+
+describe('a drill fails', () => {
+  it('when the isolated primary answers reads', async () => {
+    const bin = patchedCopy(join(scratch, 'reads'), readsWithoutRound);
+    const report = await runScenario('partition-primary', short({ bin }));
+    expect(report).toMatchObject({ verdict: 'fail', linearizable: false, lost: 0 });
+  });
+
+  it('when the isolated primary acknowledges writes', async () => {
+    const bin = patchedCopy(join(scratch, 'writes'), acknowledgesEarly);
+    const report = await runScenario('partition-primary', short({ bin }));
+    expect(report.verdict).toBe('fail');
+    expect(report.lost).toBeGreaterThan(0);
+  });
+
+  it('when its fault misses the cluster', async () => {
+    const options = short();
+    // Without proxies, the delay applies to no connection.
+    const rig = await Rig.create({}, options);
+    rig.cluster.startAll();
+    const drill = drillCluster('slow-network', rig.cluster, { ...options, rig, tenantId: 1 });
+    expect(await drill.finally(() => rig.close())).toMatchObject({
+      verdict: 'fail',
+      problems: [expect.stringContaining('the fault did not take effect')],
+    });
+  });
+});
+
+it('refuses an upgrade from the same build, or from one that does not exist', async () => {
+  const same = short();
+  await expect(runScenario('rolling-upgrade', same)).rejects.toThrow('two different builds');
+  await expect(runScenario('rolling-upgrade', { ...same, from: same.bin })).rejects.toThrow('two different builds');
+  const from = join(scratch, 'missing.js');
+  await expect(runScenario('rolling-upgrade', short({ from }))).rejects.toThrow(`${from} does not exist`);
+});

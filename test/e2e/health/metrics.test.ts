@@ -1,0 +1,63 @@
+import { connect, defineTable } from '@kimberlite/client';
+import { connectMachine } from '@kimberlite/client/machine';
+import { ProcessCluster } from '@kimberlite/drill';
+import { expect, onTestFinished, test } from 'vitest';
+import { writeModules } from '../machine/modules.ts';
+import { bin, temporaryDirectory } from '../../support/dev-cluster.ts';
+
+async function startNode(hasMachine: boolean) {
+  const directory = temporaryDirectory();
+  const settings = hasMachine ? { machine: writeModules(directory.path).v1 } : {};
+  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: directory.path, settings });
+  onTestFinished(() => cluster.close().then(directory.remove));
+  cluster.startAll();
+  await cluster.primary();
+  const scrape = async (): Promise<Record<string, number>> => {
+    const text = await (await fetch(`http://127.0.0.1:${cluster.members[0]?.admin}/metrics`)).text();
+    return Object.fromEntries([...text.matchAll(/^kimberlite_(\S+) (\S+)$/gm)].map(([, name, n]) => [name, Number(n)]));
+  };
+  return { endpoints: cluster.endpoints, scrape };
+}
+
+const writes = 'request_duration_seconds_count{kind="write"}';
+const reads = 'request_duration_seconds_count{kind="read"}';
+const syncs = 'disk_sync_duration_seconds_count';
+
+test('latency and capacity follow the requests to tables', { timeout: 120_000 }, async () => {
+  const { endpoints, scrape } = await startNode(false);
+  const db = await connect({ endpoints });
+  onTestFinished(() => db.close());
+  const definition = defineTable('notes', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
+  await db.createTenant({ tenantId: 1, name: 'one' });
+  await db.tenant(1).migrate([definition]);
+  await db.exec({ type: 'SetBudget', budgetBytes: 50_000_000 });
+  const notes = db.tenant(1).table(definition);
+  const before = await scrape();
+  for (let id = 0; id < 10; id++) await notes.insert({ id, text: 'x'.repeat(1000) });
+  for (let id = 0; id < 4; id++) await notes.get({ id });
+  const after = await scrape();
+  const growth = (name: string): number => Number(after[name]) - Number(before[name]);
+  expect([growth(writes), growth(reads)]).toEqual([10, 4]);
+  expect(growth(syncs)).toBeGreaterThanOrEqual(10);
+  expect(growth('state_bytes')).toBeGreaterThanOrEqual(10_000);
+  expect(after).toMatchObject({
+    state_budget_bytes: 50_000_000,
+    client_queue_bytes: 0,
+    'requests_waiting{kind="write"}': 0,
+    'requests_waiting{kind="read"}': 0,
+  });
+});
+
+test('latency and capacity follow the requests to a custom machine', { timeout: 120_000 }, async () => {
+  const { endpoints, scrape } = await startNode(true);
+  const client = await connectMachine({ machine: 'counter', endpoints });
+  onTestFinished(() => client.close());
+  await client.call('add', { by: 1 });
+  const before = await scrape();
+  await client.call('add', { by: 1 });
+  await client.query('state');
+  const after = await scrape();
+  expect([writes, reads].map((name) => Number(after[name]) - Number(before[name]))).toEqual([1, 1]);
+  expect(after.state_bytes).toBeGreaterThan(0);
+  expect(after.state_budget_bytes).toBe(64 * 1_048_576);
+});

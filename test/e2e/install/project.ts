@@ -1,0 +1,38 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Spoken } from '../../support/dev-cluster.ts';
+
+/** A user's directory, and the processes started in it. */
+export class Project {
+  readonly path: string;
+  private readonly processes: Spoken[] = [];
+
+  constructor(path: string) {
+    this.path = path;
+    mkdirSync(path);
+    this.write('package.json', '{ "private": true }');
+  }
+
+  write(file: string, text: string): void {
+    writeFileSync(join(this.path, file), text);
+  }
+
+  start(command: string, ...args: readonly string[]): Spoken {
+    const started = new Spoken(command, args, { cwd: this.path });
+    this.processes.push(started);
+    return started;
+  }
+
+  /** Returns the command's standard output; throws unless it exits with 0. */
+  async run(command: string, ...args: readonly string[]): Promise<string> {
+    const started = this.start(command, ...args);
+    const { code } = await started.ended;
+    if (code !== 0) throw new Error(`${command} ${args.join(' ')} exited with ${code}\n${started.out}${started.err}`);
+    return started.out;
+  }
+
+  async stop(): Promise<void> {
+    for (const { child } of this.processes) child.kill('SIGTERM');
+    await Promise.all(this.processes.map(({ ended }) => ended));
+  }
+}

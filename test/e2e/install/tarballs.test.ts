@@ -1,0 +1,183 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
+import { build } from 'esbuild';
+import { publint } from 'publint';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { freeBasePort, repository, temporaryDirectory, upLine } from '../../support/dev-cluster.ts';
+import { testExamples } from './examples.ts';
+import { Project } from './project.ts';
+
+// Packs both tarballs, installs each offline in an empty project, and uses it there.
+
+const packTimeoutMs = 600_000;
+/** Gzipped bytes of a minified browser bundle of `connect`. */
+const bundleBytesMax = 66_000;
+const directory = temporaryDirectory();
+const full = new Project(join(directory.path, 'full'));
+const sdkOnly = new Project(join(directory.path, 'sdk only'));
+const bin = join(full.path, 'node_modules/.bin/kimberlite');
+const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
+const { version } = JSON.parse(read('package.json')) as { version: string };
+const packages = [
+  { project: full, file: `kimberlite-${version}.tgz`, specifier: 'kimberlite/client' },
+  { project: sdkOnly, file: `kimberlite-client-${version}.tgz`, specifier: '@kimberlite/client' },
+];
+let basePort: number;
+
+function typeCheck(project: Project, files: readonly string[]): Promise<string> {
+  const compiler = join(repository, 'node_modules/typescript/bin/tsc');
+  const flags = ['--strict', '--noEmit', '--target', 'es2022', '--module', 'node16'];
+  return project.run(process.execPath, compiler, ...flags, ...files);
+}
+
+beforeAll(async () => {
+  const flags = ['--loglevel=error', '--offline', `--cache=${join(directory.path, 'cache')}`];
+  await Promise.all([
+    full.run('npm', 'pack', repository, ...flags),
+    sdkOnly.run(process.execPath, join(repository, 'packages/packaging/dist/main.js'), 'pack-client', ...flags),
+  ]);
+  await Promise.all(packages.map(({ project, file }) => project.run('npm', 'install', `./${file}`, ...flags)));
+  basePort = await freeBasePort();
+  await full.start(bin, 'dev', '--nodes', '1', '--base-port', String(basePort)).says(upLine);
+  await full.run(bin, 'exec', '{"type":"CreateTenant","tenantId":1,"name":"clinic"}');
+}, packTimeoutMs);
+
+afterAll(async () => {
+  await Promise.all([full.stop(), sdkOnly.stop()]);
+  directory.remove();
+});
+
+describe.each(packages)('$specifier', ({ project, file, specifier }) => {
+  const tarball = (): Uint8Array<ArrayBuffer> => new Uint8Array(readFileSync(join(project.path, file)));
+  const application = read('test/e2e/browser/web-application/application.ts').replace('@kimberlite/client', specifier);
+
+  test('passes publint', async () => {
+    const { messages } = await publint({ pack: { tarball: tarball().buffer }, level: 'warning' });
+    expect(messages).toEqual([]);
+  });
+
+  test('passes arethetypeswrong in every resolution mode', async () => {
+    const result = await checkPackage(createPackageFromTarballData(tarball()));
+    expect(result.types === false ? 'no types' : result.problems).toEqual([]);
+  });
+
+  test('reaches a node, with the same classes through import and require', async () => {
+    project.write(
+      'use.mjs',
+      `import { createRequire } from 'node:module';
+       import { connect } from '${specifier}';
+       const { KimberliteError } = createRequire(import.meta.url)('${specifier}');
+       const db = await connect({ endpoints: ['ws://127.0.0.1:${basePort}'] });
+       const error = await db.createTenant({ tenantId: 1, name: 'clinic' }).catch((error) => error);
+       console.log(error instanceof KimberliteError ? error.code : error);
+       await db.close();`,
+    );
+    expect(await project.run(process.execPath, 'use.mjs')).toBe('TenantAlreadyExists\n');
+  });
+
+  test('has strict types for ES modules and CommonJS', async () => {
+    const files = ['application.mts', 'application.cts'];
+    for (const name of files) project.write(name, `${application}\n// @ts-expect-error\nconnect({ endpoints: 1 });`);
+    expect(await typeCheck(project, files)).toBe('');
+  });
+
+  test('bundles for a browser', async () => {
+    const stdin = { contents: application, loader: 'ts', resolveDir: project.path } as const;
+    const { warnings } = await build({ stdin, bundle: true, platform: 'browser', write: false });
+    expect(warnings).toEqual([]);
+  });
+
+  test('keeps a browser bundle within its budget, without libraries or the rest of the kernel', async () => {
+    const stdin = { contents: `export { connect } from '${specifier}';`, resolveDir: project.path };
+    const options = { bundle: true, minify: true, format: 'esm', platform: 'browser', metafile: true } as const;
+    const { outputFiles, metafile } = await build({ stdin, write: false, ...options });
+    const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
+    expect(
+      inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands|rejections\/reject))\b/.test(path)),
+    ).toEqual([]);
+    expect(gzipSync(outputFiles.map(({ text }) => text).join('')).length).toBeLessThanOrEqual(bundleBytesMax);
+  });
+});
+
+test('kimberlite/auth signs a token', async () => {
+  full.write(
+    'sign.cjs',
+    `const { createToken, generateSigningKey, readUnverifiedToken } = require('kimberlite/auth');
+     createToken({ key: generateSigningKey().privateKey, role: 'read', tenantId: 7 })
+       .then((token) => console.log(readUnverifiedToken(token).role));`,
+  );
+  expect(await full.run(process.execPath, 'sign.cjs')).toBe('read\n');
+});
+
+describe('kimberlite/testing', () => {
+  test.each([
+    ['mjs', `import { startDatabase } from 'kimberlite/testing';`],
+    ['cjs', `const { startDatabase } = require('kimberlite/testing');`],
+  ])('serves an .%s file, writes no file and lets the process exit', async (extension, importLine) => {
+    full.write(
+      `testing.${extension}`,
+      `${importLine}
+       startDatabase().then(async (db) => {
+         await db.createTenant({ tenantId: 1, name: 'clinic' });
+         console.log((await db.query({ tenantId: 0, table: '$tenants' })).rows[0].name);
+         await db.close();
+         // This timer fires only if something else keeps the process alive.
+         setTimeout(() => {
+           console.error(process.getActiveResourcesInfo());
+           process.exit(1);
+         }, 500).unref();
+       });`,
+    );
+    const before = readdirSync(full.path);
+    expect(await full.run(process.execPath, `testing.${extension}`)).toBe('clinic\n');
+    expect(readdirSync(full.path)).toEqual(before);
+  });
+
+  test('has strict types for ES modules and CommonJS', async () => {
+    const files = ['testing.mts', 'testing.cts'];
+    const source = `import type { Database } from 'kimberlite/client';
+      import { startDatabase } from 'kimberlite/testing';
+      export async function use(application: (db: Database, endpoint: string) => void) {
+        await using db = await startDatabase({ directory: 'data' });
+        application(db, db.endpoint);
+        // @ts-expect-error
+        await startDatabase({ directory: 1 });
+      }`;
+    for (const name of files) full.write(name, source);
+    expect(await typeCheck(full, files)).toBe('');
+  });
+});
+
+describe('the examples', () => testExamples(full));
+
+describe('the installed CLI', () => {
+  test('reports the version of its package', async () => {
+    expect(await full.run(bin, '--version')).toBe(`${version}\n`);
+  });
+
+  test.each(['/', '/replay'])('serves %s with its script', async (path) => {
+    const response = await fetch(`http://127.0.0.1:${basePort + 20}${path}`);
+    expect(await response.text()).toContain('<script');
+  });
+
+  test('runs the simulator in worker threads', async () => {
+    await full.run(bin, 'sim', '--seed', '100', '--runs', '2', '--jobs', '2', '--nodes', '1', '--faults', 'crash');
+  });
+
+  test('has the report page of the simulator', () => {
+    const { resolve } = createRequire(join(full.path, 'node_modules/kimberlite/dist/client.js'));
+    expect(resolve('@kimberlite/sim/report-page/main.js')).toContain(full.path);
+  });
+
+  test('explains that the canaries need a checkout', async () => {
+    await expect(full.run(bin, 'sim', 'canaries')).rejects.toThrow('Clone the repository');
+  });
+});
+
+test('the root manifest and the lockfile install anywhere', () => {
+  expect(read('package.json')).not.toMatch(/"(workspace|link|catalog):/);
+  expect(read('pnpm-lock.yaml')).not.toMatch(/tarball: /);
+});

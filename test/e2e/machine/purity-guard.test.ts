@@ -1,0 +1,24 @@
+import { execFileSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+
+// The guard replaces globals, so it runs in a process of its own, from the build.
+const guardUrl = new URL('../../../packages/node/dist/machine/purity-guard.js', import.meta.url).href;
+
+test.each([
+  ['a caught error', 'try { Date.now(); } catch {}', 'Date.now() is not deterministic'],
+  ['an async helper that uses a timer', '(async () => setTimeout(() => {}))();', 'setTimeout() is not deterministic'],
+  ['an async helper that throws', '(async () => { throw new Error("late"); })();', 'accepted'],
+])('%s neither goes unnoticed nor ends the process', (_, code, verdict) => {
+  const script = `
+    import { guard, installPurityGuard } from ${JSON.stringify(guardUrl)};
+    installPurityGuard();
+    let warned = false;
+    process.on('warning', () => { warned = true; });
+    try { guard(() => { ${code} }); console.log('accepted'); } catch (error) { console.log(error.message); }
+    setTimeout(() => console.log(guard(() => 'alive'), warned), 10);`;
+  const output = execFileSync(process.execPath, ['--no-warnings', '--input-type=module', '-e', script], {
+    encoding: 'utf8',
+  });
+  expect(output).toContain(verdict);
+  expect(output).toContain(`alive ${code.includes('async')}`);
+});

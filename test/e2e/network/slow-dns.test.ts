@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { bin } from '../../support/dev-cluster.ts';
+import { kill, spawnForTest, startNodes } from './nodes.ts';
+
+const slowDns = ['--import', new URL('slow-dns.mjs', import.meta.url).href];
+const sdk = new URL('../../../packages/client/dist/index.js', import.meta.url);
+
+it('lookups of five seconds delay peers, the SDK and status, and are reported', async () => {
+  const nodes = await startNodes({
+    advertise: 'closed',
+    launcher: [process.execPath, ...slowDns],
+    peerHost: 'peer.test',
+  });
+  expect(nodes.processes[2]?.err).toMatch(/peer\.test.*slow DNS|slow DNS.*peer\.test/);
+  await kill(nodes.processes[0]);
+  nodes.start(0);
+  await nodes.ready();
+
+  const endpoint = `ws://db.test:${nodes.base + 2}`;
+  const script = `
+    import { connect } from '${sdk}';
+    const endpoints = ['${endpoint}'];
+    connect({ endpoints, connectTimeoutMs: 500 }).catch((error) => console.log(error.message));
+    const db = await connect({ endpoints });
+    await db.createTenant({ tenantId: 1, name: 'one' });
+    await db.close();
+    console.log('written');`;
+  const client = spawnForTest(process.execPath, [...slowDns, '--input-type=module', '-e', script]);
+  const status = spawnForTest(process.execPath, [...slowDns, bin, 'status', '--json', '--endpoints', endpoint]);
+  await client.says('written');
+  expect(client.out).toContain('the DNS lookup has not finished');
+  expect(client.err).toContain('slow DNS: the lookup of db.test');
+  await status.ended;
+  expect(JSON.parse(status.out).replicas).toMatchObject(Array(3).fill({ reachable: true }));
+});

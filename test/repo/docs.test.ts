@@ -1,0 +1,75 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path/posix';
+import { fileURLToPath } from 'node:url';
+import { configKeys } from '@kimberlite/node';
+import { describe, expect, it } from 'vitest';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const read = (file: string): string => readFileSync(join(root, file), 'utf8');
+const captures = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map(([, first = '']) => first);
+
+function filesUnder(directory: string): string[] {
+  return readdirSync(join(root, directory), { withFileTypes: true })
+    .filter(({ name }) => !name.startsWith('.') && name !== 'node_modules' && name !== 'dist')
+    .flatMap((entry) => (entry.isDirectory() ? filesUnder(join(directory, entry.name)) : join(directory, entry.name)));
+}
+
+const files = [...readdirSync(root), ...['deploy', 'docs', 'packages', 'sim', 'test'].flatMap(filesUnder)];
+const pages = files.filter((file) => file.endsWith('.md'));
+const sources = files.filter((file) => /\.([cm]?[jt]s|ya?ml|service|sh)$/.test(file));
+
+const proseOf = (page: string): string => read(page).replace(/^ *```.*?^ *```/gms, '');
+
+/** The anchor that GitHub gives a heading. */
+const anchorOf = (heading: string): string =>
+  heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}_ -]/gu, '')
+    .replaceAll(' ', '-');
+
+/** Relative targets of inline links and link definitions, as paths from the repository root. */
+function linksIn(page: string, prose = proseOf(page)): string[] {
+  return captures(prose.replace(/`[^`\n]*`/g, ''), /(?:\]\(|^\[[^\]]+\]: +)([^\s)]+)/gm)
+    .filter((target) => !/^[a-z]+:/.test(target))
+    .map((target) => (target.startsWith('#') ? page + target : join(dirname(page), target)));
+}
+
+function resolves(target: string): boolean {
+  const [file = '', anchor] = target.split('#');
+  if (file.startsWith('..') || !existsSync(join(root, file))) return false;
+  return (
+    anchor === undefined ||
+    captures(proseOf(file), /^#+ (.+)$/gm)
+      .map(anchorOf)
+      .includes(anchor)
+  );
+}
+
+function expectResolved(from: readonly string[], targetsOf: (file: string) => string[]): void {
+  const references = from.flatMap((file) => targetsOf(file).map((target) => ({ file, target })));
+  expect(references).not.toEqual([]);
+  expect(references.filter(({ target }) => !resolves(target))).toEqual([]);
+}
+
+describe('the manual', () => {
+  it('has no broken relative link or anchor', () => {
+    expectResolved(pages, linksIn);
+  });
+
+  it('has every page whose path appears in source or alert rules', () => {
+    const path = /\b((?:docs|deploy|packages|sim)\/[\w/-]+\.md(?:#[\w-]+)?)/g;
+    expectResolved(sources, (file) => captures(read(file), path));
+  });
+
+  it('lists every page once in its index', () => {
+    const table = captures(proseOf('docs/README.md'), /^(\|.*)$/gm).join('\n');
+    const inDocs = (paths: readonly string[]): string[] => paths.filter((path) => path.startsWith('docs/')).sort();
+    expect(inDocs(['docs/README.md', ...linksIn('docs/README.md', table)])).toEqual(inDocs(pages));
+  });
+
+  it('describes every configuration key', () => {
+    const described = captures(read('docs/reference/configuration.md'), /^\| `(\w+)`/gm);
+    expect(configKeys.filter(({ key }) => !described.includes(key))).toEqual([]);
+  });
+});
