@@ -2,7 +2,7 @@ import { cloneReplica } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { CanonicalText } from '../src/explorer/canonical-text.ts';
 import { type Local, localText } from '../src/explorer/local.ts';
-import { replicaFields, standStill, type Subject } from '../src/explorer/replica-fields.ts';
+import { replicaFields, resetTimeFields, type Subject } from '../src/explorer/replica-fields.ts';
 import { EventRunner } from '../src/explorer/run-event.ts';
 import { StateSpace } from '../src/explorer/state-space.ts';
 import type { World } from '../src/explorer/world.ts';
@@ -70,7 +70,7 @@ test('every field that is not encoded says why, and a field that is set back is'
     expect(rule.why.length, field).toBeGreaterThan(0);
     if (rule.kind !== 'reset') continue;
     const { replica } = withField(field, changedWithin(field));
-    standStill(replica, world);
+    resetTimeFields(replica, world);
     expect(fields[field].get(replica), field).toEqual(fields[field].get(root.replica));
   }
 });

@@ -5,8 +5,8 @@ import type { Plants, RunOptions } from '../src/options.ts';
 import { type Execute, type RunResult, runSeed } from '../src/run.ts';
 import { type Candidate, isSameFailure, optionsOf, pinned, sizeOf } from '../src/shrink/candidate.ts';
 import {
-  amongClients,
-  amongReplicas,
+  remapClients,
+  remapReplicas,
   earlierCalm,
   faster,
   laterStart,
@@ -174,19 +174,19 @@ describe('lists of faults', () => {
   });
 
   test('lose what was done to replicas and clients that are no more', () => {
-    expect(amongReplicas(script, (replica) => (replica < 2 ? replica : null))).toEqual([
+    expect(remapReplicas(script, (replica) => (replica < 2 ? replica : null))).toEqual([
       script[0],
       script[3],
       script[4],
     ]);
-    expect(amongReplicas(script, (replica) => (replica + 1) % 3)[2]).toMatchObject({
+    expect(remapReplicas(script, (replica) => (replica + 1) % 3)[2]).toMatchObject({
       links: [
         [1, 0],
         [0, 2],
       ],
     });
-    expect(amongClients(script, [0, 3])[3]).toMatchObject({ client: 1 });
-    expect(amongClients(script, [0])).toHaveLength(4);
+    expect(remapClients(script, [0, 3])[3]).toMatchObject({ client: 1 });
+    expect(remapClients(script, [0])).toHaveLength(4);
   });
 });
 

@@ -67,7 +67,7 @@ export class MachineWorkload {
   private call(client: SdkClient, index: number): void {
     const { type: name, ...fields } = this.nextCommand();
     const call = { type: 'Call', name, input: JSON.stringify(fields), caller: `client-${index}` };
-    // The session packs a command without looking into it.
+    // The session encodes a command without inspecting it.
     client.submit(call as unknown as CommandInput, (end) => {
       if (end.type === 'outcome' && end.outcome.ok) {
         this.history.acknowledged += 1;

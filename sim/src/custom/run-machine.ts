@@ -50,7 +50,7 @@ export interface MachineRunResult {
   readonly failure: MachineFailure | null;
   /** Commands for which a client received what `apply` returned. */
   readonly acknowledged: number;
-  /** The kinds of fault that struck. */
+  /** The kinds of fault that occurred. */
   readonly faults: readonly FaultKind[];
   readonly traceHash: string;
 }

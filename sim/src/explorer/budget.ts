@@ -2,9 +2,9 @@ import { assert, encodeUtf8, type Hasher } from '@kimberlite/base';
 import { DigestList } from './tables.ts';
 import type { World } from './world.ts';
 
-/** What may still happen in a world: numbers of the budgets afterwards. */
+/** The faults and requests that remain, given as the number of the budget that follows each kind of event. */
 export interface Budget {
-  /** This one. */
+  /** After an event that uses no budget. */
   readonly same: number;
   /** Null: no crash is left. */
   readonly crash: number | null;
@@ -26,7 +26,7 @@ interface Left {
 /** Budgets by number, from 1. */
 export class BudgetTable {
   readonly digests = new DigestList();
-  readonly whole: number;
+  readonly initial: number;
   private readonly left: Left[] = [];
   private readonly budgets: (Budget | undefined)[] = [];
   private readonly byKey = new Map<string, number>();
@@ -39,7 +39,7 @@ export class BudgetTable {
     const { crashes, rot, retries } = world;
     this.left.push({ crashes: -1, rot: 0, retries: 0, sent: 0 });
     this.digests.push('0'.repeat(32));
-    this.whole = this.intern({ crashes, rot, retries, sent: 0 });
+    this.initial = this.intern({ crashes, rot, retries, sent: 0 });
   }
 
   at(number: number): Budget {
@@ -59,8 +59,8 @@ export class BudgetTable {
   }
 
   /**
-   * Requests that a client may send now. They are first sent in order: clients differ in nothing but their number, so
-   * any other order is this one with other names.
+   * Requests that a client may send now. First transmissions go in order: clients differ only in their number, so any
+   * other order is symmetric to this one.
    */
   private requests(left: Left): Budget['requests'] {
     const { sent, retries } = left;

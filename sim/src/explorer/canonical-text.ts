@@ -1,6 +1,6 @@
 import { compareText, type Prepare, type PrepareHeader, toHex } from '@kimberlite/base';
 
-// One text per value: maps and sets by key, objects by field name, so that how a value came about leaves no trace.
+// Equal values get equal text. Maps, sets and objects are sorted by key, so insertion order does not matter.
 
 const compareKeys = (a: unknown, b: unknown): number =>
   typeof a === 'number' && typeof b === 'number' ? a - b : compareText(String(a), String(b));
@@ -9,8 +9,8 @@ const isPrepare = (value: object): value is Prepare => 'bytes' in value && 'head
 const isHeader = (value: object): value is PrepareHeader => 'bodyChecksum' in value && 'id' in value;
 
 /**
- * Writes values as text. Objects that never change (messages, prepares, slots, entries of logs: everything whose fields
- * are read-only) are written once and remembered; `mutable` values are written anew each time.
+ * Serializes values. The text of an immutable object (message, prepare, slot, log entry) is cached; use `ofMutable` for
+ * objects that change.
  */
 export class CanonicalText {
   private readonly known = new WeakMap<object, string>();
@@ -36,7 +36,7 @@ export class CanonicalText {
     }
   }
 
-  /** Of an object whose fields may be assigned later: it is not remembered. */
+  /** Serializes an object without caching its text, because its fields may change. */
   ofMutable(value: object): string {
     const entries = Object.entries(value).sort(([a], [b]) => compareText(a, b));
     return `(${entries.map(([key, item]) => `${key}=${this.of(item)}`).join('')})`;
@@ -48,7 +48,7 @@ export class CanonicalText {
     if (value instanceof Uint8Array) return `x${toHex(value)};`;
     const known = this.known.get(value);
     if (known !== undefined) return known;
-    // An array may grow; its items are remembered.
+    // An array may grow, so only its items are cached.
     if (Array.isArray(value)) return `[${value.map((item) => this.of(item)).join('')}]`;
     // The id is a digest of everything else in a header, and through it of the body.
     const text = isPrepare(value) ? `P${value.header.id}` : isHeader(value) ? `H${value.id}` : this.ofMutable(value);

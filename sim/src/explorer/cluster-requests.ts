@@ -1,7 +1,7 @@
 import { type ClientId, type Hasher, requestNumber, sessionNumber } from '@kimberlite/base';
 import type { ClientRequest } from '@kimberlite/vsr';
 
-// The clients of a world: one request each, so that any of them can be the next op of any primary.
+// Each client of a world has one request, so any request can be the next op of any primary.
 
 /** All clients register in the one op that every world begins with. */
 export const registrationOp = 1;
@@ -22,7 +22,7 @@ export function registrationRequest(request: number, hasher: Hasher): ClientRequ
   };
 }
 
-/** Request `request` of a world, from 1; its body is that number. */
+/** The request with this number, counted from 1. Its body is the number. */
 export function worldRequest(request: number, hasher: Hasher): ClientRequest {
   const body = Uint8Array.of(request);
   return {

@@ -8,22 +8,22 @@ import { NumberList } from './tables.ts';
 import { replicaCount } from './world.ts';
 
 export interface ConvergenceOptions extends StateSpaceOptions {
-  /** Gives up at so many states: all of them, and all events between them, are kept in memory. */
+  /** The search stops at this many states, because it keeps all states and transitions in memory. */
   readonly statesMax: number;
 }
 
 export interface ConvergenceCounts {
   readonly states: number;
-  /** States in which the replicas have come to agree. */
+  /** States in which the replicas agree. */
   readonly settled: number;
 }
 
 const noParent = 0xffff_ffff;
 
 /**
- * Can the replicas always come to agree again? Visits every state of a world and looks for one from which no schedule
- * without another crash leads to three replicas in normal status in one view, with one log, all of it committed. What
- * is found in the last view of a world may be the work of its bounds: then a world with one more view change tells.
+ * Checks that the replicas can always converge. Visits every state of a world and looks for one from which no
+ * crash-free schedule leads to three replicas in normal status with the same view and the same fully committed log. A
+ * finding in a world's last view may be caused by its bounds; confirm it in a world with one more view change.
  */
 export class Convergence {
   finding: Finding | null = null;
@@ -34,7 +34,7 @@ export class Convergence {
   private readonly parents = new NumberList();
   private readonly parentEvents = new NumberList();
   private readonly parentReplicas = new NumberList();
-  /** The events, as pairs of states; those of crashes left out. */
+  /** Transitions other than crashes, as pairs of state numbers. */
   private readonly from = new NumberList();
   private readonly to = new NumberList();
   private expanded = 0;
@@ -43,7 +43,7 @@ export class Convergence {
   constructor(options: ConvergenceOptions) {
     this.options = options;
     this.space = new StateSpace(options);
-    this.meet(this.space.root, this.space.digest(this.space.root), { from: noParent, event: 0, replica: 0 });
+    this.intern(this.space.root, this.space.digest(this.space.root), { from: noParent, event: 0, replica: 0 });
   }
 
   get counts(): ConvergenceCounts {
@@ -58,7 +58,7 @@ export class Convergence {
     return this.finding !== null || this.expanded === this.states.length;
   }
 
-  /** Expands up to so many states; the last call comes to the verdict. */
+  /** Expands up to `states` states. The call that finishes the search also checks convergence. */
   advance(states: number): void {
     for (let i = 0; i < states && !this.isDone && !this.isFull; i++) {
       const state = this.states[this.expanded];
@@ -66,7 +66,7 @@ export class Convergence {
       this.space.successors(state, this.visit);
       this.expanded += 1;
     }
-    if (this.isDone && this.finding === null) this.judge();
+    if (this.isDone && this.finding === null) this.checkConvergence();
   }
 
   private readonly visit = ({ replica, event, state, digest, violation }: Successor): void => {
@@ -74,14 +74,14 @@ export class Convergence {
       this.finding ??= this.found(violation, this.expanded, this.space.pathStep(replica, event, state));
       return;
     }
-    const to = this.meet(state, digest, { from: this.expanded, event, replica });
+    const to = this.intern(state, digest, { from: this.expanded, event, replica });
     if (this.space.events.at(event).type === 'crash') return;
     this.from.push(this.expanded);
     this.to.push(to);
   };
 
-  /** The number of a state, new or known. */
-  private meet(
+  /** Returns the number of a state, adding the state if it is new. */
+  private intern(
     state: Uint32Array,
     digest: Uint32Array,
     by: { readonly from: number; readonly event: number; readonly replica: number },
@@ -98,14 +98,14 @@ export class Convergence {
     return number;
   }
 
-  private judge(): void {
+  private checkConvergence(): void {
     const stuck = this.leadingToAgreement().indexOf(0);
     if (stuck < 0) return;
     const message = 'from here no schedule leads to three replicas that agree';
     this.finding = this.found({ property: 'converges', message }, stuck, null);
   }
 
-  /** Marks every state from which an agreement can be reached, from the agreements backwards. */
+  /** Marks every state that can reach agreement, by searching backwards from the states that agree. */
   private leadingToAgreement(): Uint8Array {
     const settling = new Uint8Array(this.states.length);
     const left: number[] = [];
@@ -127,7 +127,7 @@ export class Convergence {
     return settling;
   }
 
-  /** For each state the events that lead there, as a chain: numbers from 1, 0 at its end. */
+  /** The incoming transitions of each state as a linked list. Transitions are numbered from 1, and 0 ends a list. */
   private eventsInto(): { readonly first: Uint32Array; readonly next: Uint32Array } {
     const first = new Uint32Array(this.states.length);
     const next = new Uint32Array(this.to.length + 1);

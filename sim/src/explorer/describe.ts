@@ -3,7 +3,7 @@ import type { Message } from '@kimberlite/vsr';
 import { kept, type Local, type LocalEvent } from './local.ts';
 import { replicaCount } from './world.ts';
 
-// What people read: events, messages and replicas in a line each.
+// One-line descriptions of events, messages and replicas.
 
 const idText = (id: string): string => id.slice(0, 6);
 
@@ -96,7 +96,6 @@ export function describeEvent(event: LocalEvent, before: Local): string {
   }
 }
 
-/** Status, views, log. */
 export function describeLocal({ replica: r, image }: Local): string {
   const { superblock } = image;
   const role = r.view % replicaCount === r.self ? 'primary' : 'backup';

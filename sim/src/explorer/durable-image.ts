@@ -3,18 +3,18 @@ import { type HeaderRecord, recoverLog } from '@kimberlite/log';
 import type { DurableState } from '@kimberlite/vsr';
 
 /**
- * One op's place on the disk, as opening the log would find it: H and B of Table D. A segment is only ever appended
- * to, so a write that is lost leaves what was there before.
+ * One op's slot as opening the log would find it: the header record and body of log slot recovery (Table D). Segments
+ * are append-only, so a lost write leaves the previous contents.
  */
 export type DurableSlot =
-  /** The prepare, whole; and its header record, since opening the log writes one that is missing. */
+  /** The prepare is intact. So is its header record, because opening the log rewrites a missing one. */
   | { readonly kind: 'intact'; readonly prepare: Prepare }
-  /** The header record is whole and the prepare is not: rot. */
+  /** The header record is intact but the prepare is corrupt. */
   | { readonly kind: 'damaged'; readonly header: PrepareHeader }
-  /** The header record is torn, and what else is there might be its prepare or a newer one. */
+  /** The header record is torn, so the body may be this prepare or a newer one. */
   | { readonly kind: 'torn' };
 
-/** What a replica finds when it boots. Immutable: each change makes another one. */
+/** What a replica finds on disk when it boots. Immutable. */
 export interface DurableImage {
   readonly superblock: DurableState;
   readonly slots: ReadonlyMap<number, DurableSlot>;
@@ -34,7 +34,7 @@ export function withSlot(image: DurableImage, op: number, slot: DurableSlot): Du
 export const withPrepare = (image: DurableImage, prepare: Prepare): DurableImage =>
   withSlot(image, prepare.header.op, { kind: 'intact', prepare });
 
-/** The prepare with that id, if a read started now would bring it. */
+/** The prepare with this id, or null if a read started now would not return it. */
 export function readImage(image: DurableImage, op: number, id: Checksum): Prepare | null {
   const slot = image.slots.get(op);
   return slot?.kind === 'intact' && slot.prepare.header.id === id ? slot.prepare : null;
@@ -49,7 +49,7 @@ function headerRecord(slot: DurableSlot | undefined): HeaderRecord {
   return { state: 'header', header, place: nowhere };
 }
 
-/** Table D, as the log applies it when it is opened. */
+/** Applies log slot recovery (Table D), as opening the log does. */
 export function recoverImage({ superblock, slots }: DurableImage): RecoveredLog {
   const source = {
     highest: Math.max(0, ...slots.keys()),

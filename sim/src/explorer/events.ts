@@ -35,7 +35,7 @@ export function eventName(event: LocalEvent, messageDigest: (message: Message) =
 export class EventTable {
   readonly events: LocalEvent[] = [];
   readonly names: string[] = [];
-  /** The whole digest of a message; the name of any other event. */
+  /** The full digest of a message, or the name of any other event. */
   readonly digests: string[] = [];
   private readonly byDigest = new Map<string, number>();
   private readonly byName = new Map<string, number>();
@@ -47,7 +47,7 @@ export class EventTable {
     this.write = write;
   }
 
-  /** Number of the delivery of this message. */
+  /** The number of the event that delivers this message. */
   ofMessage(message: Message): number {
     const digest = this.hasher(encodeUtf8(this.write.of(message)));
     const known = this.byDigest.get(digest);

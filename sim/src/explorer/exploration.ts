@@ -14,12 +14,12 @@ import {
 import { VisitedSet } from './tables.ts';
 
 export interface ExplorationOptions extends StateSpaceOptions {
-  /** Stops, with the search unfinished, at so many states. */
+  /** The search stops unfinished at this many states. */
   readonly statesMax?: number;
   readonly spill?: Spill;
   /** Blocks of the frontier, and of the links to predecessors, that stay in memory when there is a spill. */
   readonly blocksKept?: number;
-  /** Words of a block; 4 MiB unless given. */
+  /** Block size in 32-bit words. The default is 4 MiB. */
   readonly blockWords?: number;
 }
 
@@ -36,7 +36,7 @@ export interface ExplorationCounts {
   readonly depth: number;
   /** Different states of a single replica. */
   readonly localStates: number;
-  /** Runs of the shipped `step`; every other transition was looked up. */
+  /** Calls of the real `step`. All other transitions came from the cache. */
   readonly stepsRun: number;
   readonly frontier: number;
 }
@@ -47,8 +47,8 @@ const parentWords = 2;
 const replicaBits = 2;
 
 /**
- * Breadth-first over every schedule of a world: the first violation found has a shortest schedule. Runs in slices, so
- * that its caller can look at a clock or a person between them.
+ * Breadth-first search over every schedule of a world, so the first violation found has a shortest schedule. It runs in
+ * slices, so that the caller can check for a deadline or an interrupt between them.
  */
 export class Exploration {
   readonly space: StateSpace;
@@ -102,12 +102,12 @@ export class Exploration {
     return this.frontier.length >= this.statesMax;
   }
 
-  /** What was seen at least once. */
+  /** The sometimes-properties that were seen at least once. */
   get sometimes(): readonly SometimesProperty[] {
     return sometimesProperties.filter((property) => (this.space.transitions.hits & sometimesBit(property)) !== 0);
   }
 
-  /** Expands up to so many states. */
+  /** Expands up to `states` states. */
   advance(states: number): void {
     for (let i = 0; i < states && !this.isDone && !this.isFull; i++) this.expandNext();
     this.frontier.forgetBefore(this.expanded);
@@ -141,7 +141,7 @@ export class Exploration {
     this.parents.push(this.parent);
   };
 
-  /** A shortest way from the beginning to the state with this number. */
+  /** A shortest path from the root to the state with this number. */
   private pathTo(number: number): readonly PathStep[] {
     const codes: number[] = [];
     const parent = new Uint32Array(parentWords);

@@ -3,7 +3,9 @@ import { type LocalTable, opsMax } from './locals.ts';
 import type { Violation } from './property.ts';
 import { DigestList, PairTable } from './tables.ts';
 
-/** What has been committed so far, in any replica's eyes: by op the number of the prepare and the view in which it was committed. */
+/**
+ * What any replica has committed so far. Indexed by op: the prepare's number and the view in which it was committed.
+ */
 interface Ghost {
   readonly prepares: readonly number[];
   readonly views: readonly number[];
@@ -12,8 +14,8 @@ interface Ghost {
 const nothing: Ghost = { prepares: new Array<number>(opsMax).fill(0), views: new Array<number>(opsMax).fill(0) };
 
 /**
- * The memory of an observer who sees every replica and forgets nothing: a commit counts for ever, also when the replica
- * that knew of it has crashed. It is part of a state of the exploration and of no replica.
+ * Ghost state: the history of commits as an outside observer sees it. A commit stays recorded even if the replica that
+ * made it crashes. It is part of the explored state, but no replica can read it.
  */
 export class GhostTable {
   readonly digests = new DigestList();
@@ -34,14 +36,14 @@ export class GhostTable {
     this.intern(nothing);
   }
 
-  /** Number of the memory of nothing. */
+  /** The number of the empty history. */
   get none(): number {
     return 1;
   }
 
   /**
-   * The memory after this local state was seen, or what is wrong: it commits something else than was committed, or its
-   * log lacks something that was.
+   * Returns the history after observing this local state, or a violation if the replica commits a conflicting prepare
+   * or its log lacks a committed one.
    */
   see(ghost: number, local: number): number | Violation {
     const known = this.seen.get(ghost, local);
@@ -64,7 +66,7 @@ export class GhostTable {
     return this.check(next, local) ?? next;
   }
 
-  /** Does this log hold everything that was committed in earlier views, and nothing else there? */
+  /** Checks that the log holds every op committed in an earlier view, and no other prepare at a committed op. */
   private check({ prepares, views }: Ghost, local: number): Violation | null {
     const { locals } = this;
     const logView = locals.logViews.get(local);

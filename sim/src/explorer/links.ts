@@ -1,14 +1,14 @@
 import { assert, encodeUtf8, type Hasher } from '@kimberlite/base';
 import type { Message } from '@kimberlite/vsr';
 import type { EventTable } from './events.ts';
-import { type Receiver, receiverKey, whatMatters } from './receivers.ts';
+import { type Receiver, receiverKey, relevantMessages } from './receivers.ts';
 import { DigestList, PairTable } from './tables.ts';
 
-// The network: for each ordered pair of replicas the set of messages ever sent. A message in it may be delivered now,
-// later, again, or never: so loss, duplication, delay and reordering are not events, they are the absence of a rule.
+// The network is, for each ordered pair of replicas, the set of messages ever sent. Any of them may be delivered at any
+// time, repeatedly or never, so loss, duplication, delay and reordering need no events of their own.
 
 interface Link {
-  /** Which pair it is of. */
+  /** Identifies the ordered pair of replicas. */
   readonly label: number;
   /** Numbers of the deliveries, ascending. */
   readonly members: readonly number[];
@@ -56,7 +56,7 @@ export class LinkTable {
     return number;
   }
 
-  /** With a whole batch. */
+  /** Returns the link with the batch's messages added. */
   withBatch(link: number, batch: number): number {
     const known = this.batched.get(link, batch);
     if (known !== 0) return known;
@@ -73,7 +73,7 @@ export class LinkTable {
     return grown;
   }
 
-  /** Number of a kind of receiver. */
+  /** Interns a receiver description and returns its number. */
   receiver(receiver: Receiver): number {
     const key = receiverKey(receiver);
     const known = this.receiversByKey.get(key);
@@ -84,13 +84,13 @@ export class LinkTable {
     return number;
   }
 
-  /** Only what still makes a difference to such a receiver. */
+  /** Returns the link without the messages that can no longer affect this receiver. */
   reduce(link: number, receiver: number): number {
     const known = this.reduced.get(link, receiver);
     if (known !== 0) return known;
     const { label, members } = this.at(link);
     const messages = members.map((delivery) => this.message(delivery));
-    const left = whatMatters(messages, this.receivers[receiver] as Receiver).map((m) => this.events.ofMessage(m));
+    const left = relevantMessages(messages, this.receivers[receiver] as Receiver).map((m) => this.events.ofMessage(m));
     const reduced = this.intern(
       label,
       [...new Set(left)].sort((a, b) => a - b),
@@ -118,7 +118,7 @@ export class LinkTable {
     const number = this.links.length;
     this.links.push({ label, members });
     this.byKey.set(key, number);
-    // By the digests of the messages, not their numbers: the digest is that of the set, however it was come by.
+    // Hash the messages' digests rather than their numbers, which depend on the order of exploration.
     const digests = members.map((delivery) => this.events.digests[delivery]).sort();
     this.digests.push(this.hasher(encodeUtf8(`${label}:${digests.join()}`)));
     return number;

@@ -1,10 +1,10 @@
 import { concatBytes, err, ok, type Result, toHex } from '@kimberlite/base';
 import type { StateMachine } from '@kimberlite/vsr';
 
-/** Everything applied, oldest first. Small enough to be copied, and a request applied twice can be seen in it. */
+/** Every applied request, oldest first. It is cheap to copy and shows a request that was applied twice. */
 export interface ListState {
   readonly applied: readonly string[];
-  /** Of the last op: makes equal lists of different histories different. */
+  /** Covers each request's op and timestamp, so equal lists with different histories differ. */
   readonly digest: string;
 }
 
@@ -39,7 +39,7 @@ export const listMachine: StateMachine<ListState> = {
   query: (state) => Uint8Array.of(state.applied.length),
   position: (state) => state.applied.length,
   stateHash: (state) => state.digest,
-  // The digest has the bodies in it. The line end tells a list that is cut off from a shorter one.
+  // The digest contains the bodies. The newline distinguishes a truncated list from a shorter one.
   encode: ({ digest }) => [codesOf(`${digest}\n`)],
   decoder: () => {
     const pieces: Uint8Array[] = [];

@@ -4,34 +4,34 @@ import type { CanonicalText } from './canonical-text.ts';
 import type { DurableImage } from './durable-image.ts';
 import { replicaText, type Subject } from './replica-fields.ts';
 
-/** A read of the own log under way; what it brings was decided when it started. */
+/** A log read in progress. Its result was fixed when it started. */
 export interface PendingRead {
   readonly op: number;
   readonly id: Checksum;
   readonly prepare: Prepare | null;
 }
 
-/** One replica with everything that is its own: memory, disk, what is under way to the disk, timers. Never changed once made. */
+/** The local state of one replica: memory, disk, pending I/O and timers. Immutable. */
 export interface Local {
   readonly replica: Subject;
   readonly image: DurableImage;
-  /** Prepares on their way to the log, in the order in which they were appended. */
+  /** Pending log writes, in append order. */
   readonly writes: readonly Prepare[];
   readonly superblockWrite: DurableState | null;
   readonly reads: readonly PendingRead[];
-  /** Of `timerNames`, as bits: set and not fired yet. */
+  /** Armed timers, as a bit set over `timerNames`. */
   readonly timers: number;
   readonly boots: number;
 }
 
-/** How a crash leaves what was under way. */
+/** What a crash does to pending writes and to the disk. */
 export interface CrashOutcome {
   readonly superblockKept: boolean;
-  /** One letter a pending write, in order: kept or lost. */
+  /** One letter per pending write, in order: `kept` or `lost`. */
   readonly writes: string;
   /** Op whose header record was torn; 0: none. */
   readonly torn: number;
-  /** Op whose intact prepare rotted meanwhile; 0: none. */
+  /** Op whose intact prepare was corrupted while the replica was down; 0: none. */
   readonly rotted: number;
 }
 
@@ -67,7 +67,7 @@ export const timerBit = (timer: TimerName): number => {
   return at < 0 ? 0 : 1 << at;
 };
 
-/** The one text of a replica's whole state: equal texts, equal behaviour from here on. */
+/** The canonical text of a local state. States with equal text behave identically. */
 export function localText(local: Local, write: CanonicalText): string {
   const { replica, image, writes, superblockWrite, reads, timers, boots } = local;
   const disk = `${write.of(image.superblock)}${write.of(image.slots)}${write.of(writes)}${write.of(superblockWrite)}`;

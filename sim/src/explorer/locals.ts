@@ -3,7 +3,7 @@ import type { CanonicalText } from './canonical-text.ts';
 import { type Local, localText } from './local.ts';
 import { DigestList, NumberList } from './tables.ts';
 
-/** Above every op of any world: the registration and each transmission of a request. */
+/** Greater than any op in any world: ops come only from the registration and from each transmission of a request. */
 export const opsMax = 10;
 
 /** Prepares by number, from 1. */
@@ -37,7 +37,7 @@ export class PrepareTable {
   }
 }
 
-/** Local states by number, from 1, with what the properties ask of them in plain numbers. */
+/** Local states by number, from 1. The fields that the properties read are copied into numeric lists. */
 export class LocalTable {
   readonly digests = new DigestList();
   readonly views = new NumberList();
@@ -46,7 +46,7 @@ export class LocalTable {
   readonly commits = new NumberList();
   readonly durableViews = new NumberList();
   readonly prepares = new PrepareTable();
-  /** `opsMax` numbers of prepares a local state: what its log has at each op, 0 where it is not certain. */
+  /** `opsMax` prepare numbers per local state: its log's prepare at each op, or 0 where that is uncertain. */
   private readonly logs = new NumberList();
   private readonly locals: (Local | null)[] = [];
   private readonly byDigest = new Map<Checksum, number>();
@@ -106,7 +106,7 @@ export class LocalTable {
     this.durableViews.push(image.superblock.view);
     for (let op = 0; op < opsMax; op++) {
       const entry = replica.wal.entries.get(op);
-      // Below a break in the hash chain nothing is trusted, so nothing is claimed.
+      // Entries below a break in the hash chain are unverified, unless they were applied.
       const certain =
         entry !== undefined && op <= replica.head && (op >= replica.wal.linkedLow || op <= replica.applied);
       this.logs.push(certain ? this.prepares.of(entry.id, entry.header) : 0);

@@ -11,21 +11,21 @@ export interface Move {
   readonly transition: Transition;
 }
 
-/** What can happen at a replica in some respect: without anything that does nothing. */
+/** A group of events that can happen at a replica, excluding those with no effect. */
 export interface Moves {
-  /** Changes the replica, or breaks a property. */
+  /** Moves that change the replica or violate a property. */
   readonly changes: readonly Move[];
-  /** Only says something. */
+  /** Moves that only send messages. */
   readonly sends: readonly Move[];
-  /** All that these say, by receiver; null: nothing. */
-  readonly said: Batches | null;
+  /** All messages from `sends`, by receiver; null if there are none. */
+  readonly batches: Batches | null;
 }
 
-/** What can happen, by local state and by what it may hear. */
+/** Caches the possible moves by local state and incoming link. */
 export class MoveTable {
   private readonly own: (Moves | undefined)[] = [];
   private readonly crashing: (Moves | undefined)[] = [];
-  private readonly heard: Moves[] = [{ changes: [], sends: [], said: null }];
+  private readonly deliveries: Moves[] = [{ changes: [], sends: [], batches: null }];
   private readonly numbers = new PairTable();
   private readonly parts: {
     readonly world: World;
@@ -39,12 +39,12 @@ export class MoveTable {
     this.parts = parts;
   }
 
-  /** By timers and the ends of disk work. */
+  /** Moves caused by timers and I/O completions. */
   ownOf(local: number): Moves {
     const known = this.own[local];
     if (known !== undefined) return known;
     const { locals, events, world } = this.parts;
-    const moves = this.sort(
+    const moves = this.classify(
       local,
       ownEvents(locals.at(local), world).map((event) => events.of(event)),
     );
@@ -57,7 +57,7 @@ export class MoveTable {
     if (known !== undefined) return known;
     const { locals, events, world } = this.parts;
     const outcomes = crashes(locals.at(local), world, world.rot > 0);
-    const moves = this.sort(
+    const moves = this.classify(
       local,
       outcomes.map((outcome) => events.of({ type: 'crash', outcome })),
     );
@@ -65,17 +65,17 @@ export class MoveTable {
     return moves;
   }
 
-  /** By the messages of one set. */
-  heardBy(local: number, link: number): Moves {
+  /** Moves caused by the messages on one link. */
+  deliveriesOf(local: number, link: number): Moves {
     const known = this.numbers.get(local, link);
-    if (known !== 0) return this.heard[known] as Moves;
-    const moves = this.sort(local, this.parts.links.members(link));
-    this.numbers.set(local, link, this.heard.length);
-    this.heard.push(moves);
+    if (known !== 0) return this.deliveries[known] as Moves;
+    const moves = this.classify(local, this.parts.links.members(link));
+    this.numbers.set(local, link, this.deliveries.length);
+    this.deliveries.push(moves);
     return moves;
   }
 
-  private sort(local: number, events: readonly number[]): Moves {
+  private classify(local: number, events: readonly number[]): Moves {
     const changes: Move[] = [];
     const sends: Move[] = [];
     for (const event of events) {
@@ -85,6 +85,6 @@ export class MoveTable {
       (onlySends ? sends : changes).push({ event, transition });
     }
     const sent = sends.flatMap(({ transition }) => transition.sent);
-    return { changes, sends, said: sent.length === 0 ? null : batchesOf(sent, this.parts.links) };
+    return { changes, sends, batches: sent.length === 0 ? null : batchesOf(sent, this.parts.links) };
   }
 }

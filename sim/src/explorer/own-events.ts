@@ -3,16 +3,16 @@ import type { DurableImage } from './durable-image.ts';
 import { type CrashOutcome, kept, type Local, type LocalEvent, lost, timerBit, timerNames } from './local.ts';
 import { firstView, lastView, replicaCount, type World } from './world.ts';
 
-// What may happen at one replica without any message: timers, ends of disk work, crashes.
+// Events at one replica that need no message: timers, I/O completions and crashes.
 
-/** Which of the timers that are set may fire, within the bounds of the world. */
+/** Whether an armed timer may fire within the bounds of the world. */
 function mayFire({ replica: r }: Local, timer: (typeof timerNames)[number], world: World): boolean {
   switch (timer) {
     case 'heartbeat-timeout':
     case 'view-change':
       return r.view < lastView(world);
     case 'heartbeat':
-      // The first opened the view; in view 1 another one has told of the registration.
+      // The first heartbeat opened the view. In view 1, a second one announced the registration.
       return r.detector.heartbeatNumber - (r.view === firstView ? 1 : 0) <= world.heartbeats;
     case 'repair': {
       const attempts = [...r.repair.fetches.values()].map((fetch) => fetch.attempts);
@@ -44,9 +44,9 @@ function writeOutcomes(count: number): readonly string[] {
 }
 
 /**
- * Ops whose header record a crash may have torn. The record of a prepare is begun when the prepare is durable; one that
- * is missing after a crash is written again when the log is opened, as if nothing had happened. So is a torn one,
- * unless something appended later was lost too: what that left behind might be a newer prepare of the same op.
+ * Ops whose header record a crash may have torn. A header record is written once its prepare is durable. Opening the
+ * log rewrites a missing record, and also a torn one unless a later append was lost too: the remains of that append
+ * might be a newer prepare of the same op.
  */
 function tearable({ image, writes }: Local, outcome: string): readonly number[] {
   const lastLost = outcome.lastIndexOf(lost);
@@ -59,8 +59,8 @@ const intactOps = (image: DurableImage): readonly number[] =>
   [...image.slots].filter(([, slot]) => slot.kind === 'intact').map(([op]) => op);
 
 /**
- * Crash and restart are one event. What happens while a replica is down cannot be told from what happens just before
- * it crashes, for it hears and does nothing in between; and one that stays down is one whose events never come.
+ * Crash and restart are one event. A replica that is down receives and does nothing, so events elsewhere during that
+ * time are equivalent to events just before the crash. A replica that stays down is one that is never scheduled.
  */
 export function crashes(local: Local, world: World, mayRot: boolean): readonly CrashOutcome[] {
   const { image, writes, superblockWrite, replica } = local;
@@ -74,7 +74,7 @@ export function crashes(local: Local, world: World, mayRot: boolean): readonly C
   const all = outcomes.flatMap((outcome) => [outcome, ...rot.map((rotted) => ({ ...outcome, rotted }))]);
   return all.filter(({ superblockKept }) => {
     const { view, logView } = superblockKept && superblockWrite !== null ? superblockWrite : image.superblock;
-    // A restarted primary enters the next view; the world ends with its last.
+    // A restarted primary enters the next view, which must not exceed the world's last view.
     const entersNext = view === logView && view % replicaCount === replica.self;
     return view < lastView(world) || !entersNext;
   });

@@ -22,7 +22,7 @@ export interface Violation {
   readonly message: string;
 }
 
-/** Thrown where a property is found not to hold, and caught where an event was run. */
+/** Thrown when a property is violated, and caught by the code that ran the event. */
 export class PropertyError extends Error {
   readonly property: AlwaysProperty;
 
@@ -32,7 +32,7 @@ export class PropertyError extends Error {
   }
 }
 
-/** What has to be seen at least once, or the exploration was hollow. In the order of the bits. */
+/** Situations that an exploration must reach at least once to be meaningful. The index is the property's bit. */
 export const sometimesProperties = [
   'commits in view 1',
   'commits in view 2',

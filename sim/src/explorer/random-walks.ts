@@ -7,25 +7,25 @@ import { type PathStep, StateSpace, type StateSpaceOptions } from './state-space
 import { VisitedSet } from './tables.ts';
 
 export interface WalkOptions extends StateSpaceOptions {
-  /** Walk n of a seed is the same whatever was walked before. */
+  /** Walk n of a seed is the same regardless of earlier walks. */
   readonly seed: number;
-  /** Events of one walk at most; most end sooner, when nothing is left to happen. */
+  /** The most events in one walk. Most walks run out of events sooner. */
   readonly depthMax: number;
 }
 
 export interface WalkCounts {
   readonly walks: number;
   readonly steps: number;
-  /** Different states met. */
+  /** Distinct states seen. */
   readonly states: number;
   readonly deepest: number;
 }
 
-/** Local states after which everything known about a space is dropped, so that walks go on for ever in bounded memory. */
+/** The state space's caches are dropped at this many local states, so that walks run in bounded memory. */
 const localStatesMax = 200_000;
 const statesKeptMax = 20_000_000;
 
-/** How likely an event is taken, beside the others that can happen: faults are many and would soon be used up. */
+/** The relative probability of an event. Crashes and timers are rare, or they would soon use up the world's bounds. */
 function weightOf(event: LocalEvent): number {
   switch (event.type) {
     case 'crash':
@@ -71,7 +71,7 @@ export class RandomWalks {
     return sometimesProperties.filter((property) => (this.hits & sometimesBit(property)) !== 0);
   }
 
-  /** Walks until so many more are done, or a violation is found. */
+  /** Runs `walks` more walks, or stops at a violation. */
   advance(walks: number): void {
     for (let i = 0; i < walks && this.finding === null; i++) this.walk();
   }
@@ -82,10 +82,10 @@ export class RandomWalks {
     const random = seedRandom((this.options.seed % 2 ** 31) * 2 ** 20 + this.walks);
     const path: PathStep[] = [];
     const state = this.space.root.slice();
-    // Asking and being answered goes round in circles; a walk does not.
-    const been = new VisitedSet();
+    // Requests and replies form cycles, so a walk never revisits a state.
+    const walked = new VisitedSet();
     while (path.length < this.options.depthMax) {
-      const choice = this.choose(state, random, been);
+      const choice = this.choose(state, random, walked);
       if (choice === null) break;
       const { replica, event } = choice;
       path.push(this.space.pathStep(replica, event, choice.state));
@@ -101,14 +101,16 @@ export class RandomWalks {
     this.deepest = Math.max(this.deepest, path.length);
   }
 
-  /** An event that leads where this walk has not been, by weight; a violation always. Null: there is none. */
-  private choose(state: Uint32Array, random: RandomState, been: VisitedSet): Choice | null {
+  /**
+   * Picks by weight an event that leads to a state new to this walk, preferring any violation. Null if there is none.
+   */
+  private choose(state: Uint32Array, random: RandomState, walked: VisitedSet): Choice | null {
     const choices: Choice[] = [];
     let total = 0;
-    been.add(this.space.digest(state));
+    walked.add(this.space.digest(state));
     this.space.successors(state, (next) => {
       if (this.visited.add(next.digest)) this.states += 1;
-      if (been.has(next.digest)) return;
+      if (walked.has(next.digest)) return;
       const weight = weightOf(this.space.events.at(next.event));
       total += weight;
       choices.push({ ...next, state: next.state.slice(), weight });

@@ -4,10 +4,10 @@ import { recoverImage } from './durable-image.ts';
 import type { Local } from './local.ts';
 import { replicaCount } from './world.ts';
 
-// Which messages still make a difference to whoever gets them. A message that makes none is taken out of the sets, so
-// that states that differ only in it are one state. Each rule below says why its messages make none, now or ever.
+// State-space reduction: a message that can no longer affect its receiver is removed from its link, so states that
+// differ only in that message merge. Each rule below says why its messages can never have an effect again.
 
-/** What the rules ask about a receiver. */
+/** The facts about a receiver that the rules depend on. */
 export interface Receiver {
   /** It will never again be in a view below this one. */
   readonly leastView: number;
@@ -16,17 +16,17 @@ export interface Receiver {
   readonly primary: boolean;
   /** Its log in `normalView` will never again end below this op while it is in that view. */
   readonly settledHead: number;
-  /** The view in its memory: it is never again the normal primary of a lower one. */
+  /** Its in-memory view. It will never again be the normal primary of a lower one. */
   readonly view: number;
-  /** As primary in normal status: it has no more use for acks of ops up to here. */
+  /** For a primary in normal status: acks up to this op have no effect. */
   readonly commit: number;
-  /** As primary in normal status: whose acks it has counted, by op. */
+  /** For a primary in normal status: the replicas whose acks it has counted, by op. */
   readonly acks: ReadonlyMap<number, number>;
 }
 
 const noAcks: ReadonlyMap<number, number> = new Map();
 
-/** A crash takes a replica back to what its disk has; without one, neither view nor head within a view goes back. */
+/** A crash resets a replica to its disk. Without a crash, its view never decreases, nor does its head within a view. */
 export function receiverOf({ replica: r, image }: Local, mayCrash: boolean): Receiver {
   const { superblock } = image;
   const normalView = r.status === 'normal' ? r.view : 0;
@@ -52,21 +52,21 @@ export function receiverKey(receiver: Receiver): string {
 }
 
 /**
- * An ack that was counted counts once; and a primary that has left its view, by a vote or a crash, is never again the
- * normal primary of it (a property that is looked at, so that this rule may rely on it).
+ * An ack counts only once, and a primary that has left its view by a vote or a crash is never again that view's normal
+ * primary. The `never-resumed` property checks the latter, so this rule may rely on it.
  */
-function isSpentAck(ack: Extract<Message, { type: 'prepare-ok' }>, receiver: Receiver): boolean {
+function isObsoleteAck(ack: Extract<Message, { type: 'prepare-ok' }>, receiver: Receiver): boolean {
   if (ack.view < receiver.view) return true;
   if (!receiver.primary || ack.view !== receiver.normalView) return false;
   return ack.op <= receiver.commit || ((receiver.acks.get(ack.op) ?? 0) & (1 << ack.from)) !== 0;
 }
 
-/** Most handlers return at once when the message's view is below the own one. */
-function isDead(message: Message, receiver: Receiver): boolean {
+/** Most handlers ignore a message from a view below the replica's own. */
+function isObsolete(message: Message, receiver: Receiver): boolean {
   const { leastView } = receiver;
   switch (message.type) {
     case 'prepare-ok':
-      return isSpentAck(message, receiver);
+      return isObsoleteAck(message, receiver);
     case 'prepare':
     case 'heartbeat':
     case 'start-view-change':
@@ -80,20 +80,20 @@ function isDead(message: Message, receiver: Receiver): boolean {
 
 const headOf = (message: Extract<Message, { type: 'start-view' }>): number => message.suffix.at(-1)?.op ?? 0;
 
-/** True when `message` does nothing that `other` does not do in the same way. */
-function isRepetition(message: Message, other: Message, receiver: Receiver): boolean {
+/** True if `other` has every effect that `message` has. */
+function isSubsumedBy(message: Message, other: Message, receiver: Receiver): boolean {
   if (message.type === 'request-start-view' && other.type === 'request-start-view') {
-    // A primary of the named view or a higher one answers alike whatever view is named: the lower view is enough.
+    // A primary of the named view or a higher one gives the same answer for any view, so the lower view is enough.
     return other.view < message.view && other.nonce === message.nonce;
   }
   if (message.type === 'start-view' && other.type === 'start-view') {
-    // Table C, first row: ignored, but for an end of asking, which any of them brings.
+    // Receiving start_view (Table C) ignores both. Their only effect is to stop request_start_view retries.
     const ignored = (m: typeof message): boolean =>
       m.view === receiver.normalView && m.nonce === '' && headOf(m) <= receiver.settledHead;
     return ignored(message) && ignored(other) && comesBefore(other, message);
   }
   if (message.type === 'do-view-change' && other.type === 'request-start-view') {
-    // Both are answered with start_view, and the request for longer.
+    // Both are answered with start_view, and the request stays answerable for longer.
     return receiver.primary && message.view === receiver.normalView && other.view <= message.view && other.nonce === '';
   }
   return false;
@@ -105,7 +105,7 @@ const comesBefore = (a: StartView, b: StartView): boolean =>
   headOf(a) < headOf(b) ||
   (headOf(a) === headOf(b) && (a.commit < b.commit || (a.commit === b.commit && a.suffix.length > b.suffix.length)));
 
-const unimportant = {
+const zeroedFields = {
   logView: view(0),
   commit: op(0),
   checkpoint: op(0),
@@ -114,27 +114,27 @@ const unimportant = {
   suffix: [],
 };
 
-/** A message that does the same at this receiver, now and ever, and does not name what makes no difference. */
+/** Returns a message that will always have the same effect on this receiver, with irrelevant fields zeroed. */
 function simplified(message: Message, { leastView, normalView, primary }: Receiver): Message {
   switch (message.type) {
     case 'request-start-view':
-      // A primary of the named view or a higher one answers, alike whatever view is named.
+      // A primary of the named view or a higher one gives the same answer for any view.
       return message.view <= leastView ? { ...message, view: view(0) } : message;
     case 'do-view-change': {
-      // A primary in normal status answers it with start_view and asks nothing about it; and it is never again in
+      // A primary in normal status answers with start_view without reading the other fields, and never returns to
       // view-change status in this view.
       const answered = primary && message.view === normalView;
-      return answered ? { type: message.type, from: message.from, view: message.view, ...unimportant } : message;
+      return answered ? { type: message.type, from: message.from, view: message.view, ...zeroedFields } : message;
     }
     default:
       return message;
   }
 }
 
-/** The messages that make a difference, in the simplest form in which they do. */
-export function whatMatters(messages: readonly Message[], receiver: Receiver): readonly Message[] {
+/** The messages that can still affect the receiver, in simplified form. */
+export function relevantMessages(messages: readonly Message[], receiver: Receiver): readonly Message[] {
   const alive = messages
-    .filter((message) => !isDead(message, receiver))
+    .filter((message) => !isObsolete(message, receiver))
     .map((message) => simplified(message, receiver));
-  return alive.filter((message) => !alive.some((other) => isRepetition(message, other, receiver)));
+  return alive.filter((message) => !alive.some((other) => isSubsumedBy(message, other, receiver)));
 }

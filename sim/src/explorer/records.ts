@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 
-/** Where blocks of numbers go that are too many to be kept in memory. */
+/** Storage for blocks that do not fit in memory. */
 export interface Spill {
   readonly write: (name: string, block: number, words: Uint32Array) => void;
   /** What was written under that name and number. */
@@ -8,12 +8,12 @@ export interface Spill {
   readonly remove: (name: string, block: number) => void;
 }
 
-/** Numbers in one block: large enough for a file of its own. */
+/** 32-bit words per block: large enough to justify one file per block. */
 const blockWordsDefault = 1 << 20;
 
 export interface RecordListOptions {
   readonly name: string;
-  /** Of one record. */
+  /** Words per record. */
   readonly words: number;
   /** Null: everything stays in memory. */
   readonly spill: Spill | null;
@@ -23,8 +23,7 @@ export interface RecordListOptions {
 }
 
 /**
- * A list of records of a fixed number of words, written at its end and read mostly in order. Full blocks beyond a
- * number that may stay in memory are spilled.
+ * An append-only list of fixed-size records, read mostly in order. All but the last `blocksKept` blocks are spilled.
  */
 export class RecordList {
   length = 0;
@@ -68,7 +67,7 @@ export class RecordList {
     for (let i = 0; i < this.words; i++) into[i] = words[from + i] as number;
   }
 
-  /** Records before this one are not read again. */
+  /** Frees the records before `at`, which must not be read again. */
   forgetBefore(at: number): void {
     const block = Math.floor(at / this.perBlock);
     for (; this.forgotten < block; this.forgotten++) {

@@ -36,15 +36,14 @@ interface Field {
 }
 
 /**
- * Time. An exploration would never end if clocks ran, so time stands still: every event is given this reading, and
- * whatever an event stored of it is set back to it afterwards. A handler that acts only on something "long enough ago"
- * is explored by firing its timer with the later reading.
+ * Time stands still, because an exploration with running clocks would never end. Every event gets this clock reading,
+ * and any time that the event stored is reset to it afterwards. A handler that acts only after some time has elapsed is
+ * explored by firing its timer with `laterClock`.
  *
- * Why that loses nothing: the protocol compares times only as `now - then >= some duration`. Messages may take any
- * time and timers may be late by any time, so both answers are possible at every such place; the still clock gives the
- * one, the timer's later clock the other. And it adds nothing: what a step does at the still clock it does on a real
- * one whose events come in quick succession; and a vote that never expires is one that is delivered again, as messages
- * here may be at any time.
+ * This loses no behaviour. The protocol compares times only as `now - then >= duration`, and since messages and timers
+ * may be arbitrarily late, both results are always possible: `stillClock` gives one and `laterClock` the other. It adds
+ * no behaviour either. A step at the still clock equals a real one whose events come in quick succession, and a vote
+ * that never expires equals one that is delivered again, which can happen at any time.
  */
 export const stillUs = 1_000_000_000;
 export const laterUs = 5_000_000;
@@ -52,14 +51,14 @@ const realtimeOffsetUs = 1_700_000_000_000_000;
 
 export const stillClock = { monotonicUs: stillUs, realtimeUs: stillUs + realtimeOffsetUs };
 export const laterClock = { monotonicUs: stillUs + laterUs, realtimeUs: stillUs + laterUs + realtimeOffsetUs };
-/** A peer's wall clock, as its pong tells it: all clocks agree. */
+/** The wall clock in a peer's pong. All clocks agree. */
 export const peerRealtimeUs = stillClock.realtimeUs;
 
-/** What becomes of one field of a replica in the encoding of its state. */
+/** How one field of a replica is treated in the encoding of its state. */
 export type FieldRule =
   /** Decides what the replica does next: it is in the encoding. */
   | { readonly kind: 'state' }
-  /** In the encoding, by a text of its own, for its objects change in place. */
+  /** Encoded by its own function, because its objects change in place. */
   | { readonly kind: 'mutable'; readonly text: (r: Subject, write: CanonicalText) => string }
   /** The same in every replica of an exploration, or a function of fields that are encoded. */
   | { readonly kind: 'same'; readonly why: string }
@@ -76,16 +75,16 @@ const reset = (why: string, apply: Reset): FieldRule => ({ kind: 'reset', why, r
 const resetPartly = (why: string, apply: Reset): FieldRule => ({ kind: 'reset-partly', why, reset: apply });
 
 const neverDue = Number.MAX_SAFE_INTEGER;
-/** Each peer has answered all that it was ever sent. */
-const everybody = [neverDue, neverDue, neverDue];
+/** Marks everything ever sent to each peer as answered. */
+const allAnswered = [neverDue, neverDue, neverDue];
 const jitter = seedRandom(1);
 const nothingRecovered: Subject['recovery']['recovered'] = { slots: [], head: op(0), headCertain: true };
 
-function stand<V>(map: Map<number, V>, set: (item: V) => V): void {
+function updateValues<V>(map: Map<number, V>, set: (item: V) => V): void {
   for (const [key, item] of map) map.set(key, set(item));
 }
 
-/** Timers that no world explores: nothing but how soon something is given up depends on them. */
+/** Timers that no world explores, because they decide only how soon the replica gives up on something. */
 const neverFired = ['abdicate', 'read-round'] as const;
 
 function forgetUnexplored(r: Subject, world: World): void {
@@ -94,7 +93,7 @@ function forgetUnexplored(r: Subject, world: World): void {
   if (world.repairAttempts === 0) r.armed.delete('repair');
 }
 
-/** One write of the superblock is in flight at a time, so its number tells nothing but that it is. */
+/** Only one superblock write is in flight at a time, so its sequence number can be normalized to 0 or 1. */
 function renumberFlush(r: Subject): void {
   r.superblock.flushSequence = r.superblock.flushing === null ? 0 : 1;
   if (r.superblock.flushing !== null)
@@ -107,12 +106,12 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   self: state,
   group: same('three replicas, in the first epoch'),
   boundary: same('there is no other epoch'),
-  versions: same('all speak one version, so what the others speak is not noted'),
+  versions: same('all replicas use one version, so the versions of peers are not recorded'),
   quorums: same('those of three replicas'),
   hasher: same('one hasher'),
   machine: same('one state machine'),
   timing: same('one timing'),
-  mark: same('heard by nobody'),
+  mark: same('coverage marks are not collected'),
   root: same('that of the cluster'),
   nonce: state,
   status: state,
@@ -122,14 +121,14 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   commit: state,
   applied: state,
   checkpoint: state,
-  checkpointing: resetPartly('none is due in any world, so how far it is to the next one decides nothing', (r) => {
+  checkpointing: resetPartly('no world reaches a checkpoint, so the distance to it is irrelevant', (r) => {
     r.checkpointing.schedule = { op: 0, bytes: 0 };
   }),
   durable: state,
   armed: resetPartly('timers that the world does not explore are taken out', forgetUnexplored),
   members: state,
   state: { kind: 'mutable', text: (r) => r.machine.stateHash(r.state) },
-  divergence: same('no world has so many ops that a state is reported, and none has checkpoints'),
+  divergence: same('no world has enough ops for a state-hash report or a checkpoint'),
   now: reset('time', (r) => {
     r.now = stillUs;
   }),
@@ -144,13 +143,13 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'wal.slots': state,
   'wal.bodies': state,
   'wal.unwritten': state,
-  'wal.diskFull': same('every disk has room'),
+  'wal.diskFull': same('no disk fills up'),
   'superblock.flushing': state,
   'superblock.flushSequence': resetPartly('one write of the superblock at a time', renumberFlush),
   'superblock.flushWanted': state,
   'replication.acks': state,
   'replication.sent': resetPartly('time: when an op was last sent decides only when it is sent again', (r) =>
-    stand(r.replication.sent, () => ({ firstUs: stillUs, atUs: stillUs, attempts: 0, againUs: [] })),
+    updateValues(r.replication.sent, () => ({ firstUs: stillUs, atUs: stillUs, attempts: 0, againUs: [] })),
   ),
   'replication.inherited': state,
   'replication.commitWanted': state,
@@ -190,13 +189,13 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'reading.queriesAfter': state,
   'reading.queriesBehind': state,
   'reading.positionQueries': state,
-  'reading.answering': same('no query is so much work that its answer has to wait'),
+  'reading.answering': same('no query is expensive enough to be deferred'),
   'detector.heartbeatNumber': state,
   'detector.heardUs': reset(
-    'time: read only to fall silent, which no world explores',
+    'time: read only to stop sending heartbeats, which no world explores',
     (r) => void r.detector.heardUs.fill(0),
   ),
-  'detector.waitingSinceUs': reset('time: read only to fall silent, which no world explores', (r) => {
+  'detector.waitingSinceUs': reset('time: read only to stop sending heartbeats, which no world explores', (r) => {
     r.detector.waitingSinceUs = null;
   }),
   'detector.silent': state,
@@ -227,7 +226,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'viewChange.voted': state,
   'viewChange.votes': resetPartly(
     'time: a vote that has expired is one that was not delivered yet; who voted is encoded',
-    (r) => stand(r.viewChange.votes, (vote) => ({ ...vote, receivedUs: stillUs })),
+    (r) => updateValues(r.viewChange.votes, (vote) => ({ ...vote, receivedUs: stillUs })),
   ),
   'viewChange.dvcs': state,
   'viewChange.phase': state,
@@ -248,15 +247,12 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     },
   ),
   'repair.damaged': state,
-  'repair.fetches': resetPartly('time: when it was asked; what was asked of whom, and how often, is encoded', (r) =>
-    stand(r.repair.fetches, (fetch) => ({ ...fetch, sentUs: stillUs, asked: [] })),
+  'repair.fetches': resetPartly('time of the request; its content, peer and attempts are encoded', (r) =>
+    updateValues(r.repair.fetches, (fetch) => ({ ...fetch, sentUs: stillUs, asked: [] })),
   ),
-  'repair.headerFetch': resetPartly(
-    'time: when it was asked; what was asked of whom, and how often, is encoded',
-    (r) => {
-      if (r.repair.headerFetch !== null) r.repair.headerFetch = { ...r.repair.headerFetch, sentUs: stillUs, asked: [] };
-    },
-  ),
+  'repair.headerFetch': resetPartly('time of the request; its content, peer and attempts are encoded', (r) => {
+    if (r.repair.headerFetch !== null) r.repair.headerFetch = { ...r.repair.headerFetch, sentUs: stillUs, asked: [] };
+  }),
   'repair.misses': state,
   'repair.reads': state,
   'repair.headerScans': state,
@@ -264,17 +260,17 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'retransmission.answered': reset(
     'decides only when something is sent again; a message once sent stays deliverable',
     (r) => {
-      r.retransmission.answered = { sentUs: everybody, gaveUs: [], heartbeatsUs: [] };
+      r.retransmission.answered = { sentUs: allAnswered, gaveUs: [], heartbeatsUs: [] };
     },
   ),
-  'retransmission.owed': reset('time: what was asked for long ago is owed no more', (r) => {
+  'retransmission.owed': reset('time: old requests have expired', (r) => {
     r.retransmission.owed = [];
   }),
   'stateSync.loading': same('no world has a checkpoint'),
   'stateSync.syncing': same('no world has a checkpoint'),
   'audit.report': state,
   'audit.auditor': same('the state machine of the worlds has none'),
-  'audit.cursor': same('without an auditor nothing is looked through'),
+  'audit.cursor': same('without an auditor nothing is audited'),
   'audit.marks': same('no world starts with state marks'),
   'clock.realtime': reset('time', (r) => {
     r.clock.realtime = stillClock.realtimeUs;
@@ -284,15 +280,15 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     r.clock.logTime = { anchor: null, offsetUs: 0, ignoredUs: 0 };
   }),
   'clock.samples': reset('the clocks agree, and time stands still', (r) =>
-    stand(r.clock.samples, (sample) => ({ ...sample, takenUs: stillUs })),
+    updateValues(r.clock.samples, (sample) => ({ ...sample, takenUs: stillUs })),
   ),
-  'recovery.recovered': reset('read by the first event after a boot alone', (r) => {
+  'recovery.recovered': reset('read only by the first event after a boot', (r) => {
     r.recovery.recovered = nothingRecovered;
   }),
   'recovery.foundHead': state,
   'shutdown.stopping': state,
   'shutdown.stopped': state,
-  'shutdown.deadlineUs': reset('time: nobody is asked to stop', (r) => {
+  'shutdown.deadlineUs': reset('time: no replica is asked to stop', (r) => {
     r.shutdown.deadlineUs = 0;
   }),
 };
@@ -308,8 +304,8 @@ const resets = replicaFields.flatMap(({ rule }) => ('reset' in rule ? [rule.rese
 
 const encoded = replicaFields.filter(({ rule }) => rule.kind !== 'same' && rule.kind !== 'reset');
 
-/** Sets every field that only tells of time or jitter to its one value. */
-export function standStill(r: Subject, world: World): void {
+/** Resets every field that holds only time or jitter to its fixed value. */
+export function resetTimeFields(r: Subject, world: World): void {
   for (const apply of resets) apply(r, world);
 }
 

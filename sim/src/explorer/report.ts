@@ -6,7 +6,7 @@ import { type Replay, type ReplayedEvent, replaySchedule, scheduleText } from '.
 import type { StateSpaceOptions } from './state-space.ts';
 import type { World } from './world.ts';
 
-/** A violation, and how to come back to it. */
+/** A violation with the schedule that reproduces it. */
 export interface ReportedViolation extends Violation {
   /** For `--replay`. */
   readonly schedule: string;
@@ -31,7 +31,7 @@ export interface WorldReport extends Seen {
   readonly stepsRun: number;
   readonly seconds: number;
   readonly statesPerSecond: number;
-  /** Every state within the bounds was visited; else it was stopped by a limit, a violation, or a person. */
+  /** Every state within the bounds was visited. False after a limit, a violation or an interrupt. */
   readonly finished: boolean;
 }
 
@@ -48,7 +48,7 @@ export interface WalkReport extends Seen {
 export interface ConvergenceReport extends Seen, ConvergenceCounts {
   readonly world: World;
   readonly seconds: number;
-  /** Every state was visited and judged. */
+  /** Every state was visited and can reach agreement. */
   readonly converged: boolean;
 }
 
@@ -58,7 +58,7 @@ function reported(finding: Finding | null, options: StateSpaceOptions): Reported
   return { ...finding.violation, schedule: scheduleText(finding.schedule), events };
 }
 
-/** `expects` is what must have been seen in the end, or the exploration was hollow. */
+/** A finished exploration fails unless it saw every property in `expects`. */
 export function reportExploration(
   exploration: Exploration,
   expects: readonly SometimesProperty[],
@@ -117,11 +117,11 @@ export function reportConvergence(convergence: Convergence, seconds: number): Co
   };
 }
 
-/** A violation as people read it: the shortest schedule, event by event. */
+/** Formats a violation with its schedule, event by event. */
 export const explainViolation = ({ world }: { readonly world: World }, violation: ReportedViolation): string =>
   [`world ${world.name}: ${violation.property}: ${violation.message}`, ...eventLines(violation.events)].join('\n');
 
-/** A schedule that was run again, and how it ended. */
+/** Formats a replayed schedule and its outcome. */
 export function explainReplay({ world }: { readonly world: World }, { events, violation, impossible }: Replay): string {
   const lines = [`world ${world.name}`, ...eventLines(events)];
   if (impossible !== null) lines.push(`event ${impossible + 1} cannot happen there`);

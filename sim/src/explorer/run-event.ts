@@ -21,7 +21,7 @@ import {
   timerNames,
 } from './local.ts';
 import { type AlwaysProperty, PropertyError, type Violation } from './property.ts';
-import { laterClock, peerRealtimeUs, standStill, stillClock, stillUs, type Subject } from './replica-fields.ts';
+import { laterClock, peerRealtimeUs, resetTimeFields, stillClock, stillUs, type Subject } from './replica-fields.ts';
 import { shareUnchanged } from './share-unchanged.ts';
 import { replicaCount, type World } from './world.ts';
 
@@ -30,17 +30,17 @@ export interface Sent {
   readonly message: Message;
 }
 
-export interface Ran {
+export interface EventResult {
   readonly local: Local;
   readonly sent: readonly Sent[];
 }
 
-/** Disk work that one event can lead to, where the disk takes no time. */
+/** The most I/O completions that one event can cause in a world with instant disks. */
 const diskWorkMax = 100;
 
 const cluster = clusterId('e7'.repeat(16));
 
-/** A replica while an event runs at it. */
+/** The mutable local state of a replica during one event. */
 interface Running {
   replica: Subject;
   image: DurableImage;
@@ -52,11 +52,11 @@ interface Running {
   readonly sent: Sent[];
 }
 
-/** Timers whose handlers act only on what is long ago. */
+/** Timers whose handlers act only after some time has elapsed. */
 const isLater = (event: Event): boolean =>
   event.type === 'timer' && (event.timer === 'prepare' || event.timer === 'repair');
 
-/** Runs events at single replicas, by the shipped `step`. */
+/** Runs events at a single replica with the real `step`. */
 export class EventRunner {
   readonly world: World;
   private readonly hasher: Hasher;
@@ -68,8 +68,8 @@ export class EventRunner {
     this.ignore = ignore;
   }
 
-  /** A replica that finds this on its disk. Throws what its assertions throw. */
-  boot(self: number, image: DurableImage, boots: number): Ran {
+  /** Boots a replica from a disk image. Throws if one of its assertions fails. */
+  boot(self: number, image: DurableImage, boots: number): EventResult {
     const replica = createReplica({
       cluster,
       replica: replicaId(self),
@@ -86,7 +86,7 @@ export class EventRunner {
     if (replica.status === 'normal' && replica.view % replicaCount === self) {
       throw new PropertyError('never-resumed', `replica ${self} restarts and is the primary of view ${replica.view}`);
     }
-    // The clocks of a cluster agree long before anything that is explored here.
+    // The clocks are synchronized before any explored event.
     for (let from = 0; from < replicaCount; from++) {
       const pong = { type: 'pong', from: replicaId(from), sentAtUs: stillUs, realtimeUs: peerRealtimeUs } as const;
       if (from !== self) this.step(run, { type: 'message', message: pong });
@@ -95,27 +95,28 @@ export class EventRunner {
     return this.finish(run, null);
   }
 
-  run(local: Local, event: LocalEvent): Ran {
+  run(local: Local, event: LocalEvent): EventResult {
     if (event.type === 'crash') {
       return this.boot(local.replica.self, afterCrash(local, event.outcome), local.boots + 1);
     }
     const run: Running = { ...local, replica: cloneReplica(local.replica), sent: [] };
-    this.happen(run, event);
+    this.dispatch(run, event);
     this.finishDisk(run);
     return this.finish(run, local);
   }
 
-  /** What the world's disks do in no time ends before anything else happens. */
+  /** Completes the I/O that is instant in this world. */
   private finishDisk(run: Running): void {
     const { slowLog, slowSuperblock } = this.world;
     for (let count = 0; ; count++) {
       assert(count < diskWorkMax, 'disk work comes to an end');
       const [write] = run.writes;
       const [read] = run.reads;
-      if (!slowSuperblock && run.superblockWrite !== null) this.happen(run, { type: 'superblock-written' });
+      if (!slowSuperblock && run.superblockWrite !== null) this.dispatch(run, { type: 'superblock-written' });
       else if (slowLog) return;
-      else if (write !== undefined) this.happen(run, { type: 'log-written', op: write.header.op, id: write.header.id });
-      else if (read !== undefined) this.happen(run, { type: 'read-done', op: read.op, id: read.id });
+      else if (write !== undefined)
+        this.dispatch(run, { type: 'log-written', op: write.header.op, id: write.header.id });
+      else if (read !== undefined) this.dispatch(run, { type: 'read-done', op: read.op, id: read.id });
       else return;
     }
   }
@@ -127,7 +128,7 @@ export class EventRunner {
     return this.finish({ ...local, replica: cloneReplica(local.replica), timers, sent: [] }, null).local;
   }
 
-  private happen(run: Running, event: Exclude<LocalEvent, { type: 'crash' }>): void {
+  private dispatch(run: Running, event: Exclude<LocalEvent, { type: 'crash' }>): void {
     switch (event.type) {
       case 'deliver':
         return this.step(run, { type: 'message', message: event.message });
@@ -182,7 +183,7 @@ export class EventRunner {
       case 'send-message':
         return this.send(run, effect.to, effect.message);
       case 'broadcast':
-        // There is nobody else in any world.
+        // Worlds have no other nodes.
         for (const to of effect.to) if (to < replicaCount) this.send(run, to, effect.message);
         return;
       case 'set-timer':
@@ -246,14 +247,15 @@ export class EventRunner {
   }
 
   private send(run: Running, to: number, message: Message): void {
-    const untrue = untrueClaim(run, message);
-    if (untrue !== null && !this.ignore.has(untrue.property)) throw new PropertyError(untrue.property, untrue.message);
-    if (!this.isInert(message)) run.sent.push({ to, message: plain(message, run.replica) });
+    const violation = undurableClaim(run, message);
+    if (violation !== null && !this.ignore.has(violation.property))
+      throw new PropertyError(violation.property, violation.message);
+    if (!this.isInert(message)) run.sent.push({ to, message: withoutUnusedNonce(message, run.replica) });
   }
 
   /**
-   * Messages without any effect in these worlds are not kept: pings and pongs, since the clocks agree and stand still,
-   * and answers to heartbeats, since nobody reads (no round waits for them) and nobody falls silent.
+   * Messages that have no effect in these worlds are dropped: pings and pongs, because the clocks agree and stand
+   * still, and heartbeat replies, because there are no reads and no primary abdicates.
    */
   private isInert(message: Message): boolean {
     const { type } = message;
@@ -261,9 +263,9 @@ export class EventRunner {
     return type === 'ping' || type === 'pong' || type === 'heartbeat-ok';
   }
 
-  private finish(run: Running, before: Local | null): Ran {
+  private finish(run: Running, before: Local | null): EventResult {
     const { replica, image, writes, superblockWrite, reads, timers, boots, sent } = run;
-    standStill(replica, this.world);
+    resetTimeFields(replica, this.world);
     const { applied } = replica.state;
     if (new Set(applied).size !== applied.length) {
       throw new PropertyError('exactly-once', `replica ${replica.self} executed ${applied.join(', ')}`);
@@ -274,10 +276,10 @@ export class EventRunner {
 }
 
 /**
- * The nonce of a request for start_view comes back in the answer, and only a replica that is unsure of its head looks at
- * it there, which it is from its boot on or not at all: others need not send theirs.
+ * Clears the nonce of request_start_view unless the sender is in recovering-head status. Only such a replica checks the
+ * nonce in the answer, and a replica enters that status only at boot.
  */
-const plain = (message: Message, { status }: Subject): Message =>
+const withoutUnusedNonce = (message: Message, { status }: Subject): Message =>
   message.type === 'request-start-view' && status !== 'recovering-head' ? { ...message, nonce: '' } : message;
 
 /** What the disk holds after a crash. */
@@ -294,24 +296,24 @@ export function afterCrash({ image, writes, superblockWrite }: Local, outcome: C
   return after;
 }
 
-/** What a message claims about its sender has to be on the sender's disk when it leaves. */
-function untrueClaim({ image, replica }: Running, message: Message): Violation | null {
+/** Whatever a message claims about its sender must be on the sender's disk when it is sent. */
+function undurableClaim({ image, replica }: Running, message: Message): Violation | null {
   const { view, logView } = image.superblock;
-  const says = `replica ${replica.self} sends ${message.type} of`;
+  const prefix = `replica ${replica.self} sends ${message.type} of`;
   if ('view' in message && view < message.view) {
-    return { property: 'persistence', message: `${says} view ${message.view}, its disk has ${view}` };
+    return { property: 'persistence', message: `${prefix} view ${message.view}, its disk has ${view}` };
   }
   const claimed = claimedLogView(message);
   if (claimed > logView) {
-    return { property: 'persistence', message: `${says} log view ${claimed}, its disk has ${logView}` };
+    return { property: 'persistence', message: `${prefix} log view ${claimed}, its disk has ${logView}` };
   }
   if (message.type === 'prepare-ok' && readImage(image, message.op, message.id) === null) {
-    return { property: 'acked-durable', message: `${says} op ${message.op}, which its disk lacks` };
+    return { property: 'acked-durable', message: `${prefix} op ${message.op}, which its disk lacks` };
   }
   return null;
 }
 
-/** The log view that a message speaks for; 0: none. */
+/** The log view that a message implies for its sender; 0: none. */
 function claimedLogView(message: Message): number {
   switch (message.type) {
     case 'do-view-change':

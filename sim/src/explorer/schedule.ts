@@ -9,15 +9,15 @@ import {
   type Successor,
 } from './state-space.ts';
 
-// Schedules as people and the command line have them: every event by its name, nothing implied.
+// Schedules in the form that reports and the command line use: every event is named and none is implied.
 
 const word = /^([0-9])([A-Za-z0-9-]+)$/;
 
-/** One word an event: the replica, then what happens there. */
+/** One word per event: the replica's number, then the event's name. */
 export const scheduleText = (schedule: readonly ScheduledEvent[]): string =>
   schedule.map(({ replica, event }) => `${replica}${event}`).join(',');
 
-/** Null when the text is no schedule. */
+/** Null if the text is not a schedule. */
 export function parseSchedule(text: string): readonly ScheduledEvent[] | null {
   const events: ScheduledEvent[] = [];
   for (const item of text.split(',')) {
@@ -29,7 +29,7 @@ export function parseSchedule(text: string): readonly ScheduledEvent[] | null {
 }
 
 export interface ReplayedEvent extends ScheduledEvent {
-  /** What happened, what was said, and how the replica is afterwards. */
+  /** The event, the replica's state afterwards, and the messages it sent. */
   readonly lines: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export interface Replay {
   readonly impossible: number | null;
 }
 
-/** A schedule on its way, event by event, in a space from which nothing is left out. */
+/** Plays a schedule event by event in an unreduced state space. */
 class Player {
   readonly space: StateSpace;
   violation: Violation | null = null;
@@ -56,8 +56,8 @@ class Player {
     return this.first((next) => next.replica === replica && this.digestIn(next.state, replica) === digest);
   }
 
-  /** An event that changes no replica: it only says something, and has not said it yet. */
-  saying(): ScheduledEvent | null {
+  /** An event that changes no replica and sends a message that was not sent before. */
+  sendOnlyEvent(): ScheduledEvent | null {
     return this.first(
       ({ replica, state, violation }) =>
         violation === null &&
@@ -74,7 +74,7 @@ class Player {
     return found;
   }
 
-  /** Makes it happen. Null if it cannot. */
+  /** Runs the event and returns its description, or null if it cannot happen. */
   play({ replica, event: name }: ScheduledEvent): readonly string[] | null {
     let lines: readonly string[] | null = null;
     let after: Uint32Array | null = null;
@@ -97,13 +97,13 @@ class Player {
     const before = this.state[replica] as number;
     const transition = transitions.of(before, event);
     assert(transition !== null, 'an event that happens does something');
-    const said: string[] = [];
+    const sentLines: string[] = [];
     for (let i = 0; i < transition.sent.length; i += 2) {
       const sent = events.at(transition.sent[i + 1] as number);
-      if (sent.type === 'deliver') said.push(`to ${transition.sent[i]}: ${describeMessage(sent.message)}`);
+      if (sent.type === 'deliver') sentLines.push(`to ${transition.sent[i]}: ${describeMessage(sent.message)}`);
     }
     const state = transition.violation === null && to !== before ? [describeLocal(locals.at(to))] : [];
-    return [describeEvent(events.at(event), locals.at(before)), ...state, ...said];
+    return [describeEvent(events.at(event), locals.at(before)), ...state, ...sentLines];
   }
 
   private nameOf(event: number): string {
@@ -111,7 +111,6 @@ class Player {
   }
 }
 
-/** Runs a schedule by the shipped code, once more. */
 export function replaySchedule(options: StateSpaceOptions, schedule: readonly ScheduledEvent[]): Replay {
   const player = new Player(options);
   const events: ReplayedEvent[] = [];
@@ -124,37 +123,37 @@ export function replaySchedule(options: StateSpaceOptions, schedule: readonly Sc
   return { events, violation: player.violation, impossible: null };
 }
 
-const sayingsMax = 10_000;
+const insertedSendsMax = 10_000;
 
 /**
- * The same path with everything said out loud that a reduced space takes for granted: messages that were sent at once,
- * or that stood for others. Then what need not be said is left out again.
+ * Turns a path through the reduced space into a schedule for the unreduced one. Inserts the send-only events that the
+ * reduction made implicit or merged, then removes those that are not needed.
  */
 export function spellOut(options: StateSpaceOptions, path: readonly PathStep[]): readonly ScheduledEvent[] {
   const player = new Player(options);
-  const schedule: { readonly event: ScheduledEvent; readonly aside: boolean }[] = [];
+  const schedule: { readonly event: ScheduledEvent; readonly inserted: boolean }[] = [];
   for (const step of path) {
-    for (let said = 0; ; said++) {
-      assert(said < sayingsMax, 'the message exchange terminates');
+    for (let sends = 0; ; sends++) {
+      assert(sends < insertedSendsMax, 'the message exchange terminates');
       const event = player.play(step) === null ? player.leadingTo(step.replica, step.digest) : step;
       if (event !== null) {
         if (event !== step) player.play(event);
-        schedule.push({ event: { replica: event.replica, event: event.event }, aside: false });
+        schedule.push({ event: { replica: event.replica, event: event.event }, inserted: false });
         break;
       }
-      const saying = player.saying();
-      assert(saying !== null, () => `event ${step.event} of replica ${step.replica} has no counterpart`);
-      player.play(saying);
-      schedule.push({ event: saying, aside: true });
+      const sendOnlyEvent = player.sendOnlyEvent();
+      assert(sendOnlyEvent !== null, () => `event ${step.event} of replica ${step.replica} has no counterpart`);
+      player.play(sendOnlyEvent);
+      schedule.push({ event: sendOnlyEvent, inserted: true });
     }
   }
-  return withoutAsides(options, schedule);
+  return withoutUnneededSends(options, schedule);
 }
 
-/** Leaves out, one by one, what the end does not need. */
-function withoutAsides(
+/** Removes each inserted event that the final violation does not depend on. */
+function withoutUnneededSends(
   options: StateSpaceOptions,
-  schedule: readonly { readonly event: ScheduledEvent; readonly aside: boolean }[],
+  schedule: readonly { readonly event: ScheduledEvent; readonly inserted: boolean }[],
 ): readonly ScheduledEvent[] {
   const wanted = replaySchedule(
     options,
@@ -162,7 +161,7 @@ function withoutAsides(
   ).violation?.property;
   let left = schedule;
   for (let at = schedule.length - 1; at >= 0; at--) {
-    if (schedule[at]?.aside !== true) continue;
+    if (schedule[at]?.inserted !== true) continue;
     const without = left.filter((item) => item !== schedule[at]);
     const { violation, impossible } = replaySchedule(
       options,

@@ -22,8 +22,8 @@ function same(a: unknown, b: unknown): boolean {
 }
 
 /**
- * Lets a replica share the maps, sets and lists that an event left as they were with the replica before it: neither is
- * ever changed again, and tens of thousands of them are kept.
+ * Saves memory by sharing unchanged maps, sets and lists with the previous state of the replica. Both states are
+ * immutable from here on, and tens of thousands of them are kept.
  */
 export function shareUnchanged(replica: Subject, before: Subject): void {
   for (const { get, set } of replicaFields) {

@@ -1,14 +1,14 @@
 import type { Local, LocalEvent } from './local.ts';
 import { sometimesBit, sometimesProperties, type SometimesProperty } from './property.ts';
 import type { Subject } from './replica-fields.ts';
-import type { Ran } from './run-event.ts';
+import type { EventResult } from './run-event.ts';
 import { firstView, replicaCount } from './world.ts';
 
-type Seen = (before: Subject, after: Subject, event: LocalEvent, ran: Ran) => boolean;
+type Seen = (before: Subject, after: Subject, event: LocalEvent, ran: EventResult) => boolean;
 
 const isPrimary = (r: Subject): boolean => r.status === 'normal' && r.view % replicaCount === r.self;
 
-/** Views in which the ops that this event committed by acks were made; the view it happened in last. */
+/** For each op that this event committed through acks, the view in which it was prepared. */
 function committedByAcks(before: Subject, after: Subject): readonly number[] {
   if (!isPrimary(before) || !isPrimary(after) || before.view !== after.view) return [];
   const views: number[] = [];
@@ -52,7 +52,7 @@ const seen: { readonly [Property in SometimesProperty]: Seen } = {
     after.wal.bodies.size > before.wal.bodies.size,
 };
 
-/** The highest op of any log of the highest log view that a new primary has heard of, its own included. */
+/** The highest head among the logs with the highest log view that a new primary has received, including its own. */
 function longestCandidate(before: Subject, event: LocalEvent): number {
   const own = { logView: before.logView, head: before.viewChange.suffix.at(-1)?.op ?? 0 };
   const candidates: { readonly logView: number; readonly head: number }[] = [own, ...before.viewChange.dvcs.values()];
@@ -67,7 +67,7 @@ const isFaulty = (r: Subject, op: number): boolean => r.wal.slots.get(op)?.fault
 const tests = sometimesProperties.map((property) => ({ bit: sometimesBit(property), holds: seen[property] }));
 
 /** The sometimes-properties that this event shows, as bits. */
-export function sometimesHits(before: Local, event: LocalEvent, ran: Ran): number {
+export function sometimesHits(before: Local, event: LocalEvent, ran: EventResult): number {
   let hits = 0;
   for (const { bit, holds } of tests) if (holds(before.replica, ran.local.replica, event, ran)) hits |= bit;
   return hits;

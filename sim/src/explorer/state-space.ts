@@ -13,8 +13,8 @@ import { type Batches, TransitionTable } from './transitions.ts';
 import { formView } from './warm-up.ts';
 import { replicaCount, type World } from './world.ts';
 
-// The state of a whole world, as numbers of its parts: three local states, six sets of messages, what may still
-// happen, and what was committed so far.
+// A world's state is a vector of numbers that index its parts: three local states, six sets of messages, the remaining
+// budget, and the history of commits.
 
 const linkCount = replicaCount * (replicaCount - 1);
 const linksAt = replicaCount;
@@ -43,7 +43,7 @@ export interface PathStep extends ScheduledEvent {
 export interface Successor {
   readonly replica: number;
   readonly event: number;
-  /** Reused, like its digest: valid during the call only. */
+  /** The buffer is reused, like `digest`, so it is valid only during the callback. */
   readonly state: Uint32Array;
   readonly digest: Uint32Array;
   readonly violation: Violation | null;
@@ -52,23 +52,23 @@ export interface Successor {
 export interface StateSpaceOptions {
   readonly world: World;
   readonly hasher: Hasher;
-  /** Always-properties that are not looked at: to see what a known violation leads to. */
+  /** Always-properties to skip, in order to see what a known violation leads to. */
   readonly ignore?: readonly AlwaysProperty[];
   /**
-   * Off: nothing is left out. Messages that are dead stay in the sets (see `isDead`), and events that only send are
-   * events like any other instead of happening at once.
+   * False disables the reductions: obsolete messages stay in the sets (see `receivers.ts`), and send-only events are
+   * scheduled like any other instead of happening at once.
    */
   readonly reduced?: boolean;
 }
 
-/** All states of a world, made as they are asked for. */
+/** The states of a world, generated on demand. */
 export class StateSpace {
   readonly world: World;
   readonly events: EventTable;
   readonly locals: LocalTable;
   readonly links: LinkTable;
   readonly transitions: TransitionTable;
-  /** View 1 is formed, every client has registered, everybody has heard of it, and no message is under way. */
+  /** View 1 is formed, every replica has applied the clients' registration, and no message is in flight. */
   readonly root: Uint32Array;
   private readonly moves: MoveTable;
   private readonly ghosts: GhostTable;
@@ -102,7 +102,7 @@ export class StateSpace {
     const root = new Uint32Array(stateWords);
     for (const [replica, local] of formView(this.world, hasher).entries()) root[replica] = this.locals.of(local);
     for (let link = 0; link < linkCount; link++) root[linksAt + link] = link + 1;
-    root[budgetAt] = this.budgets.whole;
+    root[budgetAt] = this.budgets.initial;
     let ghost = this.ghosts.none;
     for (let replica = 0; replica < replicaCount; replica++) {
       const seen = this.ghosts.see(ghost, root[replica] as number);
@@ -114,7 +114,7 @@ export class StateSpace {
     return root;
   }
 
-  /** 128 bits for the whole state: the sum of the digests of its parts, each of which names its place too. */
+  /** A 128-bit digest of the state: the XOR of its parts' digests, each of which also covers the part's position. */
   digest(state: Uint32Array): Uint32Array {
     const digest = new Uint32Array(digestWords);
     for (let at = 0; at < stateWords; at++) this.digestsAt(at).mix(state[at] as number, digest);
@@ -127,7 +127,7 @@ export class StateSpace {
     return at === budgetAt ? this.budgets.digests : this.ghosts.digests;
   }
 
-  /** The digest of `next`, from that of the state it came from: few parts have changed. */
+  /** Updates the digest of `state` into that of `next`, which differs in few parts. */
   private digestNext(state: Uint32Array): void {
     const { next, nextDigest } = this;
     nextDigest.set(this.stateDigest);
@@ -141,7 +141,7 @@ export class StateSpace {
     }
   }
 
-  /** How an event that led to this state is told apart. */
+  /** Identifies an event by its name and by the local state that it led to. */
   pathStep(replica: number, event: number, state: Uint32Array): PathStep {
     const { events, locals } = this;
     return { replica, event: events.names[event] ?? '', digest: locals.digestOf(state[replica] as number) };
@@ -158,9 +158,9 @@ export class StateSpace {
         for (const move of list) this.move(state, replica, move, after, visit);
       };
       for (const from of others[replica] as readonly number[]) {
-        const heard = moves.heardBy(local, state[linksAt + linkOf(from, replica)] as number);
-        all(heard.changes, budget.same);
-        if (!reduced) all(heard.sends, budget.same);
+        const deliveries = moves.deliveriesOf(local, state[linksAt + linkOf(from, replica)] as number);
+        all(deliveries.changes, budget.same);
+        if (!reduced) all(deliveries.sends, budget.same);
       }
       const own = moves.ownOf(local);
       all(own.changes, budget.same);
@@ -194,20 +194,20 @@ export class StateSpace {
     next.set(state);
     next[replica] = transition.to;
     next[budgetAt] = budget;
-    const broken = transition.violation ?? this.oneEach(state, transition.made);
+    const broken = transition.violation ?? this.checkOnePreparePerView(state, transition.made);
     if (broken !== null && !this.ignore.has(broken.property)) {
       return visit({ replica, event, state: next, digest: nextDigest, violation: broken });
     }
     if (transition.violation !== null) return;
     if (this.reduced) this.reduce(state, replica);
-    const heard = this.send(next, replica, transition.said);
+    const recipients = this.send(next, replica, transition.batches);
     const violation = this.observe(state, replica);
-    if (violation === null && this.reduced) this.sendAtOnce(next, heard | (1 << replica));
+    if (violation === null && this.reduced) this.sendAtOnce(next, recipients | (1 << replica));
     this.digestNext(state);
     visit({ replica, event, state: next, digest: nextDigest, violation });
   }
 
-  /** Which kind of receiver this replica is. */
+  /** The number of this replica's `Receiver` description. */
   private receiver(state: Uint32Array, replica: number): number {
     const mayCrash = this.budgets.at(state[budgetAt] as number).crash !== null;
     const known = mayCrash ? this.crashingReceivers : this.receivers;
@@ -216,7 +216,7 @@ export class StateSpace {
     return known[local];
   }
 
-  /** Takes out of the sets what has just ceased to make a difference. */
+  /** Removes the messages that this move has made irrelevant. */
   private reduce(state: Uint32Array, moved: number): void {
     const { next, links } = this;
     const crashed = state[budgetAt] !== next[budgetAt];
@@ -231,13 +231,13 @@ export class StateSpace {
     }
   }
 
-  /** Puts what was sent into the sets. Returns who has got something new, as bits. */
-  private send(state: Uint32Array, from: number, said: Batches | null): number {
-    if (said === null) return 0;
+  /** Adds sent messages to the links. Returns a bit set of the replicas that have a new message. */
+  private send(state: Uint32Array, from: number, batches: Batches | null): number {
+    if (batches === null) return 0;
     const { links } = this;
-    let heard = 0;
+    let recipients = 0;
     for (const receiver of others[from] as readonly number[]) {
-      const batch = said[receiver] as number;
+      const batch = batches[receiver] as number;
       if (batch === 0) continue;
       const at = linksAt + linkOf(from, receiver);
       const before = state[at] as number;
@@ -246,27 +246,31 @@ export class StateSpace {
       if (this.reduced) after = links.reduce(after, this.receiver(state, receiver));
       if (after === before) continue;
       state[at] = after;
-      heard |= 1 << receiver;
+      recipients |= 1 << receiver;
     }
-    return heard;
+    return recipients;
   }
 
   /**
-   * Lets everything happen that only sends and changes no replica. The state afterwards allows every schedule that the
-   * state before allowed, with the new messages never delivered, and no property asks how many messages there are: so
-   * the states without them need not be visited. (Most states would be such ones: every answer not given yet.)
+   * Runs every event that only sends and changes no replica. The resulting state allows every schedule that the earlier
+   * one did, since the new messages need never be delivered, and no property counts messages. So the states without
+   * those messages, which would be the majority, need not be visited.
    *
-   * `stirred`: replicas that have changed or got something new since this was last done, as bits.
+   * `changed` is a bit set of the replicas that have changed or have a new message since the last call.
    */
-  private sendAtOnce(state: Uint32Array, stirred: number): void {
+  private sendAtOnce(state: Uint32Array, changed: number): void {
     const { moves } = this;
-    for (let left = stirred; left !== 0; ) {
+    for (let left = changed; left !== 0; ) {
       const replica = 31 - Math.clz32(left);
       left &= ~(1 << replica);
       const local = state[replica] as number;
-      left |= this.send(state, replica, moves.ownOf(local).said);
+      left |= this.send(state, replica, moves.ownOf(local).batches);
       for (const from of others[replica] as readonly number[]) {
-        left |= this.send(state, replica, moves.heardBy(local, state[linksAt + linkOf(from, replica)] as number).said);
+        left |= this.send(
+          state,
+          replica,
+          moves.deliveriesOf(local, state[linksAt + linkOf(from, replica)] as number).batches,
+        );
       }
     }
   }
@@ -275,7 +279,7 @@ export class StateSpace {
     const before = state[ghostAt] as number;
     const violation = this.see(moved);
     if (violation !== null || this.next[ghostAt] === before) return violation;
-    // Something was committed: every log is judged by it.
+    // An op was committed, so check the other replicas' logs against it too.
     for (const other of others[moved] as readonly number[]) {
       const lacking = this.see(other);
       if (lacking !== null) return lacking;
@@ -290,8 +294,8 @@ export class StateSpace {
     return null;
   }
 
-  /** Has any replica another prepare of the same view at the same op? */
-  private oneEach(state: Uint32Array, made: readonly number[]): Violation | null {
+  /** Reports a violation if any replica holds a different prepare with the same view and op. */
+  private checkOnePreparePerView(state: Uint32Array, made: readonly number[]): Violation | null {
     const { prepares } = this.locals;
     for (const number of made) {
       const header = prepares.header(number);

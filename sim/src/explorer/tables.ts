@@ -48,7 +48,7 @@ export class DigestList {
     return this.length++;
   }
 
-  /** Adds (or takes away again: it is the same) digest `at` to the sum of digests in `into`. */
+  /** XORs digest `at` into `into`. Mixing it in again removes it. */
   mix(at: number, into: Uint32Array): void {
     const from = at * digestWords;
     for (let i = 0; i < digestWords; i++) into[i] = ((into[i] as number) ^ (this.words[from + i] as number)) >>> 0;
@@ -62,7 +62,7 @@ const scramble = (a: number, b: number): number => {
   return (h ^ (h >>> 15)) >>> 0;
 };
 
-/** From two numbers to one, which is never 0: a hash table with open addressing. */
+/** An open-addressing hash table from a pair of numbers to a nonzero number. */
 export class PairTable {
   private first: Uint32Array;
   private second: Uint32Array;
@@ -77,7 +77,7 @@ export class PairTable {
     this.mask = capacity - 1;
   }
 
-  /** 0: not there. */
+  /** Returns 0 if the pair is absent. */
   get(a: number, b: number): number {
     const { first, second, values, mask } = this;
     for (let at = scramble(a, b) & mask; ; at = (at + 1) & mask) {
@@ -113,7 +113,7 @@ export class PairTable {
   }
 }
 
-/** Parts of a visited set: each grows by itself, so that growing never copies the whole, and no array becomes too long. */
+/** A visited set is sharded, so that growing never copies all of it and no array becomes too long. */
 const shardBits = 4;
 
 /** Digests that were seen: 16 bytes each in open addressing, at most two thirds full. */
@@ -124,7 +124,7 @@ export class VisitedSet {
     return this.shards.reduce((sum, shard) => sum + shard.size, 0);
   }
 
-  /** True if it was not there. */
+  /** Returns true if the digest is new. */
   add(digest: Uint32Array): boolean {
     return this.shardOf(digest).add(digest[0] as number, digest[1] as number, digest[2] as number, digest[3] as number);
   }
@@ -144,13 +144,13 @@ class Shard {
   private capacity = 1 << 10;
   private words = new Uint32Array(this.capacity * digestWords);
 
-  /** The place for it if it is not there; below zero if it is. */
+  /** Returns the free position for the digest, or -1 if it is present. */
   find(a: number, b: number, c: number, d: number): number {
     const { words } = this;
     const mask = this.capacity - 1;
     for (let slot = a & mask; ; slot = (slot + 1) & mask) {
       const at = slot * digestWords;
-      // A digest of zeros only would be taken for an empty place: it does not occur in any time that matters.
+      // An all-zero digest would look like an empty slot, but its probability is negligible.
       if (words[at] === 0 && words[at + 1] === 0 && words[at + 2] === 0 && words[at + 3] === 0) return at;
       if (words[at] === a && words[at + 1] === b && words[at + 2] === c && words[at + 3] === d) return -1;
     }

@@ -3,20 +3,20 @@ import type { EventTable } from './events.ts';
 import type { Local } from './local.ts';
 import type { LocalTable } from './locals.ts';
 import { type AlwaysProperty, PropertyError, type Violation } from './property.ts';
-import { EventRunner, type Ran } from './run-event.ts';
+import { EventRunner, type EventResult } from './run-event.ts';
 import { sometimesHits } from './sometimes.ts';
 import type { LinkTable } from './links.ts';
 import { PairTable } from './tables.ts';
 import { replicaCount, type World } from './world.ts';
 
-/** What one event does to one replica. Whatever the others are doing: they see only its messages. */
+/** The effect of one event on one replica. It is independent of the other replicas, which see only its messages. */
 export interface Transition {
   /** The local state afterwards. */
   readonly to: number;
-  /** Receiver and delivery, by turns. */
+  /** Flattened pairs of receiver and delivery event. */
   readonly sent: readonly number[];
-  /** The same as batches, by receiver; null: nothing. */
-  readonly said: Batches | null;
+  /** `sent` as one batch per receiver; null if it is empty. */
+  readonly batches: Batches | null;
   /** Numbers of prepares made by this event. */
   readonly made: readonly number[];
   readonly hits: number;
@@ -39,8 +39,8 @@ export function batchesOf(sent: readonly number[], links: LinkTable): Batches {
 const noTransition = 1;
 
 /**
- * A step of a replica depends on its own state and the event alone, so each is run once, by the shipped code, and looked
- * up ever after: the whole states of a world are far more than the local ones they are made of.
+ * Caches transitions. A step depends only on the local state and the event, and a world has far fewer local states than
+ * global ones, so the real `step` runs once for each pair.
  */
 export class TransitionTable {
   /** Steps that were really run. */
@@ -69,7 +69,7 @@ export class TransitionTable {
     this.links = links;
   }
 
-  /** Null when the event does nothing: no change, nothing said. */
+  /** Null if the event changes nothing and sends nothing. */
   of(local: number, event: number): Transition | null {
     const known = this.numbers.get(local, event);
     if (known !== 0) return this.transitions[known] as Transition | null;
@@ -79,7 +79,7 @@ export class TransitionTable {
     return transition;
   }
 
-  /** What was looked up before; null also for what never was. */
+  /** The cached transition, or null if there is none. */
   known(local: number, event: number): Transition | null {
     return this.transitions[this.numbers.get(local, event)] ?? null;
   }
@@ -89,14 +89,14 @@ export class TransitionTable {
     const before = locals.at(number);
     const event = events.at(eventNumber);
     this.stepsRun += 1;
-    let ran: Ran;
+    let ran: EventResult;
     try {
       ran = this.runner.run(before, event);
       this.checkState(ran.local);
     } catch (error) {
       if (!(error instanceof PropertyError)) throw error;
       const violation = { property: error.property, message: error.message };
-      return { to: number, sent: [], said: null, made: [], hits: 0, violation };
+      return { to: number, sent: [], batches: null, made: [], hits: 0, violation };
     }
     const to = locals.of(ran.local);
     const hits = sometimesHits(before, event, ran);
@@ -104,10 +104,10 @@ export class TransitionTable {
     if (to === number && ran.sent.length === 0) return null;
     const made = madeHere(ran).map((prepare) => locals.prepares.of(prepare.id, prepare));
     const sent = ran.sent.flatMap(({ to: receiver, message }) => [receiver, events.ofMessage(message)]);
-    return { to, sent, said: sent.length === 0 ? null : batchesOf(sent, this.links), made, hits, violation: null };
+    return { to, sent, batches: sent.length === 0 ? null : batchesOf(sent, this.links), made, hits, violation: null };
   }
 
-  /** The id of an op names everything before it too, so it decides the state after it. */
+  /** An op's id covers all earlier ops through the hash chain, so it determines the state after that op. */
   private checkState({ replica }: Local): void {
     const hash = replica.machine.stateHash(replica.state);
     const known = this.stateHashes.get(replica.execution.appliedId);
@@ -118,8 +118,8 @@ export class TransitionTable {
   }
 }
 
-/** Headers of prepares that left their maker for the first time, or again in the view they were made in. */
-function madeHere({ sent }: Ran): readonly PrepareHeader[] {
+/** Headers of the prepares that this event sent in the view in which they were made. */
+function madeHere({ sent }: EventResult): readonly PrepareHeader[] {
   const made = new Set<PrepareHeader>();
   for (const { message } of sent) {
     if (message.type === 'prepare' && message.prepare.header.view === message.view) made.add(message.prepare.header);

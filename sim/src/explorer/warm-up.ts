@@ -5,23 +5,22 @@ import { emptyImage } from './durable-image.ts';
 import type { Local, LocalEvent } from './local.ts';
 import { ownEvents } from './own-events.ts';
 import type { AlwaysProperty } from './property.ts';
-import { EventRunner, type Ran, type Sent } from './run-event.ts';
+import { EventRunner, type EventResult, type Sent } from './run-event.ts';
 import { firstView, replicaCount, type World } from './world.ts';
 
 const eventsMax = 1000;
 
 /**
- * Where every exploration begins: three empty replicas boot, form view 1, register all clients and hear of it. Run by
- * the shipped code like everything else, along the one schedule in which nothing is late. The messages of that time
- * are lost from there on.
+ * Builds the root of every exploration: three empty replicas boot, form view 1 and apply the registration of all
+ * clients. The real code runs along the one schedule without delays. Its messages are then discarded.
  */
 export function formView(world: World, hasher: Hasher): readonly Local[] {
-  // Whatever is said too early here, the exploration will find too, and with a schedule.
+  // The exploration also finds any message that is sent too early here, and reports it with a schedule.
   const ignore = new Set<AlwaysProperty>(['persistence', 'acked-durable']);
   const runner = new EventRunner({ ...world, heartbeats: 1, viewChanges: 0, crashes: 0, rot: 0 }, hasher, ignore);
   const inFlight: Sent[] = [];
   const locals: Local[] = [];
-  const take = (replica: number, { local, sent }: Ran): void => {
+  const take = (replica: number, { local, sent }: EventResult): void => {
     locals[replica] = local;
     inFlight.push(...sent);
   };

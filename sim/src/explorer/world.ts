@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 
-// What an exploration is bounded by. Within these bounds every schedule is visited.
+// The bounds of an exploration, within which every schedule is visited.
 
 export const replicaCount = 3;
 
@@ -9,27 +9,27 @@ export interface World {
   readonly name: string;
   /** Clients, each with one request; a request becomes an op whenever a primary takes it. */
   readonly requests: number;
-  /** Transmissions beyond the first, of all requests together: a client that heard nothing asks again, elsewhere or not. */
+  /** Retransmissions of all requests together. A client without a reply may retry at any replica. */
   readonly retries: number;
-  /** Nobody asks to leave view 1 + viewChanges. */
+  /** No replica votes to leave view 1 + viewChanges. */
   readonly viewChanges: number;
   /** Crashes with restart, of any replica, between any two events. */
   readonly crashes: number;
-  /** Of these, how many may also lose an intact prepare that was synced: the header record stays, the body is gone. */
+  /** How many of those crashes may also corrupt a synced prepare, leaving only its header record. */
   readonly rot: number;
-  /** Heartbeats of a primary that arrive, beyond the one that opens its view. 0: not even that one. */
+  /** Heartbeats delivered per primary, after the one that opens its view. With 0, that one is dropped too. */
   readonly heartbeats: number;
   /** How often a repair request that was not answered goes to another peer. */
   readonly repairAttempts: number;
-  /** Writes and reads of the log take time: other things may happen to a replica before they end, a crash among them. */
+  /** Log reads and writes take time, so other events, including a crash, may happen before they complete. */
   readonly slowLog: boolean;
-  /** So do writes of the superblock. */
+  /** Superblock writes take time. */
   readonly slowSuperblock: boolean;
-  /** The timers that only send again: prepares (with a newer commit number) and requests for start_view. */
+  /** Explores the timers that resend prepares (with a newer commit number) and request_start_view. */
   readonly resends: boolean;
 }
 
-/** The most of each that a world may have: ops, views and the numbers that stand for them are small everywhere here. */
+/** The upper limit of each bound. The explorer's tables assume few ops and views. */
 export const worldBounds = {
   requests: 4,
   retries: 3,
@@ -53,6 +53,6 @@ export function checkWorld(world: World): World {
   return world;
 }
 
-/** View 1 is the first that ever serves: the primary of view 0 has just booted, and never resumes (Table E). */
+/** View 1 is the first to serve, because a primary that boots never resumes its view (replica restart, Table E). */
 export const firstView = 1;
 export const lastView = (world: World): number => firstView + world.viewChanges;

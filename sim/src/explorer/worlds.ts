@@ -1,7 +1,7 @@
 import type { SometimesProperty } from './property.ts';
 import type { World } from './world.ts';
 
-/** A world and what must be seen in it: an exploration that shows less has explored something else. */
+/** A world and the situations that its exploration must reach. */
 export interface KnownWorld {
   readonly world: World;
   readonly expects: readonly SometimesProperty[];
@@ -21,7 +21,7 @@ const least = {
   resends: false,
 };
 
-const promptDisk = { slowLog: false, slowSuperblock: false };
+const instantDisk = { slowLog: false, slowSuperblock: false };
 
 type Bounds = Partial<Omit<World, 'name'>> & Pick<World, 'requests'>;
 
@@ -41,7 +41,7 @@ const truncation: readonly SometimesProperty[] = [...viewChange, 'a nack truncat
 const restart: readonly SometimesProperty[] = ['a restarted replica takes part again'];
 const secondChange: readonly SometimesProperty[] = [...viewChange, 'commits in view 3'];
 
-/** Worlds with a name. What each adds to the one before it is what it is for. */
+/** The named worlds. */
 export const knownWorlds: readonly KnownWorld[] = [
   known(true, 'one-op', { requests: 1, viewChanges: 1 }, truncation),
   known(true, 'one-op-crash', { requests: 1, viewChanges: 1, crashes: 1 }, [...truncation, ...restart]),
@@ -55,10 +55,10 @@ export const knownWorlds: readonly KnownWorld[] = [
     'a request sent again is answered from the session table',
   ]),
   known(true, 'one-op-heartbeat', { requests: 1, viewChanges: 1, heartbeats: 1, slowSuperblock: false }, truncation),
-  known(true, 'one-op-two-views', { requests: 1, viewChanges: 2, ...promptDisk }, secondChange),
-  known(true, 'two-ops', { requests: 2, viewChanges: 1, ...promptDisk }, viewChange),
+  known(true, 'one-op-two-views', { requests: 1, viewChanges: 2, ...instantDisk }, secondChange),
+  known(true, 'two-ops', { requests: 2, viewChanges: 1, ...instantDisk }, viewChange),
   known(false, 'two-ops-slow-log', { requests: 2, viewChanges: 1, slowSuperblock: false }, truncation),
-  known(false, 'two-views-crash', { requests: 1, viewChanges: 2, crashes: 1, ...promptDisk }, [
+  known(false, 'two-views-crash', { requests: 1, viewChanges: 2, crashes: 1, ...instantDisk }, [
     ...secondChange,
     ...restart,
   ]),
@@ -74,8 +74,8 @@ export const knownWorlds: readonly KnownWorld[] = [
     ...restart,
     'a replica is unsure of its head',
   ]),
-  known(false, 'two-ops-two-views', { requests: 2, viewChanges: 2, ...promptDisk }, secondChange),
-  known(false, 'three-ops-view-change', { requests: 3, viewChanges: 1, ...promptDisk }, viewChange),
+  known(false, 'two-ops-two-views', { requests: 2, viewChanges: 2, ...instantDisk }, secondChange),
+  known(false, 'three-ops-view-change', { requests: 3, viewChanges: 1, ...instantDisk }, viewChange),
   known(false, 'everything', { requests: 3, retries: 1, viewChanges: 2, crashes: 1, rot: 1, heartbeats: 1 }, [
     ...secondChange,
     ...restart,

@@ -5,9 +5,9 @@ import type { RunOptions } from '../options.ts';
 import type { RunPlan } from '../plan.ts';
 import type { RunResult } from '../run.ts';
 
-/** All that pins a run: with the same code it is the same run, event for event. */
+/** Everything that determines a run: with the same code, it replays event for event. */
 export interface Candidate {
-  /** Of what no list pins: latencies, the clients' picks, what a crash leaves on a disk. */
+  /** Decides what the plan and script leave open: latencies, the clients' choices and what a crash leaves on a disk. */
   readonly seed: number;
   readonly plan: RunPlan;
   readonly script: readonly FaultAction[];
@@ -26,7 +26,7 @@ export interface Size {
 
 export const optionsOf = ({ plan, script, endsWhenCalm }: Candidate): RunOptions => ({ plan, script, endsWhenCalm });
 
-/** The candidate that pins a run that was drawn. */
+/** The candidate that reproduces a randomly generated run. */
 export const pinned = (result: RunResult): Candidate => ({
   seed: result.seed,
   plan: result.plan,
@@ -43,7 +43,7 @@ export const sizeOf = (result: RunResult): Size => ({
   nodes: result.plan.nodes,
 });
 
-// Worth a few events each: a fault less to think about is worth a slightly longer run.
+// Weights in events: one fault, client or node fewer is worth a slightly longer run.
 const eventsPerAction = 30;
 const eventsPerClient = 30;
 const eventsPerNode = 60;
@@ -54,15 +54,17 @@ const overhead = (actions: number, clients: number, nodes: number): number =>
 export const weightOf = ({ events, actions, clients, nodes }: Size): number =>
   events + overhead(actions, clients, nodes);
 
-/** Events a candidate may take and still be smaller than what weighs `weight`; below 1 when it cannot be. */
+/** The most events that the candidate may take and still weigh less than `weight`. Below 1 if it cannot. */
 export const eventsBelow = (weight: number, { plan, script }: Candidate): number =>
   weight - 1 - overhead(actionsIn(script), plan.clients.length, plan.nodes);
 
-/** Failures found in what clients saw, after the last event: replicas need not agree first for them to be true. */
-const ofHistories: ReadonlySet<FailureKind> = new Set(['linearizability', 'issue-order', 'honest-outcomes']);
-export const isOfHistories = ({ kind }: Failure): boolean => ofHistories.has(kind);
+/**
+ * Failures found in the clients' history after the last event. They hold whether or not the replicas converge first.
+ */
+const historyFailureKinds: ReadonlySet<FailureKind> = new Set(['linearizability', 'issue-order', 'honest-outcomes']);
+export const isHistoryFailure = ({ kind }: Failure): boolean => historyFailureKinds.has(kind);
 
-/** A replica's end is told by a stack; what it says first, without its numbers, tells one from another. */
+/** Replica failures are distinguished by the first line of their stack trace, ignoring numbers and ids. */
 function fingerprint({ kind, message }: Failure): string {
   if (kind !== 'fatal' && kind !== 'replica') return kind;
   const [first = ''] = message.split('\n');

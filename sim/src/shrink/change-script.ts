@@ -1,23 +1,23 @@
 import type { FaultAction } from '../nemesis/action.ts';
 import { isAmbient } from '../nemesis/kinds.ts';
 
-// Lists of faults made out of lists of faults. None of them has to make sense: what cannot be done is not done.
+// Transformations of a fault script. The result need not be valid, because the nemesis skips impossible actions.
 
-/** Shapes every link, a clock or the rules from its time on; the others strike once. */
-const lastsOn = ({ kind }: FaultAction): boolean => kind === 'calm' || kind === 'exceed' || isAmbient(kind);
+/** Whether the action stays in effect for the rest of the run. Other actions happen once. */
+const isPermanent = ({ kind }: FaultAction): boolean => kind === 'calm' || kind === 'exceed' || isAmbient(kind);
 
 const endUs = (action: FaultAction): number => action.atUs + ('forUs' in action ? action.forUs : 0);
 
-/** Without what is over by `us`, and that much earlier; what is still going on then begins at once. */
+/** Cuts the first `us` from the script. Faults that are still in progress at that time start at 0. */
 export function laterStart(script: readonly FaultAction[], us: number): FaultAction[] {
-  const kept = script.filter((action) => action.atUs >= us || endUs(action) > us || lastsOn(action));
+  const kept = script.filter((action) => action.atUs >= us || endUs(action) > us || isPermanent(action));
   return kept.map((action) => {
     if (action.atUs >= us) return { ...action, atUs: action.atUs - us };
     return 'forUs' in action ? { ...action, atUs: 0, forUs: endUs(action) - us } : { ...action, atUs: 0 };
   });
 }
 
-/** The faults end at `us` of the list's time. */
+/** Ends the fault phase at script time `us`. */
 export function earlierCalm(script: readonly FaultAction[], us: number): FaultAction[] {
   return [...script.filter((action) => action.kind !== 'calm' && action.atUs < us), { kind: 'calm', atUs: us }];
 }
@@ -25,14 +25,14 @@ export function earlierCalm(script: readonly FaultAction[], us: number): FaultAc
 export const lengthUs = (script: readonly FaultAction[]): number =>
   script.reduce((us, { atUs }) => Math.max(us, atUs), 0);
 
-/** Takes most of the time in front of action `index` away, from it and from all after it. */
+/** Scales the gap before action `index` by `factor`, moving that action and all later ones earlier. */
 export function shorterGap(script: readonly FaultAction[], index: number, factor: number): FaultAction[] {
   const gapUs = (script[index]?.atUs ?? 0) - (script[index - 1]?.atUs ?? 0);
   const byUs = Math.floor(gapUs * (1 - factor));
   return script.map((action, i) => (i < index ? action : { ...action, atUs: action.atUs - byUs }));
 }
 
-/** The action at `index` is mended sooner. */
+/** Scales the duration of action `index` by `factor`. */
 export function shorterFault(script: readonly FaultAction[], index: number, factor: number): FaultAction[] {
   return script.map((action, i) => {
     if (i !== index) return action;
@@ -43,15 +43,15 @@ export function shorterFault(script: readonly FaultAction[], index: number, fact
   });
 }
 
-/** Time and durations of everything by one factor. */
+/** Scales every start time and `forUs` duration by `factor`. */
 export const faster = (script: readonly FaultAction[], factor: number): FaultAction[] =>
   script.map((action) => {
     const atUs = Math.floor(action.atUs * factor);
     return 'forUs' in action ? { ...action, atUs, forUs: Math.floor(action.forUs * factor) } : { ...action, atUs };
   });
 
-/** The same faults among other replicas; null stands for a replica that is no more. */
-export function amongReplicas(
+/** Renumbers the replicas in a script. `renamed` returns null for a removed replica, whose faults are dropped. */
+export function remapReplicas(
   script: readonly FaultAction[],
   renamed: (replica: number) => number | null,
 ): FaultAction[] {
@@ -81,8 +81,8 @@ export function amongReplicas(
   });
 }
 
-/** The same faults among the clients that stay; faults of the others go with them. */
-export function amongClients(script: readonly FaultAction[], kept: readonly number[]): FaultAction[] {
+/** Renumbers the clients in `kept` and drops the faults of all other clients. */
+export function remapClients(script: readonly FaultAction[], kept: readonly number[]): FaultAction[] {
   return script.flatMap((action): FaultAction[] => {
     if (!('client' in action)) return [action];
     const client = kept.indexOf(action.client);

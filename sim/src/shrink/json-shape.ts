@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 
-/** Says what a parsed JSON value is, or at which place it is not what it should be. */
+/** Validates a parsed JSON value. An error names `at`, the value's path in the document. */
 export type Shape<T> = (value: unknown, at: string) => Result<T, string>;
 
 type Shapes<T> = { readonly [Key in keyof T]-?: Shape<T[Key]> };
@@ -51,11 +51,6 @@ export const listOf =
     return ok(items);
   };
 
-export const nullOr =
-  <T>(item: Shape<T>): Shape<T | null> =>
-  (value, at) =>
-    value === null ? ok(null) : item(value, at);
-
 export const pairOf =
   <T>(item: Shape<T>): Shape<readonly [T, T]> =>
   (value, at) => {
@@ -68,7 +63,7 @@ export const pairOf =
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** An object with these fields and no others: a misspelt one is an error, not a default. */
+/** An object with exactly these fields, so that a misspelt field is an error. */
 export const objectOf =
   <T extends object>(shapes: Shapes<T>): Shape<T> =>
   (value, at) => {

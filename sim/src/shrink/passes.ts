@@ -1,10 +1,10 @@
 import type { Failure } from '../checkers/checker.ts';
 import type { FaultAction } from '../nemesis/action.ts';
 import type { WorkloadOptions } from '../workloads/workload.ts';
-import { type Candidate, isOfHistories, type Size } from './candidate.ts';
+import { type Candidate, isHistoryFailure, type Size } from './candidate.ts';
 import {
-  amongClients,
-  amongReplicas,
+  remapClients,
+  remapReplicas,
   earlierCalm,
   faster,
   laterStart,
@@ -13,7 +13,7 @@ import {
   shorterGap,
 } from './change-script.ts';
 
-/** The smallest run so far. It changes while a pass goes on, whenever one of its proposals is accepted. */
+/** The smallest failing run so far. It changes during a pass whenever a proposal is accepted. */
 export interface Smallest {
   readonly candidate: Candidate;
   readonly size: Size;
@@ -25,21 +25,21 @@ export interface Smallest {
 /** A run that may be smaller. */
 export interface Proposal {
   readonly candidate: Candidate;
-  /** Where it is cheap to be wrong: no more events than this are spent on it. */
+  /** Limits the events spent on a proposal that is unlikely to reproduce the failure. */
   readonly eventsMax?: number;
-  /** Less is asked of the run, so it is taken even where it is no smaller. */
-  readonly asksLess?: true;
+  /** The proposal relaxes the plan's requirements, so it is accepted even if the run is no smaller. */
+  readonly relaxesPlan?: true;
 }
 
 type Proposals = Generator<Proposal, void, void>;
 
-/** Proposes runs that may be smaller. What it yields next may depend on what became of the last one. */
+/** Proposes runs that may be smaller. Each proposal may depend on whether the previous one was accepted. */
 export type Pass = (smallest: () => Smallest) => Proposals;
 
 const withScript = (candidate: Candidate, script: Candidate['script']): Proposal => ({
   candidate: { ...candidate, script },
 });
-/** Ops between two checkpoints that no run comes to. */
+/** A checkpoint interval, in ops, that no run reaches. */
 const noCheckpoints = 16_384;
 
 const withPlan = (candidate: Candidate, plan: Partial<Candidate['plan']>): Proposal => ({
@@ -47,24 +47,24 @@ const withPlan = (candidate: Candidate, plan: Partial<Candidate['plan']>): Propo
 });
 
 /**
- * A run that failed has nothing left to prove: no kinds that must strike (its faults are a list now), no number of
- * answers, no length. Without these the same run of healed code simply passes.
+ * Drops the plan's minimums: required fault kinds, acknowledged calls and simulated time. Otherwise the shrunk run
+ * would still fail as `hollow` once the bug is fixed.
  */
-function* demands(smallest: () => Smallest): Proposals {
+function* dropMinimums(smallest: () => Smallest): Proposals {
   const none = { faults: [], acknowledgedMin: 0, simulatedSecondsMin: 0 };
   const { plan } = smallest().candidate;
   if (plan.faults.length + plan.acknowledgedMin + plan.simulatedSecondsMin === 0) return;
   const { failure, candidate } = smallest();
   const seconds = Math.min(plan.seconds, Math.ceil(failure.atUs / 100_000) / 10);
-  yield { ...withPlan(candidate, { ...none, seconds }), asksLess: true };
-  if (smallest().candidate === candidate) yield { ...withPlan(candidate, none), asksLess: true };
+  yield { ...withPlan(candidate, { ...none, seconds }), relaxesPlan: true };
+  if (smallest().candidate === candidate) yield { ...withPlan(candidate, none), relaxesPlan: true };
 }
 
-/** What comes after the faults, where the failure does not need it, and what a run is asked to prove. */
+/** Removes the plan's minimums, and the phases after the faults that the failure does not need. */
 function* ending(smallest: () => Smallest): Proposals {
   const plan = (): Candidate['plan'] => smallest().candidate.plan;
-  yield* demands(smallest);
-  if (isOfHistories(smallest().failure)) yield { candidate: { ...smallest().candidate, endsWhenCalm: true } };
+  yield* dropMinimums(smallest);
+  if (isHistoryFailure(smallest().failure)) yield { candidate: { ...smallest().candidate, endsWhenCalm: true } };
   if (plan().checkpointInterval < noCheckpoints) {
     yield withPlan(smallest().candidate, { checkpointInterval: noCheckpoints });
   }
@@ -75,7 +75,7 @@ function* ending(smallest: () => Smallest): Proposals {
   }
 }
 
-/** The beginning of the phase of faults, and its end. */
+/** Cuts the start or the end of the fault phase, or compresses it. */
 function* time(smallest: () => Smallest): Proposals {
   const horizonUs = (): number => Math.max(lengthUs(smallest().candidate.script), 0);
   for (const part of [0.95, 0.9, 0.75, 0.5, 0.25, 0.1]) {
@@ -92,51 +92,51 @@ function* time(smallest: () => Smallest): Proposals {
   }
 }
 
-/** When a fault that is tried by itself strikes: the cluster has begun to answer by then. */
+/** Start time of a fault that is tried alone. The cluster is serving by then. */
 const soonUs = 50_000;
-/** From its end to the end of all faults, where a run has to reach that to fail. */
+/** Time from the end of that fault to the end of the fault phase, for failures that appear only afterwards. */
 const aftermathUs = 200_000;
-/** What one fault by itself leads to, it leads to within a few timeouts. */
-const aloneEventsMax = 2_000;
-/** So few calls that those timeouts fit into so few events. */
+/** A single fault has its effect within a few timeouts. */
+const singleFaultEventsMax = 2_000;
+/** A think time long enough for those timeouts to fit in `singleFaultEventsMax` events. */
 const quietThinkUs = 100_000;
 
-const lastingUs = (action: FaultAction): number => ('forUs' in action ? action.forUs : 0);
+const durationUs = (action: FaultAction): number => ('forUs' in action ? action.forUs : 0);
 
-/** Of each kind the one that lasts longest, and the one that is over soonest. */
+/** The longest and the shortest action of each kind. */
 function extremes(script: readonly FaultAction[]): readonly FaultAction[] {
   const kinds = new Set(script.map(({ kind }) => kind));
   kinds.delete('calm');
   return [...kinds].flatMap((kind) => {
-    const sorted = script.filter((action) => action.kind === kind).sort((a, b) => lastingUs(b) - lastingUs(a));
+    const sorted = script.filter((action) => action.kind === kind).sort((a, b) => durationUs(b) - durationUs(a));
     return [...new Set([sorted[0], sorted.at(-1)])].flatMap((action) => action ?? []);
   });
 }
 
 /**
- * One fault by itself, done to each replica in turn: to a young cluster the primary of an old one is a backup. First
- * among few calls, then among as many as there were.
+ * Tries one fault alone, on each replica in turn, because the primary early in a run may differ from the one that the
+ * fault originally hit. Tries a light workload first, then the original one.
  */
-function* alone(smallest: () => Smallest): Proposals {
+function* singleFault(smallest: () => Smallest): Proposals {
   for (const action of extremes(smallest().candidate.script)) {
     const { candidate } = smallest();
     if (candidate.script.length <= 1) return;
     const { plan, script } = candidate;
-    const calmUs = soonUs + lastingUs(action) + aftermathUs;
+    const calmUs = soonUs + durationUs(action) + aftermathUs;
     const rest = script.some(({ kind }) => kind === 'calm') ? [{ kind: 'calm', atUs: calmUs } as const] : [];
     const quiet = { ...plan.workload, window: 1, thinkUs: Math.max(plan.workload.thinkUs, quietThinkUs) };
     for (const workload of [quiet, plan.workload]) {
       for (let by = 0; by < plan.nodes; by++) {
-        const one = amongReplicas([{ ...action, atUs: soonUs }], (replica) => (replica + by) % plan.nodes);
+        const one = remapReplicas([{ ...action, atUs: soonUs }], (replica) => (replica + by) % plan.nodes);
         const proposal = withPlan({ ...candidate, script: [...one, ...rest] }, { workload });
-        yield { ...proposal, eventsMax: aloneEventsMax };
+        yield { ...proposal, eventsMax: singleFaultEventsMax };
       }
     }
   }
 }
 
-/** The whole of it under other seeds, each given a part of the events only: some fail early. */
-function* early(smallest: () => Smallest): Proposals {
+/** Tries other seeds with a fraction of the events each, because some fail early. */
+function* earlyFailure(smallest: () => Smallest): Proposals {
   const { seed } = smallest().candidate;
   for (const part of [0.05, 0.1, 0.25, 0.5]) {
     for (let by = 1; by <= 4; by++) {
@@ -146,7 +146,7 @@ function* early(smallest: () => Smallest): Proposals {
   }
 }
 
-/** A smaller cluster: each choice of neighbours that may stay. */
+/** Tries smaller clusters, keeping each range of consecutive replicas in turn. */
 function* nodes(smallest: () => Smallest): Proposals {
   for (const fewer of [1, 2, 3, 4, 5]) {
     const { candidate } = smallest();
@@ -162,27 +162,27 @@ function* nodes(smallest: () => Smallest): Proposals {
         const other = renamed(replica);
         return other === null ? [] : [{ replica: other, how }];
       });
-      yield withPlan({ ...candidate, script: amongReplicas(script, renamed) }, { nodes: fewer, weak, broken });
+      yield withPlan({ ...candidate, script: remapReplicas(script, renamed) }, { nodes: fewer, weak, broken });
       if (smallest().candidate.plan.nodes === fewer) return;
     }
   }
 }
 
-/** Without half of the clients, then without each; with fewer that only watch. */
+/** Removes half of the clients, then each client, then watchers. */
 function* clients(smallest: () => Smallest): Proposals {
   const keep = (kept: readonly number[]): Proposal => {
     const { candidate } = smallest();
     const { plan, script } = candidate;
     const some = plan.clients.filter((_, index) => kept.includes(index));
-    return withPlan({ ...candidate, script: amongClients(script, kept) }, { clients: some });
+    return withPlan({ ...candidate, script: remapClients(script, kept) }, { clients: some });
   };
-  const everyone = (): number[] => smallest().candidate.plan.clients.map((_, index) => index);
+  const allClients = (): number[] => smallest().candidate.plan.clients.map((_, index) => index);
   for (const half of [0, 1]) {
-    const all = everyone();
+    const all = allClients();
     if (all.length > 2) yield keep(all.filter((index) => (index < all.length / 2 ? 0 : 1) === half));
   }
-  for (let index = everyone().length - 1; index >= 0; index--) {
-    if (everyone().length > 1) yield keep(everyone().filter((other) => other !== index));
+  for (let index = allClients().length - 1; index >= 0; index--) {
+    if (allClients().length > 1) yield keep(allClients().filter((other) => other !== index));
   }
   const { candidate } = smallest();
   for (let watchers = 0; watchers < (candidate.plan.watchers ?? 0); watchers++) {
@@ -198,7 +198,7 @@ function* calls(smallest: () => Smallest): Proposals {
     const { workload } = candidate.plan;
     return withPlan(candidate, { workload: { ...workload, ...by(workload) } });
   };
-  // A cluster that is asked nothing more would look like one that does not answer.
+  // An idle cluster would look like one that has stopped answering.
   if (smallest().failure.kind !== 'liveness') {
     for (const part of [0.05, 0.1, 0.25, 0.5, 0.75, 0.9]) {
       yield change(() => ({ callsMax: Math.ceil(smallest().calls * part) }));
@@ -212,7 +212,7 @@ function* calls(smallest: () => Smallest): Proposals {
   yield withPlan(smallest().candidate, { giveUpUs: 1_000_000 });
 }
 
-/** Delta debugging over the faults: without ever smaller pieces of the list, from the end. */
+/** Delta debugging: removes ever smaller slices of the script, starting from its end. */
 function* faults(smallest: () => Smallest): Proposals {
   let size = Math.ceil(smallest().candidate.script.length / 2);
   while (size >= 1) {
@@ -226,8 +226,8 @@ function* faults(smallest: () => Smallest): Proposals {
   }
 }
 
-/** Each fault sooner, and over sooner. */
-function* moments(smallest: () => Smallest): Proposals {
+/** Makes each fault start earlier and last less long. */
+function* faultTiming(smallest: () => Smallest): Proposals {
   for (let index = smallest().candidate.script.length - 1; index >= 0; index--) {
     for (const factor of [0, 0.5]) {
       const { candidate } = smallest();
@@ -240,35 +240,35 @@ function* moments(smallest: () => Smallest): Proposals {
   }
 }
 
-/** Other latencies and picks under the same plan: some are shorter by luck. */
+/** Other seeds under the same plan may fail sooner. */
 const seedsTried = 12;
 function* seeds(smallest: () => Smallest): Proposals {
   const first = smallest().candidate.seed;
   for (let by = 1; by <= seedsTried; by++) yield { candidate: { ...smallest().candidate, seed: first + by } };
 }
 
-/** Gives a proposal that fails to fail another chance or two: what it depends on may be a matter of luck. */
-function luckily(pass: Pass, chances: number): Pass {
-  return function* several(smallest) {
+/** Retries a rejected proposal with up to `retries` other seeds, because the failure may depend on timing. */
+function withOtherSeeds(pass: Pass, retries: number): Pass {
+  return function* retrying(smallest) {
     for (const proposal of pass(smallest)) {
       const { size } = smallest();
-      for (let chance = 0; chance <= chances && smallest().size === size; chance++) {
-        yield { ...proposal, candidate: { ...proposal.candidate, seed: proposal.candidate.seed + chance } };
+      for (let retry = 0; retry <= retries && smallest().size === size; retry++) {
+        yield { ...proposal, candidate: { ...proposal.candidate, seed: proposal.candidate.seed + retry } };
       }
     }
   };
 }
 
-/** In the order in which they are gone through, again and again while any of them gets anywhere. */
+/** The shrinker repeats these in order while any of them makes progress. */
 export const passes: readonly (readonly [name: string, pass: Pass])[] = [
   ['the ending', ending],
-  ['one fault', luckily(alone, 1)],
-  ['luck', early],
-  ['nodes', luckily(nodes, 1)],
+  ['one fault', withOtherSeeds(singleFault, 1)],
+  ['luck', earlyFailure],
+  ['nodes', withOtherSeeds(nodes, 1)],
   ['time', time],
-  ['clients', luckily(clients, 2)],
-  ['calls', luckily(calls, 1)],
+  ['clients', withOtherSeeds(clients, 2)],
+  ['calls', withOtherSeeds(calls, 1)],
   ['faults', faults],
-  ['moments', moments],
+  ['moments', faultTiming],
   ['seeds', seeds],
 ];

@@ -1,19 +1,19 @@
 import { err, type Result } from '@kimberlite/base';
 import type { FaultAction, Outage } from '../nemesis/action.ts';
 import { flipParts } from '../nemesis/flip-state.ts';
-import { isObject, listOf, nullOr, number, objectOf, oneOf, pairOf, type Shape, text, whole } from './json-shape.ts';
+import { isObject, listOf, number, objectOf, oneOf, orNull, pairOf, type Shape, text, whole } from './json-shape.ts';
 
-/** Links, crashes and the like in one action: far more than any cluster has. */
+/** The most links or outages in one action; far more than any cluster has. */
 const partsMax = 1_000;
 
-/** The member that has this kind, also where it shares its shape with others. */
+/** The union member with this kind, even if several kinds share that member. */
 type Of<Kind extends FaultAction['kind'], Action = FaultAction> = Action extends { readonly kind: infer Kinds }
   ? Kind extends Kinds
     ? Action
     : never
   : never;
 
-/** For each kind of action what its fields are; the compiler holds it to the type. */
+/** The fields of each kind of action. The compiler checks them against `FaultAction`. */
 const fields: {
   readonly [Kind in FaultAction['kind']]: {
     readonly [Field in Exclude<keyof Of<Kind>, 'kind' | 'atUs'>]: Shape<Of<Kind>[Field]>;
@@ -75,7 +75,7 @@ const fields: {
     'rude-client': { replica: whole },
     'lose-head': lasting,
     'lose-machine': { replica: whole },
-    'change-members': { joins: nullOr(whole), leaves: nullOr(whole) },
+    'change-members': { joins: orNull(whole), leaves: orNull(whole) },
     'flip-state': { replica: whole, part: oneOf(flipParts), pick: whole },
     flood: { replica: whole, sessions: whole, leadUs: whole },
     'session-flood': { replica: whole, sessions: whole },
@@ -86,11 +86,11 @@ const fields: {
 
 const kinds = Object.keys(fields) as FaultAction['kind'][];
 
-/** One action of a list somebody may have written by hand. */
+/** Parses one action of a script, which may have been edited by hand. */
 export const readAction: Shape<FaultAction> = (value, at): Result<FaultAction, string> => {
   const kind = isObject(value) ? oneOf(kinds)(value['kind'], `${at}.kind`) : err(`${at} is not a fault`);
   if (!kind.ok) return kind;
   const shape: Shape<unknown> = objectOf({ kind: oneOf([kind.value]), atUs: whole, ...fields[kind.value] });
-  // `fields` says of this very kind what belongs to it.
+  // The cast is safe: `fields` lists exactly the fields of this kind.
   return shape(value, at) as Result<FaultAction, string>;
 };

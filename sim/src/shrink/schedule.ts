@@ -15,14 +15,14 @@ const clientsMax = 1_000;
 const replicasMax = 100;
 const durationsMax = 100;
 
-/** A run as a file: everything that pins it, how it ended, and where it comes from. */
+/** The contents of a schedule file: what determines the run, how it failed, and which run it was shrunk from. */
 export interface Schedule extends Candidate {
   readonly format: typeof format;
   readonly failure: { readonly kind: string; readonly message: string };
-  /** Of the run; replayed with the same code it is the same. */
+  /** A replay with the same code has the same hash. */
   readonly traceHash: string;
   readonly size: Size;
-  /** The run that was shrunk to this one; the same size when none was. */
+  /** The run before shrinking. Its size equals `size` if nothing was shrunk. */
   readonly original: { readonly seed: number; readonly traceHash: string; readonly size: Size };
 }
 
@@ -99,7 +99,7 @@ const scheduleShape: Shape<Schedule> = objectOf<Schedule>({
   original: objectOf<Schedule['original']>({ seed: whole, traceHash: text, size: sizeShape }),
 });
 
-/** Reads a file's text. Never throws: what is wrong is said with its place. */
+/** Parses a schedule file. Never throws; an error names the invalid field. */
 export function parseSchedule(json: string): Result<Schedule, string> {
   let value: unknown;
   try {
@@ -110,7 +110,7 @@ export function parseSchedule(json: string): Result<Schedule, string> {
   return scheduleShape(value, '');
 }
 
-/** A fault a line: short enough to be read, and to be changed by hand. */
+/** Writes one fault per line, so that the file is easy to read and edit. */
 export function formatSchedule(schedule: Schedule): string {
   const { script, ...rest } = schedule;
   const lines = script.map((action) => `    ${JSON.stringify(action)}`).join(',\n');
