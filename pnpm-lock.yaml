@@ -338,6 +338,9 @@ importers:
       '@kimberlite/client':
         specifier: workspace:*
         version: link:../client
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire

@@ -19,7 +19,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire', 'machine'], pure: false },
-  tooling: { path: 'packages/tooling', may: ['base', 'wire', 'client'], pure: false },
+  tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'client'], pure: false },
   sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client'], pure: false },
   node: {
     path: 'packages/node',

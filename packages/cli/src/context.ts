@@ -1,6 +1,6 @@
-import { UsageFailure } from '@kimberlite/tooling';
+import { type Endpoints, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type EndpointFlags, type Endpoints, endpointsHelp, resolveEndpoints } from './endpoints.ts';
+import { type EndpointFlags, endpointsHelp, resolveEndpoints } from './endpoints.ts';
 import { line, type Terminal } from './terminal.ts';
 
 /** What a command of the CLI has of the world around it. */

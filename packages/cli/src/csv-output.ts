@@ -1,8 +1,8 @@
 import type { ColumnType } from '@kimberlite/kernel';
+import type { ColumnTypes } from '@kimberlite/tooling';
 import { isTotalsLabel } from './files/csv-source.ts';
 import { protectText } from './files/csv-text.ts';
 import { stringifyExact } from './files/json-numbers.ts';
-import type { ColumnTypes } from './table-schema.ts';
 import { plainNumber } from './values/numbers.ts';
 import { timestampText } from './values/timestamps.ts';
 

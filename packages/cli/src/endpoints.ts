@@ -1,21 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { redactTokens } from '@kimberlite/base';
-import { UsageFailure } from '@kimberlite/tooling';
+import { type Endpoints, UsageFailure } from '@kimberlite/tooling';
 import { authorityReader, checkToken, type NamedFile, tokenReader } from './client-credentials.ts';
 
-/** `ws://host:port` or `wss://host:port` each. */
-type Urls = readonly string[];
+type Urls = Endpoints['urls'];
 type Environment = Readonly<Record<string, string | undefined>>;
-
-/** Where a cluster is, and how to log in to it. */
-export interface Endpoints {
-  readonly urls: Urls;
-  /** Returns the current token. */
-  readonly token: (() => string) | undefined;
-  /** If set, no connection may use plain text, whatever a node advertises. `ca` returns the current authorities. */
-  readonly tls: { readonly ca?: () => string } | undefined;
-}
 
 export interface EndpointFlags {
   readonly endpoints?: string;

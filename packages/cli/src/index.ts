@@ -3,10 +3,8 @@ import { isatty } from 'node:tty';
 import { runCli } from './program.ts';
 import { line, processTerminal } from './terminal.ts';
 
+export type { ExecRow, QueryDocument, StatusDocument } from '@kimberlite/tooling';
 export type { BenchDocument } from './bench/measure.ts';
-export type { ExecRow } from './commands/exec.ts';
-export type { QueryDocument } from './ask.ts';
-export type { StatusDocument } from './status-document.ts';
 
 /** At its exit, Node.js restores the modes of its terminals, and aborts if one has closed. It skips a closed descriptor. */
 function outliveTerminals(): void {

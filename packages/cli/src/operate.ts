@@ -3,11 +3,8 @@ import { request as httpsRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
 import { certificateProblem, withTls } from '@kimberlite/base';
 import { actionTimeoutMs, requestAction } from '@kimberlite/node';
-import { fail, isAccessCode } from '@kimberlite/tooling';
+import { type AnsweredRow, type Endpoints, fail, isAccessCode, type ReplicaRow, statusOf } from '@kimberlite/tooling';
 import { forwardingVersion } from '@kimberlite/wire';
-import { statusOf } from './cluster.ts';
-import type { Endpoints } from './endpoints.ts';
-import type { AnsweredRow, ReplicaRow } from './status-document.ts';
 
 // What operators ask of the primary, over the endpoint that reached it or else over its admin port.
 

@@ -1,7 +1,6 @@
-import { ask, type QueryDocument, type Reader } from './ask.ts';
+import { answerTypes, ask, hasHistory, type QueryDocument, type Reader } from '@kimberlite/tooling';
 import { byteOrderMark, csvHeader, csvRows } from './csv-output.ts';
 import { snapshotPage } from './import-export/snapshot.ts';
-import { answerTypes, hasHistory } from './table-schema.ts';
 import { drained, type Terminal } from './terminal.ts';
 
 type Query = Readonly<Record<string, unknown>>;

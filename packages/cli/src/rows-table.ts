@@ -1,7 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
+import type { ColumnTypes } from '@kimberlite/tooling';
 import CliTable from 'cli-table3';
 import { fitColumns, stackedRows } from './fit-table.ts';
-import type { ColumnTypes } from './table-schema.ts';
 import type { Terminal } from './terminal.ts';
 import { timestampText } from './values/timestamps.ts';
 

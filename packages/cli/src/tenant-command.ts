@@ -1,5 +1,5 @@
+import { withClient } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { withClient } from './cluster.ts';
 import { printRow, untilInterrupted } from './commands/exec.ts';
 import { type ClusterOptions, type Context, endpointsOf, printJson, wholeNumber } from './context.ts';
 

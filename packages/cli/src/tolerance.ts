@@ -1,7 +1,7 @@
 import { quorumsOf, unreachable } from '@kimberlite/base';
 import { toleratedLosses } from '@kimberlite/host';
+import type { AnsweredRow, StatusDocument } from '@kimberlite/tooling';
 import { impairmentOf, primaryRow } from '@kimberlite/wire';
-import type { AnsweredRow, StatusDocument } from './status-document.ts';
 
 /** A voter that could not stand in for another one now. `problem` continues the sentence "Replica N". */
 export interface ImpairedVoter {

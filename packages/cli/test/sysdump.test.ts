@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { ReplicaRow } from '@kimberlite/tooling';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ReplicaRow } from '../src/status-document.ts';
 import { logEventOf } from '../src/sysdump/log-event.ts';
 import { eventsPerLevelMax, logTailBytes, readLog } from '../src/sysdump/read-log.ts';
 import { shareableChecks, shareableEvents, shareableStatus, withoutCredentials } from '../src/sysdump/shareable.ts';

@@ -1,6 +1,6 @@
 import type { ClusterStatus } from '@kimberlite/client';
+import { type StatusDocument, statusDocument } from '@kimberlite/tooling';
 import { expect, it } from 'vitest';
-import { type StatusDocument, statusDocument } from '../src/status-document.ts';
 import { currentTolerance, describeTolerance, expectedTolerance } from '../src/tolerance.ts';
 
 const all = [0, 1, 2, 3, 4];

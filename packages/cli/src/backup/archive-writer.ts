@@ -13,8 +13,7 @@ import {
 import { join } from 'node:path';
 import type { Prepare } from '@kimberlite/base';
 import { type backupProtocol, createDirectory, lockDirectory } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
-import { syncPath } from '../offline/sync-path.ts';
+import { fail, syncPath } from '@kimberlite/tooling';
 import { extendLog, markOf, openArchive, sizeOf } from './archive.ts';
 import {
   type Base,

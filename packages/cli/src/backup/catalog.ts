@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
 import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
-import { syncPath } from '../offline/sync-path.ts';
+import { fail, syncPath } from '@kimberlite/tooling';
 
 // The catalog lists an archive's files. docs/internals/archive.md describes the format.
 

@@ -2,8 +2,8 @@ import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { certificateProblem, frameBytesMax, releaseOfVersion } from '@kimberlite/base';
 import { actionHeader, backupProtocol } from '@kimberlite/node';
+import type { Endpoints } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import type { Endpoints } from '../endpoints.ts';
 import { ByteQueue } from './byte-queue.ts';
 
 /** An idle log stream sends a note every second. */

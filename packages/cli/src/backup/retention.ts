@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncPath } from '../offline/sync-path.ts';
+import { syncPath } from '@kimberlite/tooling';
 import { readBase, readPrepares } from './archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { markOf } from './archive.ts';

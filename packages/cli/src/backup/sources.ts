@@ -1,9 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withTls } from '@kimberlite/base';
-import { CliFailure, fail, isAccessCode } from '@kimberlite/tooling';
-import { statusOf } from '../cluster.ts';
-import type { Endpoints } from '../endpoints.ts';
-import type { AnsweredRow, StatusDocument } from '../status-document.ts';
+import {
+  type AnsweredRow,
+  CliFailure,
+  type Endpoints,
+  fail,
+  isAccessCode,
+  type StatusDocument,
+  statusOf,
+} from '@kimberlite/tooling';
 import { SourceError, type SourceNode } from './node-requests.ts';
 
 const retryMs = 250;

@@ -1,6 +1,5 @@
 import type { LoadedMachine } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
-import type { Endpoints } from '../endpoints.ts';
+import { type Endpoints, fail } from '@kimberlite/tooling';
 import { ArchiveDamage } from './archive-files.ts';
 import { ArchiveWriter } from './archive-writer.ts';
 import { expectMachineOf } from './archive.ts';

@@ -1,9 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import type { Table } from '@kimberlite/client';
-import { graceAfter, isAccessCode, reportOf } from '@kimberlite/tooling';
-import { type Database, connectTo } from '../cluster.ts';
-import type { Endpoints } from '../endpoints.ts';
+import type { Database, Table } from '@kimberlite/client';
+import { connectTo, type Endpoints, graceAfter, isAccessCode, reportOf } from '@kimberlite/tooling';
 import { type BenchDocument, type BenchMode, Measure } from './measure.ts';
 
 export interface BenchOptions {

@@ -1,19 +1,18 @@
 import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
-import { CliFailure, fail, UsageFailure } from '@kimberlite/tooling';
+import { CliFailure, fail, syncPath, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type BackupFlags, networkBackup } from '../backup/network-backup.ts';
 import { type Context, examples, printJson, withCluster } from '../context.ts';
 import { expectMachine, machineFrom, machineOption } from '../machine-option.ts';
 import { requireDirectory } from '../offline/directory.ts';
 import { eraseCopy } from '../offline/erase-copy.ts';
+import { warnOfOmittedOps } from '../offline/omitted-ops.ts';
 import { repairCopy } from '../offline/repair-copy.ts';
-import { syncPath } from '../offline/sync-path.ts';
 import { parseTtl } from '../security/arguments.ts';
 import { line } from '../terminal.ts';
 import { type Verified, verify } from './verify.ts';
-import { warnOfOmittedOps } from '../offline/omitted-ops.ts';
 
 /** A node that lets go of files just when they are opened may leave a copy with a hole; then it is copied again. */
 const attemptsMax = 5;

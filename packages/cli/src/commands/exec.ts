@@ -1,8 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
-import { type ErrorReport, onInterrupt, reportOf, UsageFailure } from '@kimberlite/tooling';
-import { toJson } from '@kimberlite/wire';
+import type { Database } from '@kimberlite/client';
+import { commandsIn, type ExecRow, executeOne, onInterrupt, UsageFailure, withClient } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { asCommand, type Database, readArgument, withClient } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -12,22 +11,11 @@ import {
   printJson,
   withCluster,
 } from '../context.ts';
+import { readArgument } from '../json-argument.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 /** Calls in flight at a time. They take effect in the order of the array all the same: one client, one order. */
 const inFlightMax = 256;
-
-/** The result of one command in the output of `exec --json`. */
-export type ExecRow =
-  | {
-      readonly ok: true;
-      readonly position: number;
-      readonly op: number;
-      readonly timestamp: number;
-      readonly isReplay: boolean;
-      readonly result?: unknown;
-    }
-  | { readonly ok: false; readonly error: ErrorReport; readonly position?: number };
 
 export function addExec(program: Command, context: Context): void {
   const command = withCluster(program.command('exec'))
@@ -71,10 +59,6 @@ export function addExec(program: Command, context: Context): void {
   ]);
 }
 
-/** Flattens arrays at any depth. The SDK resolves for an array even if it rejects commands, so `executeOne` must not get one. */
-export const commandsIn = (value: unknown): readonly unknown[] =>
-  Array.isArray(value) ? value.flatMap(commandsIn) : [value];
-
 /** Anything may stand in the array: what is no command is rejected in its place, like any other bad command. */
 function commandsOf(value: unknown): readonly unknown[] {
   if (typeof value === 'object' && value !== null) return commandsIn(value);
@@ -112,21 +96,6 @@ async function execute(
   };
   await Promise.all(Array.from({ length: Math.min(inFlightMax, commands.length) }, lane));
   return rows;
-}
-
-export async function executeOne(
-  client: Pick<Database, 'exec'>,
-  command: unknown,
-  options: { readonly signal?: AbortSignal } = {},
-): Promise<ExecRow> {
-  try {
-    const { position, op, timestamp, isReplay, result } = await client.exec(asCommand(command), options);
-    const row = { ok: true as const, position, op, timestamp, isReplay };
-    return result === undefined ? row : { ...row, result: toJson(result) };
-  } catch (error) {
-    const { position, ...report } = reportOf(error);
-    return typeof position === 'number' ? { ok: false, error: report, position } : { ok: false, error: report };
-  }
 }
 
 export function printRow(terminal: Terminal, row: ExecRow): void {

@@ -1,17 +1,22 @@
 import { resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
 import {
+  ask,
   type CliFailure,
   counted,
   fail,
   graceAfter,
   onInterrupt,
+  type Reader,
   type Reporter,
   reportOf,
+  schemaOf,
+  scopedReader,
+  typesOf,
   UsageFailure,
+  withClient,
 } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
-import { withClient } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -23,13 +28,11 @@ import {
 } from '../context.ts';
 import { byteOrderMark, csvHeader, csvRows } from '../csv-output.ts';
 import { fileSink, type Progress, type Sink, stdoutSink } from '../import-export/export-sink.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
 import { type ExportedTable, readStableSchema } from '../import-export/schema-commands.ts';
 import { snapshotPage } from '../import-export/snapshot.ts';
-import { schemaOf, typesOf } from '../table-schema.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
-import { grantOf, scopedReader } from '../token-scope.ts';
-import { ask, type Reader } from '../ask.ts';
+import { grantOf } from '../token-scope.ts';
 
 interface Flags extends ClusterOptions {
   readonly tenant?: number;

@@ -1,9 +1,8 @@
 import { replicasMax } from '@kimberlite/base';
 import { formatAddress, formatJoining, type NodeConfig } from '@kimberlite/node';
-import { fail, UsageFailure } from '@kimberlite/tooling';
+import { type Endpoints, fail, type StatusDocument, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { awaitTolerance } from '../await-tolerance.ts';
-import { statusOf } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -13,11 +12,9 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
-import type { Endpoints } from '../endpoints.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
 import { table } from '../rows-table.ts';
-import type { StatusDocument } from '../status-document.ts';
 import { line } from '../terminal.ts';
 import { currentTolerance, describeTolerance, expectedTolerance, type Tolerance } from '../tolerance.ts';
 import { makeEmpty } from './recover.ts';

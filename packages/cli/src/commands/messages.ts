@@ -1,7 +1,8 @@
 import type { Message } from '@kimberlite/client';
+import { withClient } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { readArgument, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
+import { readArgument } from '../json-argument.ts';
 import { submitOne, withTenant } from '../tenant-command.ts';
 import { follow } from './watch.ts';
 

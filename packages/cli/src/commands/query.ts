@@ -1,12 +1,19 @@
 import type { Plan } from '@kimberlite/kernel';
-import { counted, UsageFailure } from '@kimberlite/tooling';
+import {
+  answerTypes,
+  ask,
+  type ColumnTypes,
+  counted,
+  type QueryDocument,
+  type Reader,
+  UsageFailure,
+  withClient,
+} from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
-import { ask, type QueryDocument, type Reader } from '../ask.ts';
-import { readArgument, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
+import { readArgument } from '../json-argument.ts';
 import { writeQueryCsv } from '../query-csv.ts';
 import { rowsTable } from '../rows-table.ts';
-import { answerTypes, type ColumnTypes } from '../table-schema.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 type Query = Readonly<Record<string, unknown>>;

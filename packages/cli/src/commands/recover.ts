@@ -1,10 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { createDirectory, formatReplacement, type NodeConfig } from '@kimberlite/node';
-import { fail, reportOf, UsageFailure } from '@kimberlite/tooling';
+import { type Endpoints, fail, reportOf, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { statusOf } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
-import type { Endpoints } from '../endpoints.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
 import { line } from '../terminal.ts';

@@ -1,10 +1,9 @@
 import { epochOf, formatView, viewInEpoch } from '@kimberlite/base';
+import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { describeAgreement, describeDivergence, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import { statusOf } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { table } from '../rows-table.ts';
-import type { ReplicaRow, StatusDocument } from '../status-document.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 export function addStatus(program: Command, context: Context): void {

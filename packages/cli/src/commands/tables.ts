@@ -1,6 +1,15 @@
-import { fail } from '@kimberlite/tooling';
+import {
+  ask,
+  askWhole,
+  type ColumnShape,
+  fail,
+  listTables,
+  type QueryDocument,
+  type Reader,
+  scopedReader,
+  withClient,
+} from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { withClient } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -12,10 +21,8 @@ import {
 } from '../context.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
-import type { ColumnShape } from '../table-schema.ts';
-import { grantOf, scopedReader } from '../token-scope.ts';
+import { grantOf } from '../token-scope.ts';
 import { timestampText } from '../values/timestamps.ts';
-import { ask, type QueryDocument, type Reader } from '../ask.ts';
 import { printAnswer } from './query.ts';
 
 interface Flags extends ClusterOptions {
@@ -61,41 +68,6 @@ function withCatalogue<T>(context: Context, flags: Flags, work: (client: Reader)
   const endpoints = endpointsOf(context, flags);
   return withClient(endpoints, (client) => work(scopedReader(client, grantOf(endpoints))));
 }
-
-/** Every page of a query. */
-export async function askWhole(client: Reader, query: Row): Promise<QueryDocument> {
-  const rows: Row[] = [];
-  let page = await ask(client, query);
-  rows.push(...page.rows);
-  while (page.cursor !== undefined) {
-    page = await ask(client, { ...query, cursor: page.cursor });
-    rows.push(...page.rows);
-  }
-  const { position, timestamp } = page;
-  return { rows, position, timestamp };
-}
-
-/** With `tenantId`, reads only that tenant's row, which needs no token for all tenants. */
-export const listTenants = (client: Reader, tenantId = 0): Promise<QueryDocument> =>
-  askWhole(client, { tenantId, table: '$tenants' });
-
-export async function listTables(client: Reader, tenantId: number | undefined): Promise<QueryDocument> {
-  if (tenantId !== undefined) return withTenant(await askWhole(client, { tenantId, table: '$tables' }), tenantId);
-  const tenants = await listTenants(client);
-  const lists = await Promise.all(
-    tenants.rows.map(async (tenant) => {
-      const id = Number(tenant['tenantId']);
-      return withTenant(await askWhole(client, { tenantId: id, table: '$tables' }), id);
-    }),
-  );
-  const last = lists.at(-1) ?? tenants;
-  return { rows: lists.flatMap((list) => list.rows), position: last.position, timestamp: last.timestamp };
-}
-
-const withTenant = (document: QueryDocument, tenantId: number): QueryDocument => ({
-  ...document,
-  rows: document.rows.map((row) => ({ tenantId, ...row })),
-});
 
 export interface Description {
   readonly tenantId: number;

@@ -1,9 +1,8 @@
-import { UsageFailure } from '@kimberlite/tooling';
+import { commandsIn, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { readArgument } from '../cluster.ts';
 import { type ClusterOptions, type Context, examples, wholeNumber, withCluster } from '../context.ts';
+import { readArgument } from '../json-argument.ts';
 import { submitOne, withTenant } from '../tenant-command.ts';
-import { commandsIn } from './exec.ts';
 
 interface Flags extends ClusterOptions {
   readonly tenant: number;

@@ -2,9 +2,8 @@ import { resolve } from 'node:path';
 import { createToken, generateSigningKey, readUnverifiedToken, type Role } from '@kimberlite/auth';
 import { readUnverifiedHolder } from '@kimberlite/auth/verifier';
 import { roles } from '@kimberlite/base';
-import { CliFailure, fail, reportOf, UsageFailure } from '@kimberlite/tooling';
+import { CliFailure, fail, reportOf, UsageFailure, withClient } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
-import { withClient } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,

@@ -1,6 +1,5 @@
-import { fail } from '@kimberlite/tooling';
+import { type Endpoints, fail, statusOf } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { statusOf } from '../cluster.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -10,7 +9,6 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
-import type { Endpoints } from '../endpoints.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 

@@ -1,13 +1,11 @@
 import type { Database, RowChange, Watch } from '@kimberlite/client';
 import type { Where } from '@kimberlite/kernel';
-import { onInterrupt, UsageFailure } from '@kimberlite/tooling';
+import { type ColumnTypes, onInterrupt, type Reader, tableTypes, UsageFailure, withClient } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import type { Reader } from '../ask.ts';
-import { readArgument, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
+import { readArgument } from '../json-argument.ts';
 import { withIsoTimestamps } from '../rows-table.ts';
-import { type ColumnTypes, tableTypes } from '../table-schema.ts';
 import { drained, line, type Terminal } from '../terminal.ts';
 
 interface Flags extends ClusterOptions {

@@ -11,7 +11,7 @@ import {
   type RunningDrillResult,
   transferScenario,
 } from '@kimberlite/drill';
-import type { Endpoints } from '../endpoints.ts';
+import type { Endpoints } from '@kimberlite/tooling';
 import { askPrimary } from '../operate.ts';
 import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
 import { nodesFor } from './tested.ts';

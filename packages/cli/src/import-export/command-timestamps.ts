@@ -1,7 +1,6 @@
-import type { Reader } from '../ask.ts';
+import { type ColumnTypes, type Reader, tableTypes } from '@kimberlite/tooling';
 import { isObject } from '../files/json-source.ts';
 import { type Tally, valueFailure } from '../rows/value-failure.ts';
-import { type ColumnTypes, tableTypes } from '../table-schema.ts';
 import { Problem } from '../values/problem.ts';
 import { isRoundedTime, readUnambiguousDate, type TimeFlags } from '../values/timestamps.ts';
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from '@kimberlite/kernel';
+import { ask, type Reader } from '@kimberlite/tooling';
 import { toJson, validate } from '@kimberlite/wire';
-import { ask, type Reader } from '../ask.ts';
 
 // An import skips a table, index or projection whose name is taken. That is right only if the existing one serves the same
 // purpose: under another primary key, for example, the imported rows would overwrite each other.

@@ -1,33 +1,35 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
+import { type Database, type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
 import {
   CliFailure,
+  commandsIn,
   counted,
+  type ExecRow,
+  executeOne,
   fail,
   graceAfter,
   isAccessCode,
   onInterrupt,
+  type Reader,
   reportOf,
   UsageFailure,
+  withClient,
 } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import { type Database, withClient } from '../cluster.ts';
-import { commandsIn, executeOne, type ExecRow } from '../commands/exec.ts';
-import type { Reader } from '../ask.ts';
 import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
 import { refusingBinary } from '../files/binary-formats.ts';
-import { asUtf8 } from '../files/transcode.ts';
 import { existingFile } from '../files/input.ts';
 import { isCommand, isObject } from '../files/json-source.ts';
+import { asUtf8 } from '../files/transcode.ts';
 import { Tally } from '../rows/value-failure.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
 import { type CommandLine, commandLines } from './command-lines.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
 import { definitionConflict } from './definition-conflict.ts';
 import { noteProgress, readProgress, refuseUnfinishedExport, removeProgress } from './progress-file.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
 import { notText, readLines, textOf } from './text.ts';
 
 interface Flags extends ClusterOptions, TimeFlags {

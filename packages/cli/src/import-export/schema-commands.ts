@@ -1,7 +1,5 @@
-import { fail } from '@kimberlite/tooling';
+import { askWhole, fail, listTables, listTenants, type Reader } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import type { Reader } from '../ask.ts';
-import { askWhole, listTables, listTenants } from '../commands/tables.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -1,5 +1,4 @@
-import { CliFailure, reportOf } from '@kimberlite/tooling';
-import { ask, type QueryDocument, type Reader } from '../ask.ts';
+import { ask, CliFailure, type QueryDocument, type Reader, reportOf } from '@kimberlite/tooling';
 
 /** Reads one page of a query as of `position`. Fails with `SnapshotLost` once the cluster can no longer go back that far. */
 export async function snapshotPage(

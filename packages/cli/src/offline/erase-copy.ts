@@ -12,10 +12,9 @@ import {
 } from '@kimberlite/log';
 import { nodeDecodeText, openDataDirectory } from '@kimberlite/node';
 import { replayLog } from '@kimberlite/replay';
-import { fail } from '@kimberlite/tooling';
+import { fail, syncPath } from '@kimberlite/tooling';
 import { encodeDurableState } from '@kimberlite/vsr';
 import { completed, withDirectory } from './directory.ts';
-import { syncPath } from './sync-path.ts';
 import { openWholeLog } from './whole-log.ts';
 
 /** Prepares that share a sync. Bounds the memory. */

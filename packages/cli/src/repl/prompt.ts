@@ -1,17 +1,32 @@
 import { createInterface, type Interface } from 'node:readline';
 import { unreachable } from '@kimberlite/base';
-import { escapedMessage, fail, reportOf, UsageFailure } from '@kimberlite/tooling';
-import { type Database, statusOf, withClient } from '../cluster.ts';
-import { commandsIn, type ExecRow, executeOne, printRow } from '../commands/exec.ts';
-import { ask, type QueryDocument, type Reader } from '../ask.ts';
+import type { Database } from '@kimberlite/client';
+import {
+  ask,
+  commandsIn,
+  type Endpoints,
+  escapedMessage,
+  type ExecRow,
+  executeOne,
+  fail,
+  listTables,
+  listTenants,
+  type QueryDocument,
+  type Reader,
+  reportOf,
+  scopedReader,
+  statusOf,
+  UsageFailure,
+  withClient,
+} from '@kimberlite/tooling';
+import { printRow } from '../commands/exec.ts';
 import { printAnswer, printQuery, queryOf } from '../commands/query.ts';
 import { printStatus } from '../commands/status.ts';
-import { describe, listTables, listTenants, printDescription, shortTable } from '../commands/tables.ts';
+import { describe, printDescription, shortTable } from '../commands/tables.ts';
 import { type Context, printJson } from '../context.ts';
-import type { Endpoints } from '../endpoints.ts';
-import { grantOf, scopedReader } from '../token-scope.ts';
 import { notText, readLines, textOf } from '../import-export/text.ts';
 import { line } from '../terminal.ts';
+import { grantOf } from '../token-scope.ts';
 import { historyFile, historyLinesMax, readHistory, writeHistory } from './history.ts';
 import { helpText, parseStatement, type Statement, verbs } from './language.ts';
 

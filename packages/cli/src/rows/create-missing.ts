@@ -1,5 +1,5 @@
 import { reportOf } from '@kimberlite/tooling';
-import type { Database } from '../cluster.ts';
+import type { Database } from '@kimberlite/client';
 import type { ImportPlan } from './plan-import.ts';
 import type { Target } from './target.ts';
 

@@ -1,3 +1,4 @@
+import type { Database } from '@kimberlite/client';
 import {
   CliFailure,
   counted,
@@ -7,17 +8,18 @@ import {
   onInterrupt,
   type Reporter,
   reportOf,
+  scopedReader,
+  withClient,
 } from '@kimberlite/tooling';
-import { type Database, withClient } from '../cluster.ts';
 import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
 import type { RecordSource } from '../files/field.ts';
 import { type Input, openInput } from '../files/input.ts';
 import { openRecords } from '../files/open-records.ts';
 import { noteProgress, refuseUnfinishedExport, removeProgress } from '../import-export/progress-file.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
 import { rowsTable } from '../rows-table.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
-import { grantOf, scopedReader } from '../token-scope.ts';
+import { grantOf } from '../token-scope.ts';
 import { checkName } from './column-names.ts';
 import { createMissing } from './create-missing.ts';
 import type { RowFlags } from './flags.ts';

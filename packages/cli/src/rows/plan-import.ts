@@ -1,7 +1,6 @@
 import { keyColumnsMax } from '@kimberlite/kernel';
-import { CliFailure, fail, UsageFailure } from '@kimberlite/tooling';
+import { CliFailure, fail, type TableSchema, UsageFailure } from '@kimberlite/tooling';
 import { quoted, type RecordSource } from '../files/field.ts';
-import type { TableSchema } from '../table-schema.ts';
 import { freeName, selects } from './column-names.ts';
 import { type ColumnPlan, convertRow } from './convert-row.ts';
 import { type Duplicate, findDuplicate } from './find-duplicate.ts';

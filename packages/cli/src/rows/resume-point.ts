@@ -1,5 +1,4 @@
-import { fail, UsageFailure } from '@kimberlite/tooling';
-import { ask, type Reader } from '../ask.ts';
+import { ask, fail, type Reader, UsageFailure } from '@kimberlite/tooling';
 import { progressFileOf, readProgress } from '../import-export/progress-file.ts';
 import type { RowFlags } from './flags.ts';
 import { changedSinceInterruption, type Stored } from './load-rows.ts';

@@ -1,10 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { ExecResult } from '@kimberlite/client';
+import type { Database, ExecResult } from '@kimberlite/client';
 import type { CommandInput } from '@kimberlite/kernel';
-import { CliFailure, reportOf } from '@kimberlite/tooling';
-import type { Database } from '../cluster.ts';
-import { ask } from '../ask.ts';
+import { ask, CliFailure, reportOf } from '@kimberlite/tooling';
 import type { JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 

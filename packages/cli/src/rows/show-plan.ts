@@ -1,7 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
+import type { ColumnTypes } from '@kimberlite/tooling';
 import type { RecordSource } from '../files/field.ts';
 import { rowsTable } from '../rows-table.ts';
-import type { ColumnTypes } from '../table-schema.ts';
 import { line, type Terminal } from '../terminal.ts';
 import { convertRow, type JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';

@@ -1,7 +1,6 @@
 import { columnsMax, rowBytesMax } from '@kimberlite/kernel';
-import { fail, UsageFailure } from '@kimberlite/tooling';
+import { fail, type TableColumn, UsageFailure } from '@kimberlite/tooling';
 import { type FileRecord, quoted, type RecordSource, trimmedText } from '../files/field.ts';
-import type { TableColumn } from '../table-schema.ts';
 import { columnNameOf, freeName, isName, refersTo, selects } from './column-names.ts';
 import { ColumnSurvey } from './column-survey.ts';
 import { DumpSigns } from './dump-signs.ts';

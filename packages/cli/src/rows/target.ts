@@ -1,8 +1,14 @@
 import type { ColumnType } from '@kimberlite/kernel';
-import { fail, reportOf, UsageFailure } from '@kimberlite/tooling';
-import { ask, type Reader } from '../ask.ts';
-import { listTables } from '../commands/tables.ts';
-import { schemaOf, type TableSchema } from '../table-schema.ts';
+import {
+  ask,
+  fail,
+  listTables,
+  type Reader,
+  reportOf,
+  schemaOf,
+  type TableSchema,
+  UsageFailure,
+} from '@kimberlite/tooling';
 
 /** The table that an import writes to. */
 export interface Target {

@@ -1,7 +1,6 @@
 import { closeSync, lstatSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fail, reportOf } from '@kimberlite/tooling';
-import { syncPath } from '../offline/sync-path.ts';
+import { fail, reportOf, syncPath } from '@kimberlite/tooling';
 
 export interface NewFile {
   readonly name: string;

@@ -1,8 +1,8 @@
-import { type IncomingMessage, get as httpGet } from 'node:http';
+import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { withTls } from '@kimberlite/base';
+import type { Endpoints } from '@kimberlite/tooling';
 import type { NodeEvents } from '@kimberlite/wire';
-import type { Endpoints } from '../endpoints.ts';
 import { shareableChecks, shareableEvents, shareableMetrics } from './shareable.ts';
 
 /** Time for one answer of an admin port. A node that needs a bug report may be slow. */

@@ -1,14 +1,13 @@
 import { clusterStatus } from '@kimberlite/client';
 import {
   advertisedUrls,
-  type ConfigProblem,
   configKeys,
+  type ConfigProblem,
   describeInstallation,
   describeSystem,
   type NodeConfig,
 } from '@kimberlite/node';
-import type { Endpoints } from '../endpoints.ts';
-import { statusDocument } from '../status-document.ts';
+import { type Endpoints, statusDocument } from '@kimberlite/tooling';
 import { askNode } from './ask-node.ts';
 import type { LogSummary } from './read-log.ts';
 import { shareableStatus, withoutCredentials } from './shareable.ts';

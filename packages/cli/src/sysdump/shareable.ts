@@ -1,6 +1,6 @@
 import { redactTokens } from '@kimberlite/base';
+import type { AnsweredRow, ReplicaRow } from '@kimberlite/tooling';
 import type { NodeEvents } from '@kimberlite/wire';
-import type { AnsweredRow, ReplicaRow } from '../status-document.ts';
 
 // Reduces what nodes report to what is safe in a bug report. Free text can quote a table, a row or a key file: the
 // description of damaged memory, a fatal error and a warning's message all can. It happens here, because released nodes

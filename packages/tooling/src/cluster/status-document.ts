@@ -24,7 +24,7 @@ export interface StatusDocument {
   readonly replicas: readonly ReplicaRow[];
 }
 
-/** Null when nobody answered. */
+/** Null if no node answered. */
 export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const { cluster, view } = status;
   if (cluster === null || view === null) return null;

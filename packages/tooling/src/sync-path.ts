@@ -1,8 +1,8 @@
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 
-/** Makes what a file holds durable, or the names in a directory: a power cut takes them away again otherwise. */
+/** Makes a file's content, or a directory's entries, survive a power cut. */
 export function syncPath(path: string): void {
-  // Windows syncs nothing that is open for reading only, and directories never.
+  // Windows cannot sync a directory, or a file that is open only for reading.
   if (process.platform === 'win32') return;
   const fd = openSync(path, 'r');
   try {

@@ -1,12 +1,16 @@
 import { clusterStatus, connect, type Database, KimberliteError } from '@kimberlite/client';
-import type { CommandInput, Query } from '@kimberlite/kernel';
-import { fail, UsageFailure } from '@kimberlite/tooling';
-import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
-import type { Context } from './context.ts';
+import { fail } from '../failure.ts';
 import { type StatusDocument, statusDocument } from './status-document.ts';
-import type { Endpoints } from './endpoints.ts';
-import { asUtf8 } from './files/transcode.ts';
-import { notText, readWhole, textOf } from './import-export/text.ts';
+
+/** Where a cluster is, and how to log in to it. */
+export interface Endpoints {
+  /** `ws://host:port` or `wss://host:port` each. */
+  readonly urls: readonly string[];
+  /** Returns the current token. */
+  readonly token: (() => string) | undefined;
+  /** If set, no connection may use plain text, whatever a node advertises. `ca` returns the current authorities. */
+  readonly tls: { readonly ca?: () => string } | undefined;
+}
 
 /** How long the CLI waits for the first answer of a cluster. */
 export const connectTimeoutMs = 10_000;
@@ -47,22 +51,3 @@ export async function withClient<T>(endpoints: Endpoints, work: (client: Databas
     await client.close();
   }
 }
-
-/**
- * A JSON argument, or all of stdin where it is `-`. Malformed JSON is wrong usage: nothing was sent. With `acceptsLines`,
- * JSON lines are read as an array.
- */
-export async function readArgument(context: Context, argument: string, acceptsLines = false): Promise<unknown> {
-  const text = argument === '-' ? textOf(await readWhole(asUtf8(context.stdin()))) : argument;
-  if (text === null) throw new UsageFailure(`The input on stdin ${notText}`);
-  const value = acceptsLines ? parseJsonOrLines(text) : parseJson(text);
-  if (value.ok) return value.value;
-  const where = argument === '-' ? 'stdin.' : 'the argument; in a shell, put JSON between single quotes.';
-  throw new UsageFailure(`${value.error}\n` + `Check the JSON from ${where}`);
-}
-
-/** Anything goes to the SDK as it is: what is no command is rejected there, with the place in it that is wrong. */
-export const asCommand = (value: unknown): CommandInput => value as CommandInput;
-export const asQuery = (value: unknown): Query => value as Query;
-
-export type { Database };

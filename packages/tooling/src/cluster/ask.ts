@@ -1,8 +1,8 @@
-import type { Plan } from '@kimberlite/kernel';
+import type { Database } from '@kimberlite/client';
+import type { Plan, Query } from '@kimberlite/kernel';
 import { toJson } from '@kimberlite/wire';
-import { asQuery, type Database } from './cluster.ts';
 
-/** All that reading needs of a client. */
+/** The part of a client that queries need. */
 export type Reader = Pick<Database, 'query'>;
 
 /** The output of `query --json`. */
@@ -15,9 +15,11 @@ export interface QueryDocument {
   readonly plan?: Plan;
 }
 
+/** Reads one page of a query, with its values in their JSON form. */
 export async function ask(client: Reader, query: unknown): Promise<QueryDocument> {
-  const { rows, ...rest } = await client.query(asQuery(query));
-  // Through JSON's edge: an int beyond 2^53 becomes a decimal string, bytes base64.
+  // The SDK validates the query.
+  const { rows, ...rest } = await client.query(query as Query);
+  // An int beyond 2^53 becomes a decimal string, bytes base64.
   return { ...rest, rows: rows.map((row) => jsonRow(row)) };
 }
 

@@ -1,5 +1,5 @@
 import type { ColumnType } from '@kimberlite/kernel';
-import { isAccessCode, reportOf } from '@kimberlite/tooling';
+import { isAccessCode, reportOf } from '../failure.ts';
 import { ask, type Reader } from './ask.ts';
 
 type Row = Readonly<Record<string, unknown>>;
