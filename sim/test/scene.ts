@@ -343,13 +343,13 @@ export class Scene {
   }
 
   ask(index: number, connection: number, messages: readonly ClientMessage[]): void {
-    this.observer.clientAsks(connection);
+    this.observer.clientFrameReceived(connection);
     this.codecs[index]?.decodeClientFrame(this.codec.encodeClientFrame(messages));
   }
 
   tell(index: number, connection: number, messages: readonly ServerMessage[]): void {
     this.codecs[index]?.encodeServerFrames(messages);
-    this.observer.clientTold(index, connection);
+    this.observer.clientFrameSent(index, connection);
   }
 
   reply(index: number, connection: number, reply: ClientReply): void {

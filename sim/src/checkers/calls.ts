@@ -9,7 +9,7 @@ interface Marked {
   readonly set?: { readonly value?: unknown };
 }
 
-/** What tells a workload command from every other one: the value it writes, or its idempotency id. */
+/** Identifies a workload command by the value it writes or by its idempotency key. */
 export function markerOf(command: unknown): string | null {
   if (typeof command !== 'object' || command === null) return null;
   const { row, set, idempotencyId }: Marked = command;
@@ -17,34 +17,35 @@ export function markerOf(command: unknown): string | null {
   return typeof value === 'string' ? value : null;
 }
 
-/** Where each of the workload's commands was executed. */
-export interface Places {
+export interface Positions {
   /** Positions at which commands with that marker were executed, in order; replays included. */
   readonly of: (marker: string) => readonly number[];
 }
 
-const nowhere: readonly number[] = [];
+const none: readonly number[] = [];
 
-export function watchPlaces(ledger: Ledger): Places {
-  const places = new Map<string, number[]>();
+export function trackPositions(ledger: Ledger): Positions {
+  const positions = new Map<string, number[]>();
   ledger.onEntry(({ commands, position }) => {
     commands.forEach((command, index) => {
       const marker = markerOf(command);
       if (marker === null) return;
-      const known = places.get(marker);
-      if (known === undefined) places.set(marker, [position + index]);
+      const known = positions.get(marker);
+      if (known === undefined) positions.set(marker, [position + index]);
       else known.push(position + index);
     });
   });
-  return { of: (marker) => places.get(marker) ?? nowhere };
+  return { of: (marker) => positions.get(marker) ?? none };
 }
 
 /**
- * What a client was told is so, in the log, for ever: at that position is that command, with that outcome; what it was
- * told did not happen is nowhere; and no call took effect more often than it was made. Unknown may be either. Every
- * replica executes what the ledger has, so one look at it is enough (pitfalls 20, 42, 67).
+ * Replies match the log. The reported position holds that command with that outcome, a call reported as not applied is
+ * absent, and no call takes effect more often than it was made. A call with an unknown outcome may be present or
+ * absent. Checking the ledger is enough, because every replica executes what it contains.
+ *
+ * Catches early acks (pitfall 20), retries applied twice (42) and false not-applied results (67).
  */
-export function calls(ledger: Ledger, places: Places, fail: Fail): Checker {
+export function calls(ledger: Ledger, positions: Positions, fail: Fail): Checker {
   const check = (call: Call): void => {
     const answer = answerOf(call);
     if (answer === null || call.type === 'get') return;
@@ -81,7 +82,7 @@ export function calls(ledger: Ledger, places: Places, fail: Fail): Checker {
         }
       }
       for (const [marker, { call, made: count, possible }] of made) {
-        const executed = places.of(marker);
+        const executed = positions.of(marker);
         if (executed.length <= possible) continue;
         const where = `executed at positions ${executed.join(', ')}`;
         if (executed.length > count) fail('exactly-once', `${marker} was called ${count} times and ${where}`);

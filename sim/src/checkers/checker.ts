@@ -14,7 +14,7 @@ import type { Call, History } from '../clients/history.ts';
 import type { ToldChanges } from '../clients/watcher.ts';
 import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
 
-/** The checkers by name; a failure's `kind` is one of them, or says where else the run broke. */
+/** A failure's `kind` is a checker's name, or one of the further kinds in `failureKinds`. */
 const checkerNames = [
   'one-prepare-per-view',
   'identity',
@@ -63,7 +63,7 @@ export const failureKinds = [
   'fatal',
   'replica',
   'nondeterminism',
-  /** No verdict: the run was told to stop before it had one. */
+  /** The run was stopped before it reached a verdict. */
   'undecided',
 ] as const;
 export type FailureKind = (typeof failureKinds)[number];
@@ -85,18 +85,18 @@ export interface Execution {
   readonly applied: Applied<KernelState>;
 }
 
-/** What a superblock says, read from its bytes. */
+/** A superblock, decoded from its bytes. */
 export interface SuperblockView {
   readonly view: number;
   readonly logView: number;
   readonly commit: number;
   readonly checkpoint: number;
   readonly suffix: readonly { readonly op: number; readonly id: Checksum | null }[];
-  /** Which machine of its replica it is of. */
+  /** The incarnation of the replica that wrote it. */
   readonly incarnation: number;
-  /** Durable ones, the newest first. */
+  /** Durable checkpoints, newest first. */
   readonly checkpoints: readonly CheckpointView[];
-  /** Null: as founded. */
+  /** Null for the founding group. */
   readonly membership: Membership | null;
 }
 
@@ -104,57 +104,57 @@ export interface SuperblockView {
 export interface CheckpointView {
   readonly op: number;
   readonly contentBytes: number;
-  /** Of its manifest. */
+  /** The checksum of its manifest. */
   readonly checksum: Checksum;
 }
 
 export type ApplyEffects = Extract<Effect, { readonly type: 'apply-effects' }>;
 
-/** What the run ended with: everything healed, converged and idle. */
+/** The end of a run, after the faults have stopped and the cluster has converged and become idle. */
 export interface Ending {
   readonly history: History;
-  /** Those that are well; none where more was destroyed than the protocol can do without, and all have stopped. */
+  /** The healthy replicas. Empty if all have stopped because the faults exceeded what the protocol tolerates. */
   readonly replicas: readonly Replica<KernelState>[];
 }
 
-/** What a checker may ask about the cluster: the disks and the time, nothing a replica thinks. */
+/** What a checker may inspect: the disks and the time, but not a replica's memory. */
 export interface World {
-  /** With how many replicas the cluster was founded. */
+  /** The number of founding replicas. */
   readonly nodes: number;
   readonly cluster: ClusterId;
   readonly hasher: Hasher;
-  /** What the newest release in the run speaks: no log goes beyond it. */
+  /** The protocol versions of the newest release in the run. No log uses a later one. */
   readonly versions: VersionRange;
   readonly nowUs: () => number;
   readonly storage: (replica: number) => DurableStorage;
   /** The latest superblock of which every copy was synced, read off the replica's disk. */
   readonly superblock: (replica: number) => SuperblockView;
-  /** Whose memory was changed, and is not known to be good again: what these execute is not judged. */
+  /** The replicas whose memory was corrupted and has not recovered. What they execute is not checked. */
   readonly flips: Flips;
 }
 
-/** A line of a replica's own log. */
-export interface JournalLine {
+/** A line from a replica's logger. */
+export interface LogLine {
   readonly message: string;
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Looks at a run from one side. Each hook is called for everything of its kind, by every replica. */
+/** Checks one aspect of a run. Each hook is called for every event of its kind at every replica. */
 export interface Checker {
   readonly name: CheckerName;
-  /** A process starts over what is on its disk. */
+  /** A process starts from its disk. */
   readonly booted?: (replica: number) => void;
-  /** The process is gone; what follows is another boot's. */
+  /** The process has ended. Later events belong to another boot. */
   readonly down?: (replica: number) => void;
-  /** The machine is lost, and what it had said with it: an empty one takes its place (Table H). */
+  /** The replica's disk is lost, and its promises with it. An empty one takes over (replica replacement, Table H). */
   readonly wiped?: (replica: number) => void;
-  /** A message to other replicas is about to leave. Of the types in `sentTypes`; all of them when that is left out. */
+  /** A message to other replicas is about to be sent. Called for the types in `sentTypes`, or for all by default. */
   readonly sent?: (replica: number, message: Message) => void;
   readonly sentTypes?: readonly MessageType[];
-  /** A message has reached the replica. */
+  /** The replica has received a message. Called for the types in `heardTypes`, or for all by default. */
   readonly heard?: (replica: number, message: Message) => void;
   readonly heardTypes?: readonly MessageType[];
-  /** A prepare is being written to a segment, not yet synced. The bytes stay as they are. */
+  /** A prepare is being written to a segment and is not yet synced. The record's bytes may be retained. */
   readonly recorded?: (replica: number, record: SegmentRecord) => void;
   /** A header record is being written, not yet synced. */
   readonly headerRecorded?: (replica: number, claim: HeaderClaim) => void;
@@ -162,25 +162,27 @@ export interface Checker {
   readonly superblockWritten?: (replica: number, superblock: SuperblockView) => void;
   /** Every copy of a superblock is synced; `world.superblock` has it. */
   readonly superblockSynced?: (replica: number, superblock: SuperblockView) => void;
-  /** A sync of another file has ended well. */
+  /** A file other than the superblock was synced successfully. */
   readonly synced?: (replica: number, file: string) => void;
   /** A file is about to be removed. */
   readonly removed?: (replica: number, file: string) => void;
   readonly executed?: (execution: Execution) => void;
-  /** The replica goes on from a state that it read from a checkpoint, and has not executed anything on it yet. */
+  /**
+   * The replica has loaded a state from a checkpoint, or the initial state, and has not yet executed anything on it.
+   */
   readonly restored?: (replica: number, state: KernelState) => void;
-  /** The effects of one op went to whoever executes them. */
+  /** The replica has emitted the effects of one op. */
   readonly handedOn?: (replica: number, effects: ApplyEffects) => void;
-  /** A frame of a client has reached the replica. */
+  /** The replica has received a frame from a client. */
   readonly asked?: (replica: number, connection: number, messages: readonly ClientMessage[]) => void;
-  /** A frame to a client is about to leave. */
+  /** A frame to a client is about to be sent. */
   readonly told?: (replica: number, connection: number, messages: readonly ServerMessage[]) => void;
-  /** The same of a replica whose memory was changed: nobody hears it. */
+  /** Replaces `told` for a replica with corrupted memory, whose frames to clients are dropped. */
   readonly muted?: (replica: number, messages: readonly ServerMessage[]) => void;
-  readonly journaled?: (replica: number, line: JournalLine) => void;
+  readonly journaled?: (replica: number, line: LogLine) => void;
   readonly returned?: (call: Call) => void;
-  /** Somebody who watches was told of changes, or that there were none. */
-  readonly watched?: (told: ToldChanges) => void;
+  /** A watcher has received a batch of changes, which may be empty. */
+  readonly watched?: (batch: ToldChanges) => void;
   readonly ended?: (ending: Ending) => void;
 }
 

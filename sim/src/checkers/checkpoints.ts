@@ -2,20 +2,20 @@ import { type Hasher, replicasMax } from '@kimberlite/base';
 import type { CheckpointView, World } from './checker.ts';
 import type { DurableStorage } from './durable-bytes.ts';
 
-// Checkpoints on the disks, read from the bytes: a second reading of the format (packages/log checkpoint-file.ts,
+// Reads checkpoints from the disks with an independent parser of the format (packages/log checkpoint-file.ts,
 // packages/base checkpoint.ts).
 
 const blockBytes = 4096;
 const partBytes = 262_144;
-/** Of a manifest, before the hashes of the parts. */
+/** The part of a manifest that precedes the hashes of the parts. */
 const manifestHeadBytes = 24 + 128;
 const hashBytes = 16;
 
 const alignToBlock = (sizeBytes: number): number => Math.ceil(sizeBytes / blockBytes) * blockBytes;
 const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
-/** Whether the file of that checkpoint is whole, and no crash can undo it; or a fault has hit it since the boot. */
-export function isCheckpointThere(storage: DurableStorage, checkpoint: CheckpointView, hasher: Hasher): boolean {
+/** Whether the checkpoint's file is intact and synced. Damage that was injected since the boot also counts. */
+export function isCheckpointDurable(storage: DurableStorage, checkpoint: CheckpointView, hasher: Hasher): boolean {
   const file = `checkpoint-${`${checkpoint.op}`.padStart(16, '0')}.ckp`;
   const bytes = storage.contentsOf(file);
   if (bytes === undefined) return false;
@@ -34,11 +34,13 @@ export function isCheckpointThere(storage: DurableStorage, checkpoint: Checkpoin
   return storage.isSynced(file, 0, bytes.length);
 }
 
-/** By replica: everything up to this op is in a checkpoint that its superblock names and that is there. */
+/** By replica: the op of the newest durable checkpoint that its superblock names, or 0. */
 export function coveredBy(world: World): readonly number[] {
   return Array.from({ length: replicasMax }, (_, replica) => {
     const { checkpoints } = world.superblock(replica);
-    const there = checkpoints.find((checkpoint) => isCheckpointThere(world.storage(replica), checkpoint, world.hasher));
+    const there = checkpoints.find((checkpoint) =>
+      isCheckpointDurable(world.storage(replica), checkpoint, world.hasher),
+    );
     return there?.op ?? 0;
   });
 }

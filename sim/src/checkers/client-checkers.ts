@@ -19,8 +19,8 @@ export function describeViolation(violation: Violation<RegisterInput, RegisterOu
 }
 
 /**
- * The independent opinion: only what clients saw, and when. Where too many outcomes are unknown the search may end without
- * one. That is no failure: `log-order` has an order that explains every row, or has said so.
+ * Checks linearizability from the clients' history alone. The search may run out of budget if many outcomes are
+ * unknown. That is not a failure, because `log-order` has either found a valid order for every row or failed.
  */
 export function linearizability(operationsOf: (history: History) => readonly RowOperation[], fail: Fail): Checker {
   return {

@@ -8,7 +8,7 @@ import type { KnownPrepare, Prepares } from './prepares.ts';
 /** A committed op, as the acks and the disks show it. */
 export interface Committed {
   readonly id: Checksum;
-  /** No later view than this one may have anything else here. Rises with the ops. */
+  /** No later view may have a different prepare at this op. Never decreases from one op to the next. */
   readonly view: number;
 }
 
@@ -48,14 +48,15 @@ function commitOf(message: Message): number {
 }
 
 /**
- * What is committed, judged by who acknowledged what and by the disks. An op is committed once a replication quorum of
- * the group of its view's epoch has it synced and has said so in one view, the view's primary by its disk, and everything below it is. From then on
- * - whoever says, writes, executes or answers more than that claims too much (pitfalls 12, 14, 15, 20, 53, 60);
- * - no later view may have another prepare there, or a log that ends before it (pitfalls 1, 8, 9, 49, 51).
+ * Derives what is committed from the acks and the disks. An op is committed once all earlier ops are, and a replication
+ * quorum of its epoch's group has synced and acknowledged it in one view. The primary sends no ack, so its disk counts.
+ * Two rules follow:
+ * - No replica sends, writes, executes or answers beyond the committed ops (pitfalls 12, 14, 15, 20, 53, 60).
+ * - No later view has a different prepare at a committed op, or a log that ends before it (pitfalls 1, 8, 9, 49, 51).
  */
 export class Commits {
   readonly checker: Checker;
-  /** Highest op that is committed with everything below it. */
+  /** The highest committed op. */
   highest = 0;
   private readonly world: World;
   private readonly groups: Groups;
@@ -64,7 +65,7 @@ export class Commits {
   private readonly fail: Fail;
   private readonly committed: Committed[] = [];
   private readonly acks = new Map<number, Acks[]>();
-  /** The log each view began with, as its first start_view told it. */
+  /** The log that each view began with, from its first start_view. */
   private readonly startViews = new Map<number, readonly PrepareHeader[]>();
 
   constructor(world: World, groups: Groups, disks: Disks, prepares: Prepares, fail: Fail) {
@@ -90,7 +91,7 @@ export class Commits {
     return this.committed[op];
   }
 
-  /** Somebody acts as if `op` were committed. */
+  /** Fails the run unless `op` is committed. `by` describes the action that assumes so. */
   claim(op: number, by: () => string): void {
     if (op <= this.highest) return;
     this.advance();
@@ -125,31 +126,31 @@ export class Commits {
     if (op === this.highest + 1) this.advance();
   }
 
-  /** Looks at the disks again: the last of a quorum may have synced an op since it was acked. */
+  /** Advances `highest`. It rereads the disks, because the primary may have synced an op after the backups' acks. */
   advance(): void {
     for (;;) {
       const op = this.highest + 1;
-      const candidates = [...(this.acks.get(op) ?? []), ...this.acksAlone(op)];
+      const candidates = [...(this.acks.get(op) ?? []), ...this.soleVoterAcks(op)];
       const found = candidates.find((each) => this.reachesQuorum(each, op));
       if (found === undefined) return;
       this.acks.delete(op);
       const now = { id: found.id, view: Math.max(found.view, this.committed[op - 1]?.view ?? 0) };
       this.committed[op] = now;
       this.highest = op;
-      this.lookBack(op, now);
+      this.checkEarlierSightings(op, now);
     }
   }
 
-  /** The only replica with a vote sends no acks: what its disk has, it has. */
-  private acksAlone(op: number): readonly Acks[] {
+  /** A sole voter sends no acks, so each known prepare at this op is a candidate and its disk decides. */
+  private soleVoterAcks(op: number): readonly Acks[] {
     const [alone = 0, second] = this.groups.latest.voters;
-    // It commits the op that gives another one a vote before that group is known.
+    // It commits the op that adds a second voter before the new group is known.
     const { view } = this.world.superblock(alone);
     if (second !== undefined && this.groups.votersOf(view).length > 1) return [];
     return this.prepares.at(op).map(({ header }) => ({ view, id: header.id, replicas: 0 }));
   }
 
-  /** A quorum may have had an op whose predecessor was undone, and with it the op: it has to follow what is committed. */
+  /** The prepare must extend the committed log: a quorum may have held an op whose parent was later truncated. */
   private reachesQuorum({ view, id, replicas }: Acks, op: number): boolean {
     const below = this.committed[op - 1]?.id;
     if (below !== undefined && this.prepares.get(id)?.header.parent !== below) return false;
@@ -159,7 +160,9 @@ export class Commits {
     return count >= quorum || (count === quorum - 1 && this.primaryHas(view, op, id));
   }
 
-  /** While the view is the latest on its disk: later it may have said that no ack of its own counts any more. */
+  /**
+   * The primary's copy counts only while this view is the latest on its disk. In a later view it may have nacked it.
+   */
   private primaryHas(view: number, op: number, id: Checksum): boolean {
     const primary = this.groups.primaryOf(view);
     const { view: durable, logView } = this.world.superblock(primary);
@@ -169,13 +172,13 @@ export class Commits {
     return found === 'synced' || found === 'damaged';
   }
 
-  /** What was seen before the quorum was complete. */
-  private lookBack(op: number, { id, view }: Committed): void {
+  /** Checks a newly committed op against the prepares and start_views seen before its quorum was complete. */
+  private checkEarlierSightings(op: number, { id, view }: Committed): void {
     for (const other of this.prepares.at(op)) {
-      if (other.header.id !== id && other.header.view >= view) this.clash(op, other);
+      if (other.header.id !== id && other.header.view >= view) this.failConflict(op, other);
     }
     for (const next of this.prepares.at(op + 1)) {
-      if (next.header.parent !== id && next.header.view >= view) this.clash(op, next);
+      if (next.header.parent !== id && next.header.view >= view) this.failConflict(op, next);
     }
     for (const [later, suffix] of this.startViews) this.checkStartView(later, suffix, op);
   }
@@ -184,11 +187,11 @@ export class Commits {
     const { op, view, id, parent } = known.header;
     const here = this.committed[op];
     const below = this.committed[op - 1];
-    if (here !== undefined && here.id !== id && view >= here.view) this.clash(op, known);
-    if (below !== undefined && below.id !== parent && view >= below.view) this.clash(op - 1, known);
+    if (here !== undefined && here.id !== id && view >= here.view) this.failConflict(op, known);
+    if (below !== undefined && below.id !== parent && view >= below.view) this.failConflict(op - 1, known);
   }
 
-  private clash(op: number, { header }: KnownPrepare): void {
+  private failConflict(op: number, { header }: KnownPrepare): void {
     const { id, view } = this.committed[op] ?? { id: '', view: 0 };
     this.fail(
       'agreement',

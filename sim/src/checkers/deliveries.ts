@@ -5,9 +5,9 @@ import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 import { type Due, describe, followers } from './watches.ts';
 
-// Second readings of topics and timers, from the commands and their outcomes alone.
+// Independent models of topics and timers, built from the commands and their outcomes alone.
 
-/** The commands of a request that took effect, with transactions taken apart. */
+/** The commands of a request that took effect, with transactions flattened. */
 function* appliedParts({
   commands,
   outcomes,
@@ -29,7 +29,7 @@ export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
         fail('topics', `protocol version 1 accepts a message at position ${position}`);
       if (part.topic !== followedTopic) continue;
       const after = { topic: part.topic, inbox: null, message: part.message };
-      due.push({ position, says: describe({ position, change: 'insert', after }) });
+      due.push({ position, text: describe({ position, change: 'insert', after }) });
     }
   });
   return followers('topics', followedTopic, due, fail);

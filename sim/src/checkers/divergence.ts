@@ -1,8 +1,8 @@
 import type { Message } from '@kimberlite/vsr';
 import type { Checker, Fail, World } from './checker.ts';
 
-/** What a replica says with which it speaks for the cluster's state, or lets something commit. */
-function speaksUp(message: Message): boolean {
+/** Whether a message vouches for the cluster's state or helps an op to commit. */
+function vouchesForState(message: Message): boolean {
   switch (message.type) {
     case 'prepare-ok':
     case 'heartbeat':
@@ -16,8 +16,9 @@ function speaksUp(message: Message): boolean {
 }
 
 /**
- * A replica whose state is wrong knows it in time, or is told, and from then on does not ack, confirm, lead, serve
- * checkpoints or answer; no other replica is ever called so (pitfall 65). What a replica calls itself is heard in its log.
+ * A replica whose state has diverged finds out in time, by itself or from its peers. From then on it does not ack,
+ * confirm reads, act as primary, serve checkpoints or answer clients. A correct replica is never quarantined (pitfall
+ * 65). The checker learns of a quarantine from the replica's log messages.
  */
 export function divergence(world: World, fail: Fail): Checker {
   const quarantined = new Set<number>();
@@ -27,24 +28,25 @@ export function divergence(world: World, fail: Fail): Checker {
     down: (replica) => void quarantined.delete(replica),
     sentTypes: ['prepare-ok', 'heartbeat', 'heartbeat-ok', 'checkpoint-offer'],
     sent: (replica, message) => {
-      if (!speaksUp(message)) return;
-      const says = `replica ${replica} sends ${message.type}`;
-      if (quarantined.has(replica)) fail('divergence', `${says} while quarantined`);
+      if (!vouchesForState(message)) return;
+      const what = `replica ${replica} sends ${message.type}`;
+      if (quarantined.has(replica)) fail('divergence', `${what} while quarantined`);
       const { flips } = world;
       if (flips.isOverdue(replica, world.nowUs())) {
         fail(
           'divergence',
-          `${says}; its state is wrong (${flips.partOf(replica)}), which it should have detected by now`,
+          `${what}; its state is wrong (${flips.partOf(replica)}), which it should have detected by now`,
         );
       }
     },
     journaled: (replica, { message, fields }) => {
       if (message.startsWith('quarantine ended')) quarantined.delete(replica);
       if (!message.startsWith('this replica is quarantined')) return;
-      const wasSaidBefore = quarantined.has(replica);
+      const wasQuarantined = quarantined.has(replica);
       quarantined.add(replica);
-      // A boot goes on with what the one before had found out, perhaps when all is well again.
-      if (wasSaidBefore || fields['cause'] === 'restart' || world.flips.explains(replica, Number(fields['op']))) return;
+      // A restart resumes the previous boot's quarantine, even if the state is correct again.
+      if (wasQuarantined || fields['cause'] === 'restart' || world.flips.explains(replica, Number(fields['op'])))
+        return;
       if (fields['cause'] === 'checkpoint' && world.flips.leftInCheckpoint(replica, world.nowUs())) return;
       fail('divergence', `replica ${replica} reports divergence, but its state is correct: ${message}`);
     },

@@ -9,8 +9,8 @@ import {
 } from '@kimberlite/base';
 import type { Checker, World } from './checker.ts';
 
-// What lies on the disks, read from the bytes: a second reading of the formats (packages/log layout.ts, record.ts,
-// header-record.ts), so that no checker has to believe the log about its own files.
+// Reads the disks with an independent parser of the formats (packages/log layout.ts, record.ts, header-record.ts), so
+// that no checker trusts the log's account of its own files.
 
 /** A simulated disk as the checkers look at it. */
 export interface DurableStorage {
@@ -18,9 +18,9 @@ export interface DurableStorage {
   readonly holds: (file: string, offset: number, bytes: Uint8Array) => boolean;
   /** A crash at this moment would leave exactly these bytes. */
   readonly isSynced: (file: string, offset: number, lengthBytes: number) => boolean;
-  /** A fault of the disk has hit these bytes since its machine booted, and nobody above could know. */
+  /** An injected fault has hit these bytes since the last boot, so the replica cannot know. */
   readonly isDamaged: (file: string, offset: number, lengthBytes: number) => boolean;
-  /** A copy of one file; undefined when there is none of that name. */
+  /** A copy of one file, or undefined if it does not exist. */
   readonly contentsOf: (file: string) => Uint8Array | undefined;
   /** Copies of all files. */
   readonly snapshot: () => ReadonlyMap<string, Uint8Array>;
@@ -31,9 +31,9 @@ const frameBytes = 64;
 const recordMagic = 0x4452_4d4b;
 const headerRecordBytes = 256;
 const headerRecordMagic = 0x4852_4d4b;
-/** Where a header record keeps the prepare's header. */
+/** Offset of the prepare's header in a header record. */
 const headerAt = 64;
-/** Where it says where that prepare is: segment, block and length. */
+/** Offset of the prepare's location in a header record: segment, block and length. */
 const placeAt = 16;
 /** Header records in one headers file of a simulated node. */
 export const simHeaderSlots = 64;
@@ -66,8 +66,8 @@ export interface SegmentRecord {
 }
 
 /**
- * Calls `visit` for each record in a write to a segment that claims to be at this very place. The records hold copies,
- * because the log reuses `bytes` once the write has completed.
+ * Calls `visit` for each record in a segment write whose frame names the location it is written to. The records hold
+ * copies, because the log reuses `bytes` once the write has completed.
  */
 export function eachRecord(
   file: string,
@@ -96,7 +96,7 @@ export function eachRecord(
   }
 }
 
-/** Where a header record says that the prepare is. */
+/** The location of a prepare according to its header record. */
 export interface HeaderClaim {
   readonly op: number;
   readonly segment: string;
@@ -136,7 +136,7 @@ export const isClaimSynced = (storage: DurableStorage, claim: HeaderClaim): bool
 const headerFileOf = (op: number): string => fileOf('headers', Math.floor((op - 1) / simHeaderSlots) + 1);
 const headerOffsetOf = (op: number): number => blockBytes + ((op - 1) % simHeaderSlots) * headerRecordBytes;
 
-/** The write of that header record is over: it is there, and no crash can undo it, or a fault of the disk has hit it. */
+/** Whether the write of this header record has finished: the record is synced, or an injected fault has hit it. */
 export function isHeaderWritten(storage: DurableStorage, { op, segment, offset, lengthBytes }: HeaderClaim): boolean {
   const file = headerFileOf(op);
   const at = headerOffsetOf(op);
@@ -150,8 +150,8 @@ export function isHeaderWritten(storage: DurableStorage, { op, segment, offset, 
 }
 
 /**
- * What the storage has of a prepare. synced: whole, and no crash can undo it. damaged: a fault of the disk has hit it
- * since the boot, so its replica cannot know. Anything else must not be acknowledged.
+ * The status of a prepare on a disk. A replica may acknowledge it only if it is `synced` (intact and durable) or
+ * `damaged` (hit by an injected fault since the boot, which the replica cannot know).
  */
 export type StorageStatus = 'synced' | 'damaged' | 'not written' | 'another prepare there' | 'not synced';
 
@@ -162,14 +162,14 @@ interface Place {
   readonly offset: number;
 }
 
-function lookAt(storage: DurableStorage, { segment, offset }: Place, prepare: Uint8Array): StorageStatus {
+function statusAt(storage: DurableStorage, { segment, offset }: Place, prepare: Uint8Array): StorageStatus {
   const lengthBytes = frameBytes + prepare.length;
   if (storage.isDamaged(segment, offset, lengthBytes)) return 'damaged';
   if (!storage.holds(segment, offset + frameBytes, prepare)) return 'another prepare there';
   return storage.isSynced(segment, offset, lengthBytes) ? 'synced' : 'not synced';
 }
 
-/** The header record of that op names the prepare, and no crash can undo that. */
+/** Whether the op's header record names this prepare and is synced, or was hit by an injected fault. */
 function isRecorded(storage: DurableStorage, op: number, prepare: Uint8Array): boolean {
   const file = headerFileOf(op);
   const at = headerOffsetOf(op);
@@ -184,7 +184,7 @@ export class Disks {
   private readonly storageOf: World['storage'];
   /** By replica and op: where its prepares were written. */
   private readonly places: Map<number, Place[]>[] = [];
-  /** By replica: prepares that were found synced. Until the next boot nothing but a fault of the disk changes that. */
+  /** By replica: prepares found to be synced. Until the next boot, only an injected fault can change that. */
   private readonly synced: Set<Uint8Array>[] = [];
 
   constructor(storageOf: World['storage']) {
@@ -200,7 +200,7 @@ export class Disks {
     };
   }
 
-  /** What an acknowledgement needs. */
+  /** The status of a prepare on a replica's disk. */
   lookUp(replica: number, op: number, prepare: Uint8Array): StorageStatus {
     const known = (this.synced[replica] ??= new Set());
     if (known.has(prepare)) return 'synced';
@@ -209,21 +209,21 @@ export class Disks {
     for (let i = places.length - 1; i >= 0; i--) {
       const place = places[i];
       if (place === undefined || !bytesEqual(prepare.subarray(0, place.id.length), place.id)) continue;
-      best = lookAt(this.storageOf(replica), place, prepare);
+      best = statusAt(this.storageOf(replica), place, prepare);
       if (best === 'synced' || best === 'damaged') break;
     }
     if (best === 'synced') known.add(prepare);
     return best;
   }
 
-  /** The header record follows an acknowledgement, and then names this prepare. */
+  /** Whether the prepare's header record, which may be written after the ack, is durable. */
   isRecorded(replica: number, op: number, prepare: Uint8Array): boolean {
     return isRecorded(this.storageOf(replica), op, prepare);
   }
 
   /**
-   * The highest op whose prepare lies in that file of the log, and was not written anew behind it: by a repair, or as another
-   * one in a later view. 0: none, or it is no such file.
+   * The highest op in this log file that was not rewritten to a later file by a repair or a later view. 0 if there is
+   * none, or if the file is not part of the log.
    */
   highestIn(replica: number, file: string): number {
     const [, sequence] = /^headers-(\d+)\.wal$/.exec(file) ?? [];
@@ -256,7 +256,7 @@ export function indexOfBytes(bytes: Uint8Array, wanted: Uint8Array, from: number
   return -1;
 }
 
-/** True when a whole, intact copy of the prepare lies on any of the disks, wherever: then it can be repaired. */
+/** True if any disk has an intact copy of the prepare at any location, so that it can be repaired. */
 export function isOnSomeDisk(
   disks: readonly Pick<DurableStorage, 'snapshot'>[],
   id: Checksum,

@@ -3,15 +3,15 @@ import type { ApplyEffects, Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Groups } from './groups.ts';
 
-/** The effects of one op as the state machine gave them, not yet handed on. */
-interface Owed {
+/** The effects that the state machine returned for one op, not yet emitted. */
+interface PendingEffects {
   readonly op: number;
-  /** One list a request. */
+  /** One list per request. */
   readonly lists: (readonly unknown[])[];
 }
 
-/** The lists one behind the other, and nothing else. */
-function isWhole({ lists }: Owed, effects: readonly unknown[]): boolean {
+/** Whether `effects` is exactly the concatenation of the lists. */
+function isComplete({ lists }: PendingEffects, effects: readonly unknown[]): boolean {
   let at = 0;
   for (const list of lists) for (const effect of list) if (effects[at++] !== effect) return false;
   return at === effects.length;
@@ -23,10 +23,10 @@ function isWhole({ lists }: Owed, effects: readonly unknown[]): boolean {
  * set only for ops committed before the boot, and for all that the superblock recorded as committed.
  */
 export function effects(world: World, groups: Groups, commits: Commits, fail: Fail): Checker {
-  const owed: (Owed[] | undefined)[] = [];
+  const pendingEffects: (PendingEffects[] | undefined)[] = [];
   const lastOp: number[] = [];
   const bootedAt: { readonly onDisk: number; readonly committed: number }[] = [];
-  /** By replica: the op handed on last as a backup, and when. */
+  /** By replica: the last op whose effects it emitted as a backup, and when. */
   const asBackup: { readonly op: number; readonly atUs: number }[] = [];
 
   const checkFlags = (replica: number, { op, primary, replay }: ApplyEffects): void => {
@@ -42,42 +42,42 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
     if (!primary) asBackup[replica] = { op, atUs: world.nowUs() };
   };
 
-  const onHandedOn = (replica: number, handed: ApplyEffects): void => {
-    const { op } = handed;
-    const first = owed[replica]?.shift();
+  const onEmitted = (replica: number, emitted: ApplyEffects): void => {
+    const { op } = emitted;
+    const first = pendingEffects[replica]?.shift();
     if (op <= (lastOp[replica] ?? 0))
       fail('effects', `replica ${replica} emits the effects of op ${op} after op ${lastOp[replica]}`);
     lastOp[replica] = op;
-    if (first === undefined || first.op !== op || !isWhole(first, handed.effects)) {
+    if (first === undefined || first.op !== op || !isComplete(first, emitted.effects)) {
       const count = first?.lists.reduce((sum, { length }) => sum + length, 0);
       const expected = first === undefined ? 'nothing' : `${count} of op ${first.op}`;
-      fail('effects', `replica ${replica} emits ${handed.effects.length} effects of op ${op}, not ${expected}`);
+      fail('effects', `replica ${replica} emits ${emitted.effects.length} effects of op ${op}, not ${expected}`);
     }
-    checkFlags(replica, handed);
+    checkFlags(replica, emitted);
   };
 
   return {
     name: 'effects',
     booted: (replica) => {
       lastOp[replica] = 0;
-      owed[replica] = [];
+      pendingEffects[replica] = [];
       bootedAt[replica] = { onDisk: world.superblock(replica).commit, committed: commits.highest };
     },
     executed: ({ replica, request: { op }, applied }) => {
       if (applied.effects.length === 0) return;
-      const list = (owed[replica] ??= []);
+      const list = (pendingEffects[replica] ??= []);
       const last = list.at(-1);
       if (last?.op === op) last.lists.push(applied.effects);
       else list.push({ op, lists: [applied.effects] });
     },
     restored: (replica) => {
-      // It makes its state anew: ops that it has handed on come again, and are called replayed.
+      // A replica that rebuilds a corrupted state emits earlier ops again, marked as replayed.
       if (!world.flips.wasEver(replica)) return;
       lastOp[replica] = 0;
-      owed[replica] = [];
+      pendingEffects[replica] = [];
       bootedAt[replica] = { onDisk: bootedAt[replica]?.onDisk ?? 0, committed: commits.highest };
     },
-    handedOn: onHandedOn,
+    handedOn: onEmitted,
     told: (replica, _connection, messages) => {
       const backup = asBackup[replica];
       if (backup === undefined || backup.atUs !== world.nowUs()) return;
@@ -88,7 +88,7 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
     },
     ended: ({ replicas }) => {
       for (const { self } of replicas) {
-        const left = owed[self]?.[0];
+        const left = pendingEffects[self]?.[0];
         if (left !== undefined) fail('effects', `replica ${self} executed op ${left.op} but never emitted its effects`);
       }
     },

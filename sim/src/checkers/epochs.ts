@@ -9,32 +9,32 @@ import type { KnownPrepare, Prepares } from './prepares.ts';
 const describeGroup = ({ epoch, voters, standbys }: Group): string =>
   `epoch ${epoch}, voters ${voters.join(' ')}, standbys ${standbys.join(' ') || 'none'}`;
 
-/** The group that a prepare makes, if it is the last op of its epoch. */
+/** The group that a prepare creates, if it is the last op of its epoch. */
 function groupMadeBy({ header, bytes }: KnownPrepare): Group | null {
   const system = bytes === null ? null : systemOpIn({ header, bytes });
   return system?.type === 'reconfigure' ? system.group : null;
 }
 
 /**
- * From one group to the next (VRR section 7), judged by the disks and by what leaves.
- * - An epoch has one group, on every disk, and one op that made it, which a quorum of the group before has committed.
- * - Behind the last op of an epoch nothing of that epoch is prepared.
- * - In later epochs a primary speaks only after a view-change quorum of the group of its epoch has been in its view.
- * - Only voters acknowledge, vote and send do_view_change; and in an epoch that was not the first a replica
- *   acknowledges nothing before it has everything up to the beginning of that epoch: whoever left is asked no more.
+ * Checks reconfiguration (Viewstamped Replication Revisited, section 7) against the disks and the sent messages.
+ * - An epoch has the same group on every disk, created by one op that a quorum of the previous group committed.
+ * - Nothing is prepared in an epoch after its last op.
+ * - After the first epoch, a primary sends only once a view-change quorum of its group has entered its view.
+ * - Only voters acknowledge, vote and send do_view_change.
+ * - A replica acknowledges nothing until it has every op from before its epoch, because removed replicas may stop.
  */
 export function epochs(
   world: World,
   { groups, disks, prepares, commits }: { groups: Groups; disks: Disks; prepares: Prepares; commits: Commits },
   fail: Fail,
 ): Checker {
-  /** By replica: the highest view that was synced. A machine that is replaced goes on from there. */
+  /** By replica: the highest synced view. It carries over to a replacement. */
   const views: number[] = [];
-  /** Views to which a quorum has come. */
+  /** Views that a view-change quorum has entered. */
   const begun = new Set<number>();
-  /** By replica: epochs for which it was seen to have everything. */
-  const whole: Set<number>[] = [];
-  /** By the id of the prepare: the group it makes. */
+  /** By replica: the epochs for which it was seen to have all earlier ops. */
+  const completeEpochs: Set<number>[] = [];
+  /** By prepare id: the group that the prepare creates. */
   const reconfigurations = new Map<string, Group>();
 
   groups.onNew((replica, { group, boundary }: Membership) => {
@@ -49,13 +49,13 @@ export function epochs(
     if (made !== undefined && describeGroup(made) === describeGroup(group)) return;
     fail('epochs', `${what}, and op ${boundary.op} makes ${made === undefined ? 'none' : describeGroup(made)}`);
   });
-  groups.onClash((replica, { view, membership }) => {
+  groups.onConflict((replica, { view, membership }) => {
     const group = membership === null ? 'of epoch 0' : describeGroup(membership.group);
     const known = describeGroup(groups.of(view));
     fail('epochs', `replica ${replica} is in ${formatView(view)} with the group ${group}; others have ${known}`);
   });
 
-  const checkBehind = (last: PrepareHeader, group: Group, next: PrepareHeader): void => {
+  const checkAfterLastOp = (last: PrepareHeader, group: Group, next: PrepareHeader): void => {
     if (epochOf(next.view) >= group.epoch) return;
     fail('epochs', `${describeHeader(next)} is prepared after the last op of its epoch, ${describeHeader(last)}`);
   };
@@ -64,30 +64,30 @@ export function epochs(
     const group = groupMadeBy(known);
     if (group !== null) {
       reconfigurations.set(id, group);
-      for (const next of prepares.after(id)) checkBehind(known.header, group, next.header);
+      for (const next of prepares.after(id)) checkAfterLastOp(known.header, group, next.header);
     }
     const before = reconfigurations.get(parent);
     const last = prepares.get(parent);
-    if (before !== undefined && last !== undefined) checkBehind(last.header, before, known.header);
+    if (before !== undefined && last !== undefined) checkAfterLastOp(last.header, before, known.header);
   });
 
-  /** A view of a later epoch is served only after those who may choose its log have come to it. */
+  /** After the first epoch, a view is served only once a view-change quorum has entered it. */
   const checkBegun = (replica: number, view: number, type: string): void => {
     if (epochOf(view) === 0 || begun.has(view)) return;
     const voters = groups.votersOf(view);
-    const there = voters.filter((voter) => (views[voter] ?? 0) >= view).length;
-    if (there >= quorumsOf(voters.length).viewChange) begun.add(view);
+    const entered = voters.filter((voter) => (views[voter] ?? 0) >= view).length;
+    if (entered >= quorumsOf(voters.length).viewChange) begun.add(view);
     else
       fail(
         'epochs',
-        `replica ${replica} sends ${type} of ${formatView(view)}, but only ${there} of its voters have entered it`,
+        `replica ${replica} sends ${type} of ${formatView(view)}, but only ${entered} of its voters have entered it`,
       );
   };
 
-  /** Everything up to the beginning of the epoch lies on that disk. */
-  const checkWhole = (replica: number, view: number): void => {
+  /** Checks that the replica's disk holds every op up to the start of the view's epoch. */
+  const checkHasEarlierOps = (replica: number, view: number): void => {
     const boundary = groups.boundaryOf(view);
-    const seen = (whole[replica] ??= new Set());
+    const seen = (completeEpochs[replica] ??= new Set());
     if (boundary === null || seen.has(epochOf(view))) return;
     seen.add(epochOf(view));
     const covered = world.superblock(replica).checkpoint;
@@ -110,7 +110,7 @@ export function epochs(
 
   return {
     name: 'epochs',
-    wiped: (replica) => void whole[replica]?.clear(),
+    wiped: (replica) => void completeEpochs[replica]?.clear(),
     superblockSynced: (replica, { view }) => {
       views[replica] = Math.max(views[replica] ?? 0, view);
     },
@@ -123,7 +123,7 @@ export function epochs(
           return checkBegun(replica, message.view, message.type);
         case 'prepare-ok':
           checkVoter(replica, message.view, message.type);
-          return checkWhole(replica, message.view);
+          return checkHasEarlierOps(replica, message.view);
         case 'start-view-change':
         case 'do-view-change':
           return checkVoter(replica, message.view, message.type);

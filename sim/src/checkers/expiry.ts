@@ -9,7 +9,7 @@ interface Lease {
   readonly expiresAt: number;
 }
 
-/** The members that the workload's commands about leases have. */
+/** The fields of the workload's lease commands. */
 interface LeaseCommand {
   readonly type?: string;
   readonly table?: string;
@@ -22,9 +22,9 @@ const isExpired = (effect: unknown): effect is WriteToLog =>
   typeof effect === 'object' && effect !== null && 'change' in effect && effect.change === 'expire';
 
 /**
- * A second, plain reading of what expires, from the commands alone. A lease has one holder at a time, and a later one has a
- * greater token. It goes when a timer fires at or after its time, at the first that does, once; none goes otherwise, and
- * none is left when everything is well.
+ * An independent model of leases, built from the commands alone. A lease has one holder at a time, and a later holder
+ * has a greater token. A lease expires exactly once, at the first timer that fires at or after its expiry time. None
+ * remains when the cluster is idle.
  */
 export function expiry(ledger: Ledger, fail: Fail): Checker {
   const leases = new Map<number, Lease>();

@@ -6,7 +6,7 @@ import type { Checker, SuperblockView, World } from './checker.ts';
 export const bitsOf = (replicas: readonly number[]): number =>
   replicas.reduce((set, replica) => set | (1 << replica), 0);
 
-/** Whether two superblocks mean the same group, and the same op that made it. */
+/** Whether two memberships have the same group, created by the same op. */
 function isSame(a: Membership, b: Membership): boolean {
   const same = (x: readonly unknown[], y: readonly unknown[]): boolean =>
     x.length === y.length && x.every((value, i) => value === y[i]);
@@ -22,21 +22,21 @@ function isSame(a: Membership, b: Membership): boolean {
 }
 
 /**
- * The group of each epoch, as the first superblock tells that is of it: nobody speaks for a view that is not in its
- * superblock, so every epoch is known before the first message of it.
+ * The group of each epoch, taken from the first superblock written in it. A replica persists a view before it sends a
+ * message of that view, so every epoch is known before its first message.
  */
 export class Groups {
   readonly checker: Checker;
   private readonly known: Membership[];
   private readonly listeners: ((replica: number, membership: Membership) => void)[] = [];
-  private readonly clashes: ((replica: number, superblock: SuperblockView) => void)[] = [];
+  private readonly conflictListeners: ((replica: number, superblock: SuperblockView) => void)[] = [];
 
   constructor(world: World) {
     this.known = [{ group: foundingGroup(world.nodes), boundary: null }];
     this.checker = {
       name: 'epochs',
       superblockWritten: (replica, superblock) => this.onSuperblock(replica, superblock),
-      // How a new directory begins.
+      // A newly formatted directory reports its first superblock only as synced.
       superblockSynced: (replica, superblock) => this.onSuperblock(replica, superblock),
     };
   }
@@ -46,9 +46,9 @@ export class Groups {
     this.listeners.push(listener);
   }
 
-  /** Called for each superblock that is of another group than the first of its epoch. */
-  onClash(listener: (replica: number, superblock: SuperblockView) => void): void {
-    this.clashes.push(listener);
+  /** Called for each superblock whose group differs from the first one seen for its epoch. */
+  onConflict(listener: (replica: number, superblock: SuperblockView) => void): void {
+    this.conflictListeners.push(listener);
   }
 
   get latest(): Group {
@@ -61,12 +61,12 @@ export class Groups {
     return this.known.slice(-2).map(({ group }) => group);
   }
 
-  /** The group of that view's epoch; of one that nobody has entered, the latest. */
+  /** The group of the view's epoch, or the latest group if no replica has entered that epoch. */
   of(view: number): Group {
     return this.known[epochOf(view)]?.group ?? this.latest;
   }
 
-  /** The op that ends the epoch before that of the view. */
+  /** The last op of the epoch before the view's. */
   boundaryOf(view: number): Membership['boundary'] {
     return this.known[epochOf(view)]?.boundary ?? null;
   }
@@ -75,24 +75,24 @@ export class Groups {
     return this.of(view).voters;
   }
 
-  /** A view's primary, by its number: in later epochs the first view that is served has number 1. */
+  /** Voters are primary in rotation. After the first epoch, the rotation starts at view number 1. */
   primaryOf(view: number): number {
     const { epoch, voters } = this.of(view);
     const number = view - epoch * viewsPerEpoch;
-    const turn = epoch === 0 ? number : Math.max(0, number - 1);
-    return voters[turn % voters.length] ?? 0;
+    const rotation = epoch === 0 ? number : Math.max(0, number - 1);
+    return voters[rotation % voters.length] ?? 0;
   }
 
   private onSuperblock(replica: number, superblock: SuperblockView): void {
     const { view, membership } = superblock;
     if (membership === null) {
-      if (epochOf(view) !== 0) for (const listener of this.clashes) listener(replica, superblock);
+      if (epochOf(view) !== 0) for (const listener of this.conflictListeners) listener(replica, superblock);
       return;
     }
     const { epoch } = membership.group;
     const known = this.known[epoch];
     if (epochOf(view) !== epoch || (known !== undefined && !isSame(known, membership))) {
-      for (const listener of this.clashes) listener(replica, superblock);
+      for (const listener of this.conflictListeners) listener(replica, superblock);
     }
     if (known !== undefined) return;
     this.known[epoch] = membership;

@@ -11,7 +11,7 @@ interface Remembered {
 type Fields = Readonly<Record<string, unknown>>;
 const isFields = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
 
-/** One text per command, whatever the order of its fields; without the id itself. */
+/** A canonical text for a value, independent of field order. Omits the top-level field `leaveOut`. */
 export function textOf(value: unknown, leaveOut?: string): string {
   if (Array.isArray(value)) return `[${value.map((item) => textOf(item)).join()}]`;
   if (!isFields(value) || value instanceof Uint8Array) return `${typeof value} ${String(value)}`;
@@ -34,7 +34,7 @@ function sameOutcome(a: Outcome, b: Outcome): boolean {
   return a.op === b.op && a.timestamp === b.timestamp && textOf(a.result) === textOf(b.result);
 }
 
-/** An outcome that is not a replay names its own place. */
+/** Whether the outcome reports its own position, op and timestamp, as any outcome but a replay must. */
 function isOwn(outcome: Outcome, entry: LedgerEntry, position: number): boolean {
   if (!outcome.ok) return outcome.position === position;
   const { op, timestamp } = entry.request;
@@ -42,9 +42,9 @@ function isOwn(outcome: Outcome, entry: LedgerEntry, position: number): boolean 
 }
 
 /**
- * Exactly once per idempotency id and tenant, across clients and restarts: the second of two equal commands gets the
- * first one's outcome, `isReplay` and all, and nothing else does; a different command under the same id, and nothing
- * else, gets DuplicateIdempotencyId. Whatever is no replay tells its own position, op and timestamp.
+ * Each idempotency key takes effect once per tenant, across clients and restarts. Repeating a command returns the first
+ * outcome with `isReplay` set, and a different command with the same key gets DuplicateIdempotencyId. No other command
+ * gets either result. An outcome that is not a replay reports its own position, op and timestamp.
  */
 export function idempotency(ledger: Ledger, fail: Fail): Checker {
   const windows = new Map<string, Map<string, Remembered>>();

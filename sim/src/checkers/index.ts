@@ -1,5 +1,5 @@
-import { watchAsked } from './received-requests.ts';
-import { calls, watchPlaces } from './calls.ts';
+import { trackReceivedRequests } from './received-requests.ts';
+import { calls, trackPositions } from './calls.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { linearizability } from './client-checkers.ts';
 import { Commits } from './commits.ts';
@@ -34,8 +34,8 @@ import { watches } from './watches.ts';
 import { simTenant } from '../workloads/workload.ts';
 
 /**
- * Every checker, always. There is no switch to leave one out (pitfall 44). The first ones also keep what the others
- * look things up in: all prepares, what is committed, what was executed, which request is which.
+ * Creates every checker. There is deliberately no switch to disable one (pitfall 44). Some also keep the records that
+ * the others query: all prepares, the committed ops, the executions and the requests.
  */
 export function createCheckers(world: World, fail: Fail): readonly Checker[] {
   const groups = new Groups(world);
@@ -44,12 +44,12 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
   const operations = operationsOnce();
   const commits = new Commits(world, groups, disks, prepares, fail);
   const ledger = new Ledger(world.flips, world.nowUs, fail);
-  const places = watchPlaces(ledger);
-  const asked = watchAsked();
-  const requests = new Requests(asked, prepares, commits, ledger, fail);
+  const positions = trackPositions(ledger);
+  const received = trackReceivedRequests();
+  const requests = new Requests(received, prepares, commits, ledger, fail);
   const known = { groups, disks, prepares, commits };
-  // What is known of epochs is told to these before anybody else hears of one.
-  const ofEpochs = epochs(world, known, fail);
+  // Created first, so that its listeners check a new epoch before any other checker uses it.
+  const epochChecker = epochs(world, known, fail);
   return [
     groups.checker,
     disks.checker,
@@ -58,7 +58,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     nackRules(fail),
     neverBack(world, fail),
     orderlyViews(groups, fail),
-    ofEpochs,
+    epochChecker,
     logTrim(world, groups, disks, commits, fail),
     replacement(groups, prepares, commits, fail),
     pipelineBound(fail),
@@ -69,14 +69,14 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     erasure(world, ledger, fail),
     ledger.checker,
     effects(world, groups, commits, fail),
-    readConfirmation(world, groups, asked, fail),
-    readOrder(asked, requests, fail),
-    asked.checker,
-    replies(world, groups, asked, commits, ledger, requests, fail),
+    readConfirmation(world, groups, received, fail),
+    readOrder(received, requests, fail),
+    received.checker,
+    replies(world, groups, received, commits, ledger, requests, fail),
     stateReports(world.flips, ledger, fail),
     divergence(world, fail),
-    calls(ledger, places, fail),
-    logOrder(ledger, places, operations, fail),
+    calls(ledger, positions, fail),
+    logOrder(ledger, positions, operations, fail),
     issueOrder(fail),
     requests.checker,
     sessionTables(requests, fail),

@@ -12,7 +12,7 @@ interface Job {
   readonly attempts: number;
 }
 
-/** The members that the workload's commands about jobs have. */
+/** The fields of the workload's job commands. */
 interface JobCommand {
   readonly type?: string;
   readonly table?: string;

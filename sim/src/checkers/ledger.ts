@@ -5,34 +5,34 @@ import { decodeCommands, decodeOutcomes } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Execution, Fail } from './checker.ts';
 
-/** One executed request, as the first replica that came to it executed it. */
+/** One request, as executed by the first replica to reach it. */
 export interface LedgerEntry {
-  /** Place among all executed requests, from 0. */
+  /** Index among all executed requests, from 0. */
   readonly index: number;
   readonly replica: number;
   readonly request: AppliedRequest;
   readonly reply: Uint8Array;
   readonly effects: readonly unknown[];
   readonly commands: readonly unknown[];
-  /** One a command. */
+  /** One per command. */
   readonly outcomes: readonly Outcome[];
-  /** Of its first command; `positionAfter` is that of its last. */
+  /** The position of its first command; `positionAfter` is that of its last. */
   readonly position: number;
   readonly positionAfter: number;
-  /** The digest the state keeps of itself, and what its hash has beside it. */
+  /** The state's incremental digest. The state hash also covers `budgetBytes`. */
   readonly digest: KernelState['digest'];
   readonly budgetBytes: number;
   /** The whole state's hash; only for ops at which replicas report it. */
   readonly stateHash: string | null;
 }
 
-/** An execution, and the place among all that it takes. */
-interface Placed {
+/** An execution and its index in the ledger. */
+interface IndexedExecution {
   readonly at: number;
   readonly execution: Execution;
 }
 
-/** Equal without hashing anything: position, op and timestamp are compared already. */
+/** Compares states without hashing. The caller has already compared position, op and timestamp. */
 function sameState(state: KernelState, { digest, budgetBytes }: LedgerEntry): boolean {
   const { a, b, c, d } = state.digest;
   return digest.a === a && digest.b === b && digest.c === c && digest.d === d && state.budgetBytes === budgetBytes;
@@ -75,10 +75,9 @@ function entryOf(execution: Execution, index: number, before: number): LedgerEnt
 }
 
 /**
- * Everything that was executed, in the order of the log: the same for all, or the run fails. Every replica, in every
- * boot, executes the same requests in the same order, and each gives the same state, the same reply and as many
- * effects. The first to come to a request writes it down; whoever comes after is compared, byte by byte: nothing is
- * decoded twice.
+ * Every executed request in log order. Each replica, in each boot, must execute the same requests in the same order and
+ * produce the same state, reply and number of effects. The first replica to execute a request records it, and later
+ * ones are compared byte by byte, so nothing is decoded twice.
  */
 export class Ledger {
   readonly checker: Checker;
@@ -88,19 +87,19 @@ export class Ledger {
   private readonly fail: Fail;
   private readonly atPosition: LedgerEntry[] = [];
   /**
-   * By replica that goes on from a checkpoint which it took before anybody whose word counts had come so far: what it
-   * restored, and has executed since.
+   * By once-corrupted replica that restored a checkpoint ahead of the ledger: the restored state and its executions
+   * since. They are checked when the ledger catches up.
    */
-  private readonly unjudged = new Map<number, { readonly state: KernelState; readonly executions: Execution[] }>();
+  private readonly deferred = new Map<number, { readonly state: KernelState; readonly executions: Execution[] }>();
   private readonly firstOf = new Map<number, number>();
   private readonly listeners: ((entry: LedgerEntry) => void)[] = [];
-  /** What the one whose memory was changed executed last, before anybody else came to it. */
-  private ahead: Placed | null = null;
+  /** The latest execution by a corrupted replica, if it is ahead of the ledger. */
+  private ahead: IndexedExecution | null = null;
   /**
-   * By replica that was wrong and goes on from a sound state: what it has executed since, and nobody else. It counts once
-   * nothing is left of what was wrong, for clients hear of it from then on.
+   * By corrupted replica that has restored a correct state: its executions that are ahead of the ledger. They are
+   * recorded once the corruption is gone, because clients receive its replies from then on.
    */
-  private readonly mended = new Map<number, Placed[]>();
+  private readonly rebuilt = new Map<number, IndexedExecution[]>();
   /** Entries that each replica has executed in this boot. */
   private readonly cursors: number[] = [];
 
@@ -108,15 +107,15 @@ export class Ledger {
     this.flips = flips;
     this.nowUs = nowUs;
     this.fail = fail;
-    flips.onEnded((replica) => this.believe(replica));
+    flips.onEnded((replica) => this.onCorruptionEnded(replica));
     this.checker = {
       name: 'state-hash',
       executed: (execution) => this.onExecuted(execution),
       restored: (replica, state) => this.onRestored(replica, state),
       down: (replica) => {
         this.cursors[replica] = 0;
-        this.unjudged.delete(replica);
-        this.mended.delete(replica);
+        this.deferred.delete(replica);
+        this.rebuilt.delete(replica);
       },
       ended: ({ replicas }) => {
         const { length } = this.entries;
@@ -141,7 +140,7 @@ export class Ledger {
     return this.entries[index];
   }
 
-  /** Whether the replica, in this boot, has executed so far. */
+  /** Whether the replica has executed entry `index` in this boot. */
   reached(replica: number, index: number): boolean {
     return (this.cursors[replica] ?? 0) > index;
   }
@@ -151,22 +150,22 @@ export class Ledger {
   }
 
   private onExecuted(execution: Execution): void {
-    const unjudged = this.unjudged.get(execution.replica);
-    if (unjudged !== undefined) return void unjudged.executions.push(execution);
+    const deferred = this.deferred.get(execution.replica);
+    if (deferred !== undefined) return void deferred.executions.push(execution);
     const at = this.cursors[execution.replica] ?? 0;
     this.cursors[execution.replica] = at + 1;
-    // What it makes of it is no measure; the others will come to it.
+    // A corrupted replica never defines an entry; the first correct replica to reach it does.
     const entry = this.entries[at];
     if (this.flips.has(execution.replica)) {
       this.ahead = entry === undefined ? { at, execution } : null;
       if (entry !== undefined) return this.compareFlipped(execution, entry);
-      this.mended.get(execution.replica)?.push({ at, execution });
+      this.rebuilt.get(execution.replica)?.push({ at, execution });
       return this.flips.executed(execution.replica, false);
     }
-    this.judge({ at, execution });
+    this.recordOrCompare({ at, execution });
   }
 
-  private judge({ at, execution }: Placed): void {
+  private recordOrCompare({ at, execution }: IndexedExecution): void {
     const entry = this.entries[at];
     if (entry === undefined) this.write(execution);
     else this.compare(execution, entry);
@@ -174,33 +173,33 @@ export class Ledger {
 
   private compareFlipped(execution: Execution, entry: LedgerEntry): void {
     const { replica, request, applied } = execution;
-    const isLike = sameRequest(entry.request, request) && sameState(applied.state, entry);
-    this.flips.executed(replica, isLike && bytesEqual(replyOf(execution), entry.reply));
+    const isSame = sameRequest(entry.request, request) && sameState(applied.state, entry);
+    this.flips.executed(replica, isSame && bytesEqual(replyOf(execution), entry.reply));
   }
 
-  private believe(replica: number): void {
-    const executions = this.mended.get(replica) ?? [];
-    this.mended.delete(replica);
-    for (const placed of executions) this.judge(placed);
+  private onCorruptionEnded(replica: number): void {
+    const executions = this.rebuilt.get(replica) ?? [];
+    this.rebuilt.delete(replica);
+    for (const indexed of executions) this.recordOrCompare(indexed);
   }
 
-  /** A checkpoint holds what everybody came to at its op, and the replica goes on from there. */
+  /** A restored checkpoint must equal the ledger's state at its position. The replica's cursor continues from there. */
   private onRestored(replica: number, state: KernelState): void {
-    this.unjudged.delete(replica);
-    this.mended.delete(replica);
+    this.deferred.delete(replica);
+    this.rebuilt.delete(replica);
     const entry = state.position === 0 ? undefined : this.atPosition[state.position];
     const isAhead = state.position > (this.entries.at(-1)?.positionAfter ?? 0);
     if (isAhead && this.flips.wasEver(replica)) {
-      // What was wrong may be in it: until the others have come so far, clients do not hear this one.
+      // The checkpoint may contain the corruption, so the replica is muted until the ledger catches up.
       if (this.flips.has(replica)) this.flips.restoredWrong(replica);
       else this.flips.leftInCheckpoint(replica, this.nowUs());
-      this.unjudged.set(replica, { state, executions: [] });
+      this.deferred.set(replica, { state, executions: [] });
       return;
     }
     this.cursors[replica] = entry === undefined ? 0 : entry.index + 1;
     const isSame = state.position === 0 || (entry?.positionAfter === state.position && sameState(state, entry));
     if (isSame) {
-      if (this.flips.has(replica)) this.mended.set(replica, []);
+      if (this.flips.has(replica)) this.rebuilt.set(replica, []);
       return this.flips.restored(replica);
     }
     if (this.flips.has(replica) || this.flips.leftInCheckpoint(replica, this.nowUs())) {
@@ -227,16 +226,16 @@ export class Ledger {
     if (!this.firstOf.has(op)) this.firstOf.set(op, entry.index);
     for (let position = entry.position; position <= entry.positionAfter; position++) atPosition[position] = entry;
     for (const listener of this.listeners) listener(entry);
-    this.judgeAhead(entry);
+    this.checkDeferred(entry);
     const { ahead } = this;
     if (ahead === null || ahead.at !== entry.index) return;
     this.ahead = null;
     if (this.flips.has(ahead.execution.replica)) this.compareFlipped(ahead.execution, entry);
   }
 
-  /** Others have come to where a replica went on from. */
-  private judgeAhead(entry: LedgerEntry): void {
-    for (const [replica, { state, executions }] of [...this.unjudged]) {
+  /** Checks the replicas whose restored checkpoint the ledger has just reached. */
+  private checkDeferred(entry: LedgerEntry): void {
+    for (const [replica, { state, executions }] of [...this.deferred]) {
       if (state.position !== entry.positionAfter) continue;
       this.onRestored(replica, state);
       for (const execution of executions) this.onExecuted(execution);

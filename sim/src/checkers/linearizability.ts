@@ -8,11 +8,11 @@ import { WglSearch } from './wgl-search.ts';
  * Histories are split by key first, which is sound because linearizability is local (Herlihy & Wing).
  */
 
-/** One call of a history. Times are any numbers that grow; calls that touch at one time count as concurrent. */
+/** One call of a history. Times are any increasing numbers; calls that share an instant count as concurrent. */
 export interface Operation<Input, Output> {
-  /** Operations on different keys have nothing to do with each other. */
+  /** Operations on different keys are independent. */
   readonly key: string;
-  /** Who called; only for reading a violation. */
+  /** The caller, used only to describe a violation. */
   readonly client: string;
   readonly input: Input;
   readonly invokedAt: number;
@@ -24,24 +24,24 @@ export interface Operation<Input, Output> {
 export interface Model<State, Input, Output> {
   readonly initial: (key: string) => State;
   /**
-   * The state after the call, or null when `output` is not what it gives in this state.
-   * `output` is null for an unknown outcome: then any is right.
+   * The state after the call, or null if the call cannot return `output` in this state. A null `output` is an unknown
+   * outcome and matches any result.
    */
   readonly step: (state: State, input: Input, output: Output | null) => State | null;
   /** Equal exactly for equal states. */
   readonly stateKey: (state: State) => string;
   /**
-   * The inputs of one partition, those that make no difference to what can be seen there made the same object: a
-   * value that nobody read is like any other. Fewer states, same verdict.
+   * Returns a partition's inputs with indistinguishable ones replaced by the same object, such as writes of values that
+   * were never read. This reduces the number of states without changing the verdict.
    */
   readonly alike?: (operations: readonly Operation<Input, Output>[]) => readonly Input[];
 }
 
 export interface Violation<Input, Output> {
   readonly key: string;
-  /** The shortest beginning of the partition that no order explains; calls still open at its end are unknown in it. */
+  /** The shortest prefix of the partition that has no valid order. Calls still open at its end count as unknown. */
   readonly operations: readonly Operation<Input, Output>[];
-  /** The longest order found that explains a beginning of it, as indices into `operations`. */
+  /** The longest valid order found for a prefix of it, as indices into `operations`. */
   readonly longestOrder: readonly number[];
 }
 
@@ -52,8 +52,8 @@ export type LinearizabilityVerdict<Input, Output> =
   | { readonly type: 'budget-exceeded'; readonly keys: readonly string[]; readonly steps: number };
 
 /**
- * Steps tried per partition, in rounds: a violation in an easy partition is not kept waiting by a hard one. Each step
- * is remembered, so the last also bounds the memory, at some hundred bytes a step.
+ * Steps per partition in successive rounds, so that a hard partition does not delay a violation in an easy one. Each
+ * step is remembered, so the last budget also bounds memory, at a few hundred bytes per step.
  */
 export const stepBudgets: readonly number[] = [4_096, 65_536, 1_048_576, 2_097_152];
 
@@ -98,8 +98,8 @@ function partitionByKey<Input, Output>(
   return partitions;
 }
 
-/** The beginning of a history up to a time: what returns later is unknown in it, what is called later is not in it. */
-function beginning<Input, Output>(
+/** The prefix of a history up to a time. Later calls are dropped, and later returns become unknown outcomes. */
+function prefixOf<Input, Output>(
   operations: readonly Operation<Input, Output>[],
   until: number,
 ): Operation<Input, Output>[] {
@@ -110,7 +110,7 @@ function beginning<Input, Output>(
     );
 }
 
-/** A beginning of a linearizable history is linearizable, so the shortest that is not is found by halving. */
+/** Every prefix of a linearizable history is linearizable, so binary search finds the shortest one that is not. */
 function shortestViolation<State, Input, Output>(
   model: Model<State, Input, Output>,
   key: string,
@@ -123,11 +123,11 @@ function shortestViolation<State, Input, Output>(
   let high = times.length - 1;
   while (low < high) {
     const middle = (low + high) >> 1;
-    const found = new WglSearch(model, beginning(operations, times[middle] ?? 0)).run(key, budget, false);
+    const found = new WglSearch(model, prefixOf(operations, times[middle] ?? 0)).run(key, budget, false);
     if (found.type === 'impossible') high = middle;
     else low = middle + 1;
   }
-  const shortest = beginning(operations, times[low] ?? 0);
+  const shortest = prefixOf(operations, times[low] ?? 0);
   const found = new WglSearch(model, shortest).run(key, budget, true);
   return { key, operations: shortest, longestOrder: found.longest };
 }

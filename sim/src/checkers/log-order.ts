@@ -1,23 +1,23 @@
 import type { Call, History } from '../clients/history.ts';
 import type { Checker, Fail } from './checker.ts';
-import type { Places } from './calls.ts';
+import type { Positions } from './calls.ts';
 import { answerOf, type LogicalOperation } from './operations.ts';
 import { registerModel, type RegisterState } from './register.ts';
 import type { Ledger } from './ledger.ts';
 
-/** Positions acknowledged to anybody, by the time of the answer. */
+/** The highest position acknowledged to any client, over time. */
 class Acknowledged {
   private readonly times: number[] = [];
   private readonly positions: number[] = [];
 
-  /** Times come in order. */
+  /** Must be called in time order. */
   add(at: number, position: number): void {
     if (position <= (this.positions.at(-1) ?? 0)) return;
     this.times.push(at);
     this.positions.push(position);
   }
 
-  /** The highest position of which somebody knew before that time. */
+  /** The highest position acknowledged before `time`. */
   before(time: number): number {
     let low = 0;
     let high = this.times.length;
@@ -38,13 +38,13 @@ interface Placed {
 }
 
 /**
- * Linearizability the short way: the log says in which order everything took effect, so that order must agree with
- * real time, and running it on plain rows must give what the clients were told. Says nothing of its own about whether
- * there is another order; the search does that, and knows nothing of positions.
+ * Checks linearizability against the log's order: that order must agree with real time, and replaying it on a model of
+ * the rows must give the results that clients received. It does not look for other valid orders. The `linearizability`
+ * checker does that, without using positions.
  */
 export function logOrder(
   ledger: Ledger,
-  places: Places,
+  positions: Positions,
   operationsOf: (history: History) => readonly LogicalOperation[],
   fail: Fail,
 ): Checker {
@@ -68,8 +68,8 @@ export function logOrder(
       const answer = answerOf(first);
       return answer === null ? null : { operation, position: answer.position, isRead: true };
     }
-    // Where it took effect first; whatever of it came later was a replay.
-    const position = places.of(first.marker)[0];
+    // The first execution took effect; later ones were replays.
+    const position = positions.of(first.marker)[0];
     return position === undefined ? null : { operation, position, isRead: false };
   };
 
@@ -79,8 +79,8 @@ export function logOrder(
       const next = registerModel.step(state, operation.input, operation.returned?.output ?? null);
       if (next === null) {
         const { type } = operation.input;
-        const told = operation.returned?.output;
-        const found = told?.type === 'value' ? `found ${told.value}` : told?.type;
+        const output = operation.returned?.output;
+        const found = output?.type === 'value' ? `found ${output.value}` : output?.type;
         fail(
           'log-order',
           `${type} of row ${row} by ${operation.client} at position ${position}: ${found}; the log has ${state.value} there`,
@@ -106,7 +106,7 @@ export function logOrder(
         const placed = place(operation);
         if (placed === null) continue;
         const [first] = operation.calls;
-        // The answered ones were looked at when they were answered.
+        // Answered calls were checked when they returned.
         if (operation.returned === null && first !== undefined) checkTime(first, placed.position, operation.invokedAt);
         const row = rows.get(operation.key);
         if (row === undefined) rows.set(operation.key, [placed]);
@@ -123,9 +123,8 @@ export function logOrder(
 }
 
 /**
- * Commands issued on one client take effect in the order in which they were issued, and a read sees all that were
- * issued before it. (That it sees none issued after it is judged where the read arrives: one that has to be asked
- * again after a failover may.)
+ * A client's commands take effect in the order in which it issued them, and a read sees all commands issued before it.
+ * `readOrder` checks on arrival that a read sees no later command, because a read that is resent after a failover may.
  */
 export function issueOrder(fail: Fail): Checker {
   return {
@@ -138,8 +137,9 @@ export function issueOrder(fail: Fail): Checker {
         const { position } = answer;
         const isRead = call.type === 'get';
         const before = last.get(call.client);
-        const behind = before !== undefined && (isRead ? position < before.position : position <= before.position);
-        if (behind) {
+        const isOutOfOrder =
+          before !== undefined && (isRead ? position < before.position : position <= before.position);
+        if (isOutOfOrder) {
           const name = isRead ? `a read of row ${call.key}` : call.marker;
           fail(
             'issue-order',

@@ -4,18 +4,18 @@ import type { Groups } from './groups.ts';
 import type { Disks } from './durable-bytes.ts';
 
 /**
- * A file of the log is removed only when everything in it is below a checkpoint that is durable on its own replica, and
- * on a replication quorum: until then somebody may need the log (pitfall 24). Of a checkpoint that came from others the
- * replica need not know who has it.
+ * A log file is removed only when a checkpoint covers all of it, both on its own replica and on a replication quorum.
+ * Until then another replica may need the log (pitfall 24). A replica that fetched its checkpoint from a peer need not
+ * know which replicas have it.
  */
 export function logTrim(world: World, groups: Groups, disks: Disks, commits: Commits, fail: Fail): Checker {
-  /** By replica: the newest checkpoint its disk has named; also of a machine that is lost by now. */
+  /** By replica: the newest checkpoint that its superblock has named, even if that disk was since lost. */
   const newest: number[] = [];
   const fetching = new Set<number>();
   const fetched: number[] = [];
 
   const hasQuorum = (op: number): boolean => {
-    // A quorum of the group before may have had it, and told so.
+    // The replica may have learned of a quorum in the previous group.
     return groups.lastTwo.some(
       ({ voters }) => voters.filter((voter) => (newest[voter] ?? 0) >= op).length >= replicationQuorumOf(voters.length),
     );
@@ -32,7 +32,7 @@ export function logTrim(world: World, groups: Groups, disks: Disks, commits: Com
       if (fetching.delete(replica)) fetched[replica] = checkpoint;
     },
     removed: (replica, file) => {
-      // What lies above what is committed may be of a log that was given up.
+      // Ops above the commit number may belong to a truncated log.
       const op = Math.min(disks.highestIn(replica, file), commits.highest);
       if (op === 0 || op <= (fetched[replica] ?? 0)) return;
       const own = world.superblock(replica).checkpoint;

@@ -4,12 +4,12 @@ type Numbers = { view: number; logView: number; commit: number; checkpoint: numb
 const numberNames = ['view', 'logView', 'commit', 'checkpoint'] as const;
 
 /**
- * View, log view, commit number and checkpoint never go back (pitfall 3): not in the superblocks a replica writes, not
- * in what it says during one boot, and never below what its disk held when it booted, whatever it has read of it.
+ * View, log view, commit number and checkpoint never decrease (pitfall 3), either in a replica's superblocks or in its
+ * messages during one boot. They never fall below what its disk held at boot, even if it misread the disk.
  */
 export function neverBack(world: World, fail: Fail): Checker {
-  /** The highest said in this boot; at its start, what the disk held. */
-  const said: (Numbers | undefined)[] = [];
+  /** By replica: the highest values sent in this boot, starting from those on its disk. */
+  const highestSent: (Numbers | undefined)[] = [];
   const written: (Numbers | undefined)[] = [];
 
   const numbersOf = (kept: SuperblockView): Numbers => ({
@@ -19,7 +19,7 @@ export function neverBack(world: World, fail: Fail): Checker {
     checkpoint: kept.checkpoint,
   });
 
-  const say = (replica: number, numbers: Numbers, name: keyof Numbers, value: number, type: string): void => {
+  const checkSent = (replica: number, numbers: Numbers, name: keyof Numbers, value: number, type: string): void => {
     if (value < numbers[name]) {
       fail('never-back', `replica ${replica} sends ${type} with ${name} ${value} after ${numbers[name]}`);
     }
@@ -29,7 +29,7 @@ export function neverBack(world: World, fail: Fail): Checker {
   return {
     name: 'never-back',
     booted: (replica) => {
-      said[replica] = numbersOf(world.superblock(replica));
+      highestSent[replica] = numbersOf(world.superblock(replica));
     },
     sentTypes: [
       'prepare',
@@ -42,17 +42,17 @@ export function neverBack(world: World, fail: Fail): Checker {
       'request-start-view',
     ],
     sent: (replica, message) => {
-      const numbers = (said[replica] ??= numbersOf(world.superblock(replica)));
+      const numbers = (highestSent[replica] ??= numbersOf(world.superblock(replica)));
       const { type } = message;
-      if ('view' in message) say(replica, numbers, 'view', message.view, type);
-      if ('commit' in message) say(replica, numbers, 'commit', message.commit, type);
+      if ('view' in message) checkSent(replica, numbers, 'view', message.view, type);
+      if ('commit' in message) checkSent(replica, numbers, 'commit', message.commit, type);
       if ('checkpoint' in message) {
         const { checkpoint } = message;
         const op = typeof checkpoint === 'number' ? checkpoint : checkpoint?.op;
-        // Whoever fetches a checkpoint, or cannot read its own, says nothing of any.
-        if (op !== undefined) say(replica, numbers, 'checkpoint', op, type);
+        // A replica that is fetching a checkpoint, or cannot read its own, reports none.
+        if (op !== undefined) checkSent(replica, numbers, 'checkpoint', op, type);
       }
-      if ('logView' in message) say(replica, numbers, 'logView', message.logView, type);
+      if ('logView' in message) checkSent(replica, numbers, 'logView', message.logView, type);
     },
     superblockWritten: (replica, kept) => {
       const before = written[replica] ?? numbersOf(world.superblock(replica));
@@ -63,12 +63,12 @@ export function neverBack(world: World, fail: Fail): Checker {
       written[replica] = numbersOf(kept);
     },
     wiped: (replica) => {
-      said[replica] = undefined;
+      highestSent[replica] = undefined;
       written[replica] = undefined;
     },
     down: (replica) => {
-      said[replica] = undefined;
-      // What was written and not synced may be lost; what was synced is compared from here on.
+      highestSent[replica] = undefined;
+      // Unsynced writes may be lost, so the next write is compared with the synced superblock.
       written[replica] = undefined;
     },
   };

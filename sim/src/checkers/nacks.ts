@@ -8,7 +8,7 @@ interface Acked {
   readonly ids: Map<number, Checksum>;
 }
 
-/** Whether the do_view_change says that an ack of this from its sender counts nowhere. */
+/** Whether the do_view_change implies that its sender never acknowledged this prepare. */
 function nacks({ head, suffix }: DoViewChangeMessage, op: number, id: Checksum): boolean {
   if (op > head) return true;
   const first = suffix[0];
@@ -17,13 +17,13 @@ function nacks({ head, suffix }: DoViewChangeMessage, op: number, id: Checksum):
 }
 
 /**
- * What a replica has acknowledged it never disowns while it stays in that log view, across views, crashes and damage:
- * no nack, no shorter log, no other id at that op; and a mark that was no nack does not become one (pitfalls 9, 22,
- * 38, 47, 48, 52).
+ * While a replica stays in a log view, it never denies a prepare that it acknowledged there, even across view changes,
+ * crashes and corruption. It sends no nack, shorter log or different id for that op, and never nacks an op that it
+ * reported earlier without a nack (pitfalls 9, 22, 47, 48, 52).
  */
 export function nackRules(fail: Fail): Checker {
   const acked: (Acked | undefined)[] = [];
-  /** By replica and log view: ops and ids that were told not to be nacks. */
+  /** By replica and log view: the ops and ids that it reported without a nack. */
   const held = new Map<string, Map<number, Checksum>>();
 
   const checkMarks = (replica: number, message: DoViewChangeMessage): void => {

@@ -4,7 +4,7 @@ import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { ToldChanges } from '../clients/watcher.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
-import type { ApplyEffects, Checker, Ending, JournalLine, MessageType, SuperblockView, World } from './checker.ts';
+import type { ApplyEffects, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
 import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
 import { emptySuperblock, type WatchableDisk, watchDisk } from './superblocks.ts';
 
@@ -45,7 +45,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
   };
 }
 
-/** By type, since most messages are heartbeats and pings, which concern few. */
+/** Listeners are indexed by type, because most messages are heartbeats and pings, which few checkers need. */
 function messageListenersOf(
   checkers: readonly Checker[],
   of: (checker: Checker) => readonly [MessageListener | undefined, readonly MessageType[] | undefined],
@@ -82,21 +82,21 @@ function messageListenersOf(
 }
 
 /**
- * Stands between the ports of all replicas and the checkers: what is sent, written, executed, handed on and told goes
- * through here. `alive` says whether the process whose port it is still runs: a crash in the middle of a turn leaves
- * the rest of that turn running, unheard.
+ * Wraps the ports of all replicas and reports to the checkers what they send, write, execute and emit. `alive` returns
+ * whether the port's process is still running: after a crash in the middle of an event-loop iteration, the rest of that
+ * iteration still executes but must not be observed.
  */
 export class Observer {
   private readonly listeners: Listeners;
   private readonly sent: MessageListeners;
   private readonly heard: MessageListeners;
   private readonly superblocks: SuperblockView[] = [];
-  /** By replica: a state decoded from a checkpoint, of which nothing has been made yet. */
+  /** By replica: a state decoded from a checkpoint that the replica has not used yet. */
   private readonly decoded: (KernelState | undefined)[] = [];
   /** Connection whose frame is being handled. */
-  private asking = 0;
+  private currentConnection = 0;
   /** Encoded for a client, not yet sent. */
-  private telling: readonly ServerMessage[] = [];
+  private encodedForClient: readonly ServerMessage[] = [];
 
   constructor(createCheckers: (superblock: World['superblock']) => readonly Checker[]) {
     const checkers = createCheckers((replica) => this.superblocks[replica] ?? emptySuperblock);
@@ -152,15 +152,16 @@ export class Observer {
       },
       decodeClientFrame: (frame) => {
         const messages = codec.decodeClientFrame(frame);
-        if (messages.ok && alive()) for (const listener of asked) listener(replica, this.asking, messages.value);
+        if (messages.ok && alive())
+          for (const listener of asked) listener(replica, this.currentConnection, messages.value);
         return messages;
       },
       encodeServerFrame: (messages, version) => {
-        this.telling = messages;
+        this.encodedForClient = messages;
         return codec.encodeServerFrame(messages, version);
       },
       encodeServerFrames: (messages, version) => {
-        this.telling = messages;
+        this.encodedForClient = messages;
         return codec.encodeServerFrames(messages, version);
       },
     };
@@ -180,25 +181,25 @@ export class Observer {
         return { ...decoder, finish };
       },
       apply: (state, request) => {
-        if (alive()) this.looksAt(replica, state);
+        if (alive()) this.observeState(replica, state);
         const applied = machine.apply(state, request);
         if (alive()) for (const listener of executed) listener({ replica, request, applied });
         return applied;
       },
-      // What is gone on from is another object then.
+      // Observe the state now, because the replica continues with a different object.
       branch: (state) => {
-        if (alive()) this.looksAt(replica, state);
+        if (alive()) this.observeState(replica, state);
         return machine.branch?.(state) ?? state;
       },
     };
   }
 
-  /** The replica's state, at the end of a turn or just before it is changed. */
-  looksAt(replica: number, state: KernelState): void {
-    // The first state of all is gone on from too: after a boot, or where there never was a checkpoint.
+  /** Reports a newly restored state. Called at the end of an event-loop iteration and before the state changes. */
+  observeState(replica: number, state: KernelState): void {
+    // The initial state also counts as restored: a replica without a checkpoint starts from it.
     const isDecoded = this.decoded[replica] === state;
     if (!isDecoded && state.position > 0) return;
-    // One that waits to be gone on from still waits.
+    // Seeing the initial state leaves a decoded one pending.
     if (isDecoded) this.decoded[replica] = undefined;
     for (const listener of this.listeners.restored) listener(replica, state);
   }
@@ -212,27 +213,27 @@ export class Observer {
     for (const listener of this.listeners.down) listener(replica);
   }
 
-  /** The next client frame that is decoded came over this connection. */
-  clientAsks(connection: number): void {
-    this.asking = connection;
+  /** Sets the connection of the next client frame to be decoded. */
+  clientFrameReceived(connection: number): void {
+    this.currentConnection = connection;
   }
 
-  /** A frame to a client leaves: what was encoded last, in as many frames as it took. */
-  clientTold(replica: number, connection: number): void {
-    if (this.telling.length === 0) return;
-    const messages = this.telling;
-    this.telling = [];
+  /** Reports the last encoded messages as sent to a client, once even if they span several frames. */
+  clientFrameSent(replica: number, connection: number): void {
+    if (this.encodedForClient.length === 0) return;
+    const messages = this.encodedForClient;
+    this.encodedForClient = [];
     for (const listener of this.listeners.told) listener(replica, connection, messages);
   }
 
-  /** The same of a frame that is not to arrive. */
+  /** Reports the last encoded messages as dropped. */
   clientMuted(replica: number): void {
-    const messages = this.telling;
-    this.telling = [];
+    const messages = this.encodedForClient;
+    this.encodedForClient = [];
     for (const listener of this.listeners.muted) listener(replica, messages);
   }
 
-  journaled(replica: number, line: JournalLine): void {
+  journaled(replica: number, line: LogLine): void {
     for (const listener of this.listeners.journaled) listener(replica, line);
   }
 
@@ -244,8 +245,8 @@ export class Observer {
     for (const listener of this.listeners.returned) listener(call);
   }
 
-  watched(told: ToldChanges): void {
-    for (const listener of this.listeners.watched) listener(told);
+  watched(batch: ToldChanges): void {
+    for (const listener of this.listeners.watched) listener(batch);
   }
 
   ended(ending: Ending): void {

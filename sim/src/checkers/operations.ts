@@ -4,14 +4,14 @@ import type { RegisterInput, RegisterOutput } from './register.ts';
 
 export type RowOperation = Operation<RegisterInput, RegisterOutput>;
 
-/** An operation with the calls it stands for: one, or all that share an idempotency id. */
+/** An operation and its calls: a single call, or all that share an idempotency key. */
 export interface LogicalOperation extends RowOperation {
   readonly calls: readonly Call[];
 }
 
 type Answered = Extract<CallEnd, { readonly type: 'ok' | 'rejected' }>;
 
-/** The end of a call that was told what happened; null for all others. */
+/** The call's result if it was applied or rejected; otherwise null. */
 export const answerOf = ({ end }: Call): Answered | null =>
   end !== null && (end.type === 'ok' || end.type === 'rejected') ? end : null;
 
@@ -51,8 +51,8 @@ function operationOf(call: Call, calls: readonly Call[], from: number, returnedA
 }
 
 /**
- * Calls that share an idempotency id are one operation: whichever came first took effect, the others changed nothing.
- * It began no sooner than the first of them that may have been it, and had happened when any of them was answered.
+ * Calls that share an idempotency key are one operation, because only the first took effect. It starts with the
+ * earliest call that may have been the first, and ends when any of them is answered.
  */
 function sharedOperation(calls: readonly Call[]): LogicalOperation | null {
   const answered = calls.filter((call) => answerOf(call) !== null);
@@ -66,8 +66,8 @@ function sharedOperation(calls: readonly Call[]): LogicalOperation | null {
 }
 
 /**
- * What the clients did, as the history checkers want it. Reads that were not answered and commands that were certainly
- * not applied say nothing.
+ * The history as operations for the checkers. Unanswered reads and commands that were certainly not applied are left
+ * out, because they constrain nothing.
  */
 export function operationsOf(history: History): LogicalOperation[] {
   const operations: LogicalOperation[] = [];
@@ -88,7 +88,7 @@ export function operationsOf(history: History): LogicalOperation[] {
   return operations;
 }
 
-/** The operations of one history, made once for all who look at them when the run has ended. */
+/** Caches `operationsOf`, for the checkers that share one history at the end of a run. */
 export function operationsOnce(): (history: History) => readonly LogicalOperation[] {
   let made: readonly LogicalOperation[] | null = null;
   return (history) => (made ??= operationsOf(history));

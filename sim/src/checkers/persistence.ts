@@ -5,12 +5,12 @@ import type { Checker, Fail, World } from './checker.ts';
 import { type Disks, type HeaderClaim, isClaimSynced, isHeaderWritten } from './durable-bytes.ts';
 import type { Prepares } from './prepares.ts';
 
-/** The log view that has to be on the disk before the message may leave. */
+/** The log view that must be on disk before the message is sent. */
 function logViewOf(message: Message): number {
   switch (message.type) {
     case 'do-view-change':
       return message.logView;
-    // These speak for the log of their view.
+    // These imply that the sender has installed the log of their view.
     case 'start-view':
     case 'prepare':
     case 'prepare-ok':
@@ -22,8 +22,8 @@ function logViewOf(message: Message): number {
   }
 }
 
-/** The view a client is told of. */
-function viewTold(message: ServerMessage): number {
+/** The view that a message reports to a client; 0: none. */
+function reportedView(message: ServerMessage): number {
   switch (message.type) {
     case 'welcome':
     case 'view':
@@ -38,14 +38,12 @@ function viewTold(message: ServerMessage): number {
 }
 
 /**
- * The persistence rules, seen from outside: what is on the sender's disk, synced, when something leaves.
- * - No message speaks for a view that is not in its superblock, and none that needs the log view without it; a
- *   do_view_change carries the log view and the suffix of the superblock (pitfalls 2, 4, 21, 50, 52).
- * - prepare_ok leaves only when that prepare is there, whole (pitfalls 20, 45, 48, 53).
- * - Its header record follows, and is written only over a synced body (pitfall 63); another one for the same op not
- *   before that write is over, or the older could land last (pitfall 46).
- * - Clients are told of durable log views only: one that was merely joined may be a view nobody else will reach
- *   (pitfall 32).
+ * Checks what is synced on the sender's disk whenever it sends a message.
+ * - A message's view and log view are in the superblock, as is a do_view_change's suffix (pitfalls 2, 4, 21, 50, 52).
+ * - prepare_ok is sent only when the prepare is intact on disk (pitfalls 20, 45, 48, 53).
+ * - A header record is written only after its prepare is synced (pitfall 63).
+ * - Writes of one op's header record never overlap, or the older could land last (pitfall 46).
+ * - Clients learn only of durable log views, because no other replica may reach a view merely entered (pitfall 32).
  */
 export function persistence(world: World, disks: Disks, prepares: Prepares, fail: Fail): Checker {
   /** By replica and op: the header record that was written last, in this boot. */
@@ -124,11 +122,11 @@ export function persistence(world: World, disks: Disks, prepares: Prepares, fail
     told: (replica, _connection, messages) => {
       const { view, logView } = world.superblock(replica);
       for (const message of messages) {
-        const told = viewTold(message);
-        if (told <= logView) continue;
+        const reported = reportedView(message);
+        if (reported <= logView) continue;
         fail(
           'persistence',
-          `replica ${replica} directs a client to ${formatView(told)} with ${formatView(view)}, ${formatView(logView, 'log view')} on disk`,
+          `replica ${replica} directs a client to ${formatView(reported)} with ${formatView(view)}, ${formatView(logView, 'log view')} on disk`,
         );
       }
     },

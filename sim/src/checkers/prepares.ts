@@ -13,13 +13,13 @@ import { type Checker, describeHeader, type Fail, type World } from './checker.t
 import type { Groups } from './groups.ts';
 import type { SegmentRecord } from './durable-bytes.ts';
 
-/** A prepare that was seen in a message or on a disk. `bytes` are null while only its header was. */
+/** A prepare seen in a message or on a disk. `bytes` is null while only its header has been seen. */
 export interface KnownPrepare {
   readonly header: PrepareHeader;
   bytes: Uint8Array | null;
 }
 
-/** Where an encoded header has the parent's id; op and view are before it, the timestamp behind. */
+/** Offset of the parent's id in an encoded header. Op and view precede it, and the timestamp follows. */
 const parentAt = 56;
 const none: readonly KnownPrepare[] = [];
 const bodiless: readonly PrepareHeader[] = [];
@@ -38,7 +38,7 @@ function headersOf(message: Message): readonly PrepareHeader[] {
   }
 }
 
-/** The bytes say what the header says; the checksums are compared elsewhere. */
+/** Whether the encoded fields match the header. The checksums are compared elsewhere. */
 function isHeaderOf(header: PrepareHeader, bytes: Uint8Array): boolean {
   const reader = new FixedReader(bytes, parentAt - 16);
   const [op, view] = [reader.u64(), reader.u64()];
@@ -58,9 +58,10 @@ function push<Key>(map: Map<Key, KnownPrepare[]>, key: Key, known: KnownPrepare)
 }
 
 /**
- * Every prepare there ever was, whoever spoke of it. At most one per (view, op), over all messages and all disks; made
- * by the primary of its view alone; sent under one view, one per op, since what a view inherits keeps its header; and each id is what it says: the checksum of those very header bytes, and through
- * them of the body (pitfalls 10, 66).
+ * Every prepare seen in any message or on any disk. Checks these rules (pitfalls 10, 66):
+ * - Each (view, op) has at most one prepare, made by that view's primary.
+ * - A view sends one prepare per op, because an inherited prepare keeps its header.
+ * - A prepare's id is the checksum of its header, which covers the body.
  */
 export class Prepares {
   readonly checker: Checker;
@@ -70,7 +71,7 @@ export class Prepares {
   private readonly byId = new Map<Checksum, KnownPrepare>();
   private readonly byOp = new Map<number, KnownPrepare[]>();
   private readonly byParent = new Map<Checksum, KnownPrepare[]>();
-  /** By op: what its latest view has there, by what that view's primary sent. */
+  /** By op: the prepare that the latest view's primary sent for it. */
   private readonly inView = new Map<number, { readonly view: number; readonly id: Checksum }>();
   private readonly listeners: ((known: KnownPrepare) => void)[] = [];
 
@@ -90,12 +91,12 @@ export class Prepares {
     return this.byId.get(id);
   }
 
-  /** All prepares for one op: more than one where a view change undid some. */
+  /** All prepares for one op. There are several if a view change truncated some. */
   at(op: number): readonly KnownPrepare[] {
     return this.byOp.get(op) ?? none;
   }
 
-  /** All prepares that name `id` as the one before them. */
+  /** All prepares whose parent is `id`. */
   after(id: Checksum): readonly KnownPrepare[] {
     return this.byParent.get(id) ?? none;
   }
@@ -123,7 +124,7 @@ export class Prepares {
     );
   }
 
-  /** A view has one prepare per op, made in it or inherited as it was (pitfall 66). */
+  /** A view has one prepare per op, either new or inherited without re-encoding (pitfall 66). */
   private checkInView(view: number, header: PrepareHeader): void {
     const { op, id } = header;
     const known = this.inView.get(op);
@@ -137,7 +138,7 @@ export class Prepares {
   }
 
   private onRecord(replica: number, { op, id, prepare }: SegmentRecord): void {
-    // What is written under a known id is compared when it is acknowledged.
+    // Bytes written under a known id are compared when they are acknowledged.
     if (this.at(op).some(({ bytes }) => bytes !== null && startsWith(bytes, id))) return;
     const where = `on the disk of replica ${replica}`;
     const decoded = decodePrepare(prepare, this.world.hasher);

@@ -1,7 +1,7 @@
 import { formatView } from '@kimberlite/base';
 import { decodeQueryAnswer } from '@kimberlite/wire';
 import type { ClientReply } from '@kimberlite/vsr';
-import type { Asked } from './received-requests.ts';
+import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { countBits, replicationQuorumOf } from './commits.ts';
 import { bitsOf, type Groups } from './groups.ts';
@@ -9,22 +9,22 @@ import type { Requests } from './requests.ts';
 
 type Answer = Extract<ClientReply, { readonly type: 'answer' }>;
 
-/** A linearizable query that waits for an answer: it takes an echo of this round or a later one, in this view. */
-interface Asking {
+/** A linearizable query awaiting its answer. It needs confirmations of this round or a later one, in this view. */
+interface PendingQuery {
   readonly query: number;
   readonly view: number;
   readonly round: number;
 }
 
 /**
- * Table F: a linearizable answer leaves only after a replication quorum, the answering replica included, has echoed,
- * in its view, a confirmation round that began after the query arrived (pitfall 41). No stale value has to be read
- * for the mistake to be seen.
+ * Read confirmation (Table F): a replica answers a linearizable query only after a replication quorum, itself included,
+ * has confirmed a round of its view that began after the query arrived (pitfall 41). This finds the bug even if no
+ * stale value is read.
  */
-export function readConfirmation(world: World, groups: Groups, asked: Asked, fail: Fail): Checker {
+export function readConfirmation(world: World, groups: Groups, received: ReceivedRequests, fail: Fail): Checker {
   const quorumOf = (view: number): number => replicationQuorumOf(groups.votersOf(view).length);
-  /** By replica and client, since a client may be answered on a newer connection than it asked on. */
-  const waiting: Map<string, Asking[]>[] = [];
+  /** By replica and client, since a client may be answered on a newer connection than it received on. */
+  const waiting: Map<string, PendingQuery[]>[] = [];
   /** Latest round each replica has begun as primary, and in which view. */
   const begun: ({ readonly view: number; readonly round: number } | undefined)[] = [];
   /** By view, then replica: the latest round echoed. */
@@ -39,7 +39,7 @@ export function readConfirmation(world: World, groups: Groups, asked: Asked, fai
     if (round > (rounds[replica] ?? 0)) rounds[replica] = round;
   };
 
-  const confirmations = (replica: number, { view, round }: Asking): number => {
+  const confirmations = (replica: number, { view, round }: PendingQuery): number => {
     let confirmed = 1 << replica;
     echoed.get(view)?.forEach((latest, backup) => {
       if (latest >= round) confirmed |= 1 << backup;
@@ -47,13 +47,13 @@ export function readConfirmation(world: World, groups: Groups, asked: Asked, fai
     return countBits(confirmed & bitsOf(groups.votersOf(view)));
   };
 
-  /** A query may have been asked more than once, and some of it lost: it is enough that one of them was confirmed. */
+  /** A query may have been sent several times. It is enough that one of its transmissions was confirmed. */
   const onAnswer = (replica: number, client: string, query: number): void => {
     const list = waiting[replica]?.get(client);
-    const first = list?.find((asking) => asking.query === query);
+    const first = list?.find((pending) => pending.query === query);
     if (list === undefined || first === undefined) return;
     const at = list.findIndex(
-      (asking) => asking.query === query && confirmations(replica, asking) >= quorumOf(asking.view),
+      (pending) => pending.query === query && confirmations(replica, pending) >= quorumOf(pending.view),
     );
     list.splice(at < 0 ? list.indexOf(first) : at, 1);
     if (at >= 0) return;
@@ -82,16 +82,16 @@ export function readConfirmation(world: World, groups: Groups, asked: Asked, fai
         const { view } = world.superblock(replica);
         const last = begun[replica];
         const round = 1 + (last !== undefined && last.view === view ? last.round : 0);
-        const client = asked.clientOf(connection) ?? '';
+        const client = received.clientOf(connection) ?? '';
         const clients = (waiting[replica] ??= new Map());
         const list = clients.get(client);
-        const asking = { query: message.query.query, view, round };
-        if (list === undefined) clients.set(client, [asking]);
-        else list.push(asking);
+        const pending = { query: message.query.query, view, round };
+        if (list === undefined) clients.set(client, [pending]);
+        else list.push(pending);
       }
     },
     told: (replica, connection, messages) => {
-      const client = asked.clientOf(connection) ?? '';
+      const client = received.clientOf(connection) ?? '';
       for (const message of messages) {
         if (message.type === 'reply' && message.reply.type === 'answer') onAnswer(replica, client, message.reply.query);
       }
@@ -104,11 +104,11 @@ export function readConfirmation(world: World, groups: Groups, asked: Asked, fai
 }
 
 /**
- * Issue order, where a query arrives: its answer has every request of its session up to the one it comes after, and
- * none that had not reached any replica when it arrived.
+ * Checks issue order at the replica: a query's answer reflects every request of its session up to `after`, and none
+ * that had reached no replica when the query arrived.
  */
-export function readOrder(asked: Asked, requests: Requests, fail: Fail): Checker {
-  /** By replica, then client and query: of one that was asked again, the latest, since it is owed the least. */
+export function readOrder(received: ReceivedRequests, requests: Requests, fail: Fail): Checker {
+  /** By replica, then client and query. For a resent query, the latest transmission, which has the weakest bound. */
   const waiting: Map<string, { readonly session: number; readonly after: number; readonly last: number }>[] = [];
 
   const positionOf = (answer: Answer): number => {
@@ -126,7 +126,7 @@ export function readOrder(asked: Asked, requests: Requests, fail: Fail): Checker
     if (before !== undefined && before.request.op > answer.op) {
       fail('issue-order', `${what()}; request ${after}, issued before it, is op ${before.request.op}`);
     }
-    for (let number = last + 1; number <= asked.highest(client, session); number++) {
+    for (let number = last + 1; number <= received.highest(client, session); number++) {
       const later = requests.executionOf(client, session, number);
       if (later === undefined || later.request.op > answer.op) return;
       if (later.request.op === answer.op && later.position > positionOf(answer)) return;
@@ -137,20 +137,20 @@ export function readOrder(asked: Asked, requests: Requests, fail: Fail): Checker
   return {
     name: 'issue-order',
     asked: (replica, connection, messages) => {
-      const client = asked.clientOf(connection);
+      const client = received.clientOf(connection);
       if (client === undefined) return;
       let inFrame = 0;
       for (const message of messages) {
-        // What comes before it in the same frame has reached the replica too, what comes behind it has not.
+        // Earlier messages in the same frame count as received; later ones do not.
         if (message.type === 'request') inFrame = Math.max(inFrame, message.request.number);
         if (message.type !== 'query' || message.query.level.type !== 'linearizable') continue;
         const { query, session, after } = message.query;
-        const last = Math.max(after, inFrame, asked.highest(client, session));
+        const last = Math.max(after, inFrame, received.highest(client, session));
         (waiting[replica] ??= new Map()).set(`${client}/${query}`, { session, after, last });
       }
     },
     told: (replica, connection, messages) => {
-      const client = asked.clientOf(connection) ?? '';
+      const client = received.clientOf(connection) ?? '';
       for (const message of messages) {
         if (message.type === 'reply' && message.reply.type === 'answer') onAnswer(replica, client, message.reply);
       }

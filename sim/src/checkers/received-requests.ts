@@ -3,20 +3,20 @@ import type { Checker } from './checker.ts';
 
 type Request = Extract<ClientMessage, { readonly type: 'request' }>['request'];
 
-/** What clients have asked, as it reached any replica. */
-export interface Asked {
+/** The client requests that have reached any replica. */
+export interface ReceivedRequests {
   readonly checker: Checker;
-  /** The client that a connection has named. */
+  /** The client that sent its hello on this connection. */
   readonly clientOf: (connection: number) => string | undefined;
   /** Highest request number of the client's session that has reached a replica. */
   readonly highest: (client: string, session: number) => number;
-  /** Highest floor it has named: numbers below it may be passed over. */
+  /** The highest floor that the session has sent. Request numbers below it may be skipped. */
   readonly floor: (client: string, session: number) => number;
-  /** Two different requests have come under that number. */
+  /** Whether two different requests have arrived with this number. */
   readonly isAmbiguous: (client: string, session: number, number: number) => boolean;
 }
 
-interface AskedSession {
+interface ReceivedSession {
   highest: number;
   floor: number;
   /** The checksum that came first, by number. */
@@ -24,10 +24,11 @@ interface AskedSession {
   readonly ambiguous: Set<number>;
 }
 
-export function watchAsked(): Asked {
+export function trackReceivedRequests(): ReceivedRequests {
   const clients = new Map<number, string>();
-  const sessions = new Map<string, AskedSession>();
-  const sessionOf = (client: string, session: number): AskedSession | undefined => sessions.get(`${client}/${session}`);
+  const sessions = new Map<string, ReceivedSession>();
+  const sessionOf = (client: string, session: number): ReceivedSession | undefined =>
+    sessions.get(`${client}/${session}`);
 
   const note = (client: string, { session, number, floor, checksum }: Request): void => {
     let known = sessionOf(client, session);

@@ -1,6 +1,6 @@
 import type { Model, Operation } from './linearizability.ts';
 
-/** A row, as the histories know it: absent (null) or one value, and the position that wrote it. */
+/** A row in the model: one value, or null if it is absent. */
 export interface RegisterState {
   readonly value: string | null;
 }
@@ -9,16 +9,16 @@ export type RegisterInput =
   | { readonly type: 'read' }
   /** Sets the value whether there is one or not. */
   | { readonly type: 'write'; readonly value: string }
-  /** Only where there is none. */
+  /** Succeeds only if the row is absent. */
   | { readonly type: 'insert'; readonly value: string }
-  /** Only where there is one. */
+  /** Succeeds only if the row exists. */
   | { readonly type: 'update'; readonly value: string }
   | { readonly type: 'delete' };
 
 export type RegisterOutput =
   | { readonly type: 'value'; readonly value: string | null }
   | { readonly type: 'done' }
-  /** Rejected by the state machine: there was a row, or none. */
+  /** Rejected by the state machine, because the row existed or was absent. */
   | { readonly type: 'rejected' };
 
 function next(state: RegisterState, input: RegisterInput): { state: RegisterState; output: RegisterOutput } {
@@ -44,7 +44,7 @@ function next(state: RegisterState, input: RegisterInput): { state: RegisterStat
 const sameOutput = (a: RegisterOutput, b: RegisterOutput): boolean =>
   a.type === b.type && (a.type !== 'value' || b.type !== 'value' || a.value === b.value);
 
-/** Only values that were read can be told apart. */
+/** Only values that were read are distinguishable. */
 function alike(operations: readonly Operation<RegisterInput, RegisterOutput>[]): readonly RegisterInput[] {
   const read = new Set<string>();
   for (const { returned } of operations) {
@@ -66,7 +66,7 @@ function alike(operations: readonly Operation<RegisterInput, RegisterOutput>[]):
   });
 }
 
-/** One row under inserts, updates, upserts, deletes and gets. Give every write a value of its own: then more is seen. */
+/** One row under inserts, updates, upserts, deletes and gets. Unique written values reveal more violations. */
 export const registerModel: Model<RegisterState, RegisterInput, RegisterOutput> = {
   initial: () => ({ value: null }),
   step: (state, input, output) => {

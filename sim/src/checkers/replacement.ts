@@ -6,12 +6,12 @@ import type { Groups } from './groups.ts';
 import type { Prepares } from './prepares.ts';
 
 /**
- * Table H: a machine takes the place of another only as an incarnation of its own, for which a fence is committed, or
- * that the group of its epoch names; and if it has a vote, in a view above every one whose log its predecessor had, so that
- * no acknowledgement of those counts (pitfall 64).
+ * Replica replacement (Table H, pitfall 64). A replacement has a new incarnation, which either has a committed fence or
+ * is named by its epoch's group. A voter starts in a view above its predecessor's log view, so that the predecessor's
+ * acks no longer count.
  */
 export function replacement(groups: Groups, prepares: Prepares, commits: Commits, fail: Fail): Checker {
-  /** By replica: the highest log view and incarnation of any machine it had. */
+  /** By replica: the highest log view and incarnation that it has ever had. */
   const logViews: number[] = [];
   const incarnations: number[] = [];
   const empty = new Set<number>();

@@ -10,15 +10,15 @@ import type { KnownPrepare, Prepares } from './prepares.ts';
 const bytesOf = (state: KernelState): Uint8Array => concatBytes(encode(state));
 
 /**
- * Replay equals original: the log alone, as it lies on the disks at the end, gives byte for byte the state that every
- * replica has, and the hash kept command by command is the one computed from nothing. Every restart plays the log too,
- * and the ledger compares it request by request; so a run that had late ones need not play it once more.
+ * Replaying the log on the disks at the end of a run gives every replica's state, byte for byte, and the incremental
+ * state hash equals a recomputed one. The replay is skipped after a late restart, which has already replayed the log
+ * while the ledger compared each request.
  */
 export function replay(world: World, disks: Disks, prepares: Prepares, commits: Commits, fail: Fail): Checker {
-  /** By replica: ops that were committed when it booted, and that it has played since. */
+  /** By replica: the highest committed op at its last boot, up to which it has replayed. */
   const played: number[] = [];
 
-  /** The prepare at that op, if it lies whole on any disk. */
+  /** The committed prepare at this op, if any disk has it intact. */
   const onAnyDisk = (op: number): KnownPrepare | null => {
     const id = commits.at(op)?.id;
     const known = id === undefined ? undefined : prepares.get(id);
@@ -29,7 +29,7 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
     return null;
   };
 
-  /** State after that op; null when its log is not whole anywhere. */
+  /** The state after op `applied`, or null if some op up to it is intact on no disk. */
   const stateAt = (applied: number): KernelState | null => {
     const machine = createKernelStateMachine();
     let state = machine.initial();
@@ -56,7 +56,6 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
     return state;
   };
 
-  /** The log on the disks, played from the start, gives the very bytes that the replica has. */
   const playAgain = (replica: Replica<KernelState>): void => {
     const state = stateAt(replica.applied);
     if (state === null || bytesEqual(bytesOf(state), bytesOf(replica.state))) return;
@@ -82,7 +81,7 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
       }
       const computed = recomputeStateHash(first.state);
       if (computed !== kept) fail('replay', `the state hash is ${kept}; computed from the state it is ${computed}`);
-      // Whoever started over with most of the log has played it already, and the ledger has compared every step.
+      // A replica that restarted with most of the log has already replayed it, checked by the ledger.
       const most = commits.highest / 2;
       if (!replicas.some(({ self }) => (played[self] ?? 0) > most)) playAgain(first);
     },

@@ -2,7 +2,7 @@ import { bytesEqual } from '@kimberlite/base';
 import type { Outcome } from '@kimberlite/kernel';
 import { type ClientReply, firstVersion } from '@kimberlite/vsr';
 import { decodeOutcomes } from '@kimberlite/wire';
-import type { Asked } from './received-requests.ts';
+import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Groups } from './groups.ts';
@@ -12,7 +12,7 @@ import type { Requests } from './requests.ts';
 
 type OutcomeReply = Extract<ClientReply, { readonly type: 'outcome' }>;
 
-const unworded = (outcomes: readonly Outcome[]): string =>
+const withoutMessages = (outcomes: readonly Outcome[]): string =>
   textOf(outcomes.map((each) => (isInvalid(each) ? { ...each, error: { ...each.error, message: '' } } : each)));
 
 const isInvalid = (outcome: Outcome): outcome is Outcome & { readonly ok: false } =>
@@ -22,18 +22,18 @@ const isInvalid = (outcome: Outcome): outcome is Outcome & { readonly ok: false 
 function isReworded({ request, outcomes }: LedgerEntry, body: Uint8Array): boolean {
   if (request.version !== firstVersion || !outcomes.some(isInvalid)) return false;
   const sent = decodeOutcomes(body);
-  return sent.ok && unworded(sent.value) === unworded(outcomes);
+  return sent.ok && withoutMessages(sent.value) === withoutMessages(outcomes);
 }
 
 /**
- * What leaves for a client is what the log says: the outcome of that very request of that very client, as it was
- * executed, sent by a replica that has executed it and has been primary in this boot (pitfalls 6, 7, 40, 58). A session
- * is called evicted, and a number used for two requests, only when it is so.
+ * Replies match the log. An outcome is that of the client's own request as executed, and comes from a replica that has
+ * executed it and has been primary in this boot (pitfalls 6, 7, 40, 58). Evictions and checksum mismatches are reported
+ * only when they are real.
  */
 export function replies(
   world: World,
   groups: Groups,
-  asked: Asked,
+  received: ReceivedRequests,
   commits: Commits,
   ledger: Ledger,
   requests: Requests,
@@ -61,7 +61,7 @@ export function replies(
   };
 
   const onReply = (replica: number, connection: number, reply: ClientReply): void => {
-    const client = asked.clientOf(connection) ?? 'unknown';
+    const client = received.clientOf(connection) ?? 'unknown';
     switch (reply.type) {
       case 'outcome':
         return onOutcome(replica, client, reply);
@@ -78,7 +78,7 @@ export function replies(
         return fail('replies', `replica ${replica} wrongly reports session ${reply.session} as evicted`);
       case 'mismatch': {
         const { session, number } = reply;
-        if (asked.isAmbiguous(client, session, number)) return;
+        if (received.isAmbiguous(client, session, number)) return;
         return fail(
           'replies',
           `replica ${replica} wrongly reports a checksum mismatch for request ${number} of session ${session}`,
@@ -96,7 +96,7 @@ export function replies(
     name: 'replies',
     booted: (replica) => void hasBeenPrimary.delete(replica),
     superblockSynced: notePrimary,
-    // It costs that client its connection and nothing else, so nobody would notice.
+    // This failure only closes the client's connection, so no other checker would notice it.
     journaled: (replica, { message, fields }) => {
       if (message === 'cannot encode a message for a client') {
         fail('replies', `replica ${replica}: ${message}: ${String(fields['error'])}`);

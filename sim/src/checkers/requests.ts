@@ -1,12 +1,12 @@
 import { bytesEqual, prepareHeaderBytes, sessionsMax, sessionWindowMax } from '@kimberlite/base';
 import { type ClientRequest, decodeBatch, decodeSystemOp, systemClient } from '@kimberlite/vsr';
-import type { Asked } from './received-requests.ts';
+import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 import type { Prepares } from './prepares.ts';
 
-/** A session as the log makes it. */
+/** A session as derived from the log. */
 export interface LoggedSession {
   readonly client: string;
   readonly session: number;
@@ -23,10 +23,12 @@ const nameOf = ({ session, number }: ClientRequest): string => `request ${number
 const isOf = (request: ClientRequest, { request: executed }: LedgerEntry): boolean =>
   request.session === executed.session && request.client === executed.client && bytesEqual(request.body, executed.body);
 
-/** The session table, made anew from the committed prepares. A session is named by its client: one op may make several. */
+/**
+ * The session table, rebuilt from the committed prepares. It is keyed by client, because one op may register several.
+ */
 class SessionModel {
   private readonly sessions = new Map<string, LoggedSession>();
-  /** By client and session, of sessions that are gone too. */
+  /** By client and session, including evicted sessions. */
   private readonly executions = new Map<string, Map<number, LedgerEntry>>();
 
   of(client: string): LoggedSession | undefined {
@@ -47,7 +49,7 @@ class SessionModel {
     this.sessions.set(client, { client, session: op, floor: 1, last: 0, lastOp: op });
   }
 
-  /** Room for one more: the one unused for longest goes. Outcomes never fill the table's bytes in a simulated run. */
+  /** Evicts the least recently used session. A simulated run never reaches the byte limit on stored outcomes. */
   private evict(): void {
     let victim: LoggedSession | null = null;
     for (const candidate of this.sessions.values()) {
@@ -58,7 +60,7 @@ class SessionModel {
     if (victim !== null) this.sessions.delete(victim.client);
   }
 
-  /** Table G, right column: the session in which the request runs now, or why it is to be passed over. */
+  /** The session rules when applying (Table G): returns the request's session if it runs, or the reason to skip it. */
   decide({ session, number, floor, client }: ClientRequest, op: number): LoggedSession | string {
     const entry = this.sessions.get(client);
     if (entry === undefined || entry.session !== session) return 'its session does not exist';
@@ -80,24 +82,24 @@ class SessionModel {
 }
 
 /**
- * Exactly once per (session, number): a second, plain reading of Table G decides from the committed prepares alone
- * which requests run, and the ledger must be just that. A request that was executed before is executed nowhere else;
- * one that was not is not passed over; a session's requests run in the order of their numbers.
+ * Each (session, number) executes exactly once. An independent model of the session rules (Table G) decides from the
+ * committed prepares which requests run, and the ledger must match: no request is repeated or wrongly skipped, and a
+ * session's requests run in number order.
  */
 export class Requests {
   readonly checker: Checker;
-  private readonly asked: Asked;
+  private readonly received: ReceivedRequests;
   private readonly prepares: Prepares;
   private readonly commits: Commits;
   private readonly fail: Fail;
   private readonly sessions = new SessionModel();
-  /** The op that is being gone through, its requests, and how many of them were. */
+  /** The current op, its requests, and the index of the next one. */
   private op = 0;
   private batch: readonly ClientRequest[] = [];
   private next = 0;
 
-  constructor(asked: Asked, prepares: Prepares, commits: Commits, ledger: Ledger, fail: Fail) {
-    this.asked = asked;
+  constructor(received: ReceivedRequests, prepares: Prepares, commits: Commits, ledger: Ledger, fail: Fail) {
+    this.received = received;
     this.prepares = prepares;
     this.commits = commits;
     this.fail = fail;
@@ -108,18 +110,18 @@ export class Requests {
         const applied = Math.max(0, ...replicas.map((replica) => replica.applied));
         commits.claim(applied, () => `a replica ends at op ${applied}`);
         this.goTo(Math.min(applied, commits.highest));
-        // Registrations were looked for further on, where perhaps nobody comes any more: more was damaged than may be.
+        // `passRegistrations` may have moved past the applied op, if excessive faults stopped all replicas.
         if (this.op <= applied) this.finishOp();
       },
     };
   }
 
-  /** The execution of a request; undefined while there was none. */
+  /** The execution of a request, or undefined if it has not run. */
   executionOf(client: string, session: number, number: number): LedgerEntry | undefined {
     return this.sessions.executionsOf(client, session)?.get(number);
   }
 
-  /** The client's session, unless it has been evicted since, as far as the log can have been executed. */
+  /** The client's session as of the latest op that may have been executed, or undefined if it was evicted. */
   sessionOf(client: string): LoggedSession | undefined {
     this.passRegistrations();
     return this.sessions.of(client);
@@ -153,8 +155,8 @@ export class Requests {
 
   private run(session: LoggedSession, request: ClientRequest, entry: LedgerEntry): void {
     const { number } = request;
-    // Numbers between may be left out once the client wants nothing below this one; it may say so in a later request.
-    const floor = Math.max(session.floor, this.asked.floor(session.client, session.session));
+    // Numbers may be skipped once the client's floor has reached this one, which a later request may announce.
+    const floor = Math.max(session.floor, this.received.floor(session.client, session.session));
     const inOrder = number === session.last + 1 || (number > session.last && floor >= number);
     if (!inOrder) {
       this.fail('issue-order', `${nameOf(request)} is executed after request ${session.last}, at op ${this.op}`);
@@ -162,12 +164,12 @@ export class Requests {
     this.sessions.note(session, number, entry);
   }
 
-  /** Passes over what is not to run, up to the first that is. */
+  /** Skips the requests of the current op that must not run, and returns the first that must. */
   private nextToRun(): { readonly session: LoggedSession | null; readonly request: ClientRequest } | null {
     for (; this.next < this.batch.length; this.next++) {
       const request = this.batch[this.next];
       if (request === undefined) break;
-      // What nobody asked for has no session: of that the state machine executes its own commands, each time anew.
+      // System ops have no session. Those that carry a command always execute it.
       if (request.client === systemClient) {
         const system = decodeSystemOp(request.body);
         if (system?.type === 'command') return { session: null, request: { ...request, body: system.body } };
@@ -188,14 +190,14 @@ export class Requests {
     this.fail('exactly-once', `${nameOf(left.request)} is committed at op ${this.op} but no replica executed it`);
   }
 
-  /** Ops that run nothing leave no trace in the ledger, and still make sessions and evict others. */
+  /** Advances over ops that execute nothing. They are not in the ledger, but can still register and evict sessions. */
   private passRegistrations(): void {
     this.commits.advance();
-    // The last op's own registrations too, so it is looked at before the bound is.
+    // `nextToRun` comes first, so that the last op's registrations are processed too.
     while (this.nextToRun() === null && this.op < this.commits.highest) this.goTo(this.op + 1);
   }
 
-  /** Goes on to that op; those between were executed without running anything. */
+  /** Advances to this op, checking that the ops before it have no request left to run. */
   private goTo(wanted: number): void {
     while (this.op < wanted) {
       this.finishOp();

@@ -40,8 +40,8 @@ export function stateReports(flips: Flips, ledger: Ledger, fail: Fail): Checker 
 }
 
 /**
- * The session table is state, though the state hash does not cover it: at the end every replica keeps, for each
- * session, just what the log makes of it (pitfalls 6, 40, 56, 58).
+ * The state hash does not cover the session table, so this checks at the end that every replica's table matches the one
+ * derived from the log (pitfalls 6, 40, 56, 58).
  */
 export function sessionTables(requests: Requests, fail: Fail): Checker {
   const compare = (replica: Replica<KernelState>, session: LoggedSession): void => {
@@ -85,8 +85,8 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
 }
 
 /**
- * What is committed lies, synced, on a replication quorum of the disks of the group for ever (the faults of disks left aside): as a
- * prepare that a header record names, which by now has followed, or within a checkpoint.
+ * At the end, every committed op is synced on a replication quorum of the group's disks, ignoring injected damage:
+ * either as a prepare with its header record or within a checkpoint.
  */
 export function onDisks(
   world: World,
@@ -96,7 +96,7 @@ export function onDisks(
   return {
     name: 'nothing-lost',
     ended: ({ replicas }) => {
-      // Whoever stopped for good has lost too much; whether it lied about that, clients have seen.
+      // All replicas stopped after losing too much data. The checks of the clients' history still apply.
       if (replicas.length === 0) return;
       const covered = coveredBy(world);
       const { voters } = groups.latest;

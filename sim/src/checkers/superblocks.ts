@@ -4,13 +4,13 @@ import type { CrashableDisk } from '../environment/machine.ts';
 import type { CheckpointView, SuperblockView } from './checker.ts';
 import type { DurableStorage } from './durable-bytes.ts';
 
-// Where a superblock copy keeps the replica's part (packages/log superblock.ts, packages/vsr durable-codec.ts). Read
-// here from the bytes at the port, so that the checkers believe the disk and nobody else.
+// The layout of the replica's part of a superblock copy (packages/log superblock.ts, packages/vsr durable-codec.ts). It
+// is parsed here from the bytes at the disk port, so that the checkers trust only the disk.
 const superblockFile = 'superblock';
 const unfinishedFile = `unfinished-${superblockFile}`;
 const payloadOffset = 128;
 const copyCount = 4;
-/** Of one entry behind its id: a prepare's header. */
+/** Size of the prepare header that follows the id in a suffix entry. */
 const headerBytes = 92;
 const suffixMax = 64;
 const checkpointsMax = 2;
@@ -26,7 +26,7 @@ export const emptySuperblock: SuperblockView = {
   membership: null,
 };
 
-/** What one copy says; null for bytes that are no copy. */
+/** Decodes one superblock copy. Null if the bytes are not one. */
 export function readSuperblock(copy: Uint8Array): SuperblockView | null {
   const reader = new FixedReader(copy, payloadOffset);
   const view = reader.u64();
@@ -47,16 +47,16 @@ export function readSuperblock(copy: Uint8Array): SuperblockView | null {
   // The interval, and the checkpoint that a quorum has.
   reader.raw(4 + 8 + 16);
   const incarnation = reader.u32();
-  // Whether it began without a memory.
+  // Whether the replica started without its previous state.
   reader.u8();
   const checkpoints = readCheckpoints(reader);
-  // The op of a quarantine, which nothing here judges by.
+  // The op of a quarantine, which no checker uses.
   if (reader.remaining > 0) reader.u64();
   const membership = view < viewsPerEpoch ? null : groupIn(reader);
   return reader.failed ? null : { view, logView, commit, checkpoint, suffix, incarnation, checkpoints, membership };
 }
 
-/** Only its reader knows where a group ends; what follows it in a copy is padding. */
+/** Only vsr's reader knows where a group ends. The rest of the copy is padding. */
 function groupIn(reader: FixedReader): Membership | null {
   const membership = readMembership(reader);
   return membership.ok ? membership.value : null;
@@ -72,7 +72,7 @@ function readCheckpoints(reader: FixedReader): readonly CheckpointView[] {
   });
 }
 
-/** Of two, the one that was written later: none of its numbers ever goes back. */
+/** The superblock that was written later. None of its numbers ever decreases. */
 const laterOf = (a: SuperblockView | null, b: SuperblockView | null): SuperblockView | null => {
   if (a === null || b === null) return a ?? b;
   const order = a.view - b.view || a.logView - b.logView || a.commit - b.commit || a.checkpoint - b.checkpoint;
@@ -83,10 +83,10 @@ export interface DiskListener {
   readonly wrote: (file: string, offset: number, bytes: Uint8Array) => void;
   readonly superblockWritten: (superblock: SuperblockView) => void;
   readonly superblockSynced: (superblock: SuperblockView) => void;
-  /** Another machine, with an empty disk, takes its place. */
+  /** The disk was replaced with an empty one. */
   readonly wiped: () => void;
   readonly removed: (file: string) => void;
-  /** Of any other file. Null: nobody asks. */
+  /** Called for files other than the superblock. Null if no checker needs it. */
   readonly synced: ((file: string) => void) | null;
 }
 
@@ -94,13 +94,13 @@ export type WatchableDisk = CrashableDisk & Pick<DurableStorage, 'holds' | 'isSy
 
 interface Copy {
   readonly offset: number;
-  /** Without the zeros at the end, which are most of it: all copies are kept and compared. */
+  /** Without the trailing zeros, which are most of a copy, because all copies are kept and compared. */
   readonly bytes: Uint8Array;
   readonly lengthBytes: number;
   readonly superblock: SuperblockView;
 }
 
-function withoutZerosBehind(bytes: Uint8Array): Uint8Array {
+function withoutTrailingZeros(bytes: Uint8Array): Uint8Array {
   let end = bytes.length;
   if (bytes.byteOffset % 4 === 0 && end % 4 === 0) {
     const words = new Int32Array(bytes.buffer, bytes.byteOffset, end >> 2);
@@ -112,30 +112,30 @@ function withoutZerosBehind(bytes: Uint8Array): Uint8Array {
   return bytes.slice(0, end);
 }
 
-function wholeOf({ bytes, lengthBytes }: Copy): Uint8Array {
-  const whole = new Uint8Array(lengthBytes);
-  whole.set(bytes);
-  return whole;
+function paddedBytes({ bytes, lengthBytes }: Copy): Uint8Array {
+  const padded = new Uint8Array(lengthBytes);
+  padded.set(bytes);
+  return padded;
 }
 
 /**
- * A disk that tells what is written to it, and of every superblock once each of its copies is synced: its write was
- * complete before that sync began, or it outlived the crash of its process and was found whole by a later one. Until then
- * nobody may have acted on it: should the few copies there are be lost, the superblock before it counts again.
+ * Wraps a disk to report its writes, and each superblock once all its copies are synced. A copy is synced if its write
+ * completed before a sync began, or if it survived a crash intact and a later process synced it. Until then a replica
+ * must not act on the superblock: if the existing copies were lost, the previous superblock would be in force again.
  */
 export function watchDisk(disk: WatchableDisk, listener: DiskListener): CrashableDisk {
-  /** Written, the completion seen, not yet synced. */
+  /** Copies whose write has completed but is not yet synced. */
   let written: readonly Copy[] = [];
   /** By offset: what was synced there last. */
   const settled = new Map<number, Copy>();
   let synced: SuperblockView | null = null;
-  /** Of a directory that is being prepared. */
+  /** The superblock of a directory that is being formatted. */
   let formatted: SuperblockView | null = null;
   /** The last write of each copy, by offset. */
   const copies = new Map<number, Copy>();
-  /** Copies that a crash may have left there, until a sync of the process that follows settles it. */
+  /** Copies that may have survived a crash. The next process's first sync decides. */
   let left: readonly Copy[] = [];
-  /** What all copies say; null while they differ. */
+  /** The superblock that all copies hold, or null while they differ. */
   const agreed = (): SuperblockView | null => {
     const [first, ...others] = settled.values();
     if (first === undefined || settled.size < copyCount) return null;
@@ -146,14 +146,14 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
     );
     return same ? first.superblock : null;
   };
-  const isWhole = (copy: Copy): boolean =>
-    disk.holds(superblockFile, copy.offset, wholeOf(copy)) &&
+  const isIntact = (copy: Copy): boolean =>
+    disk.holds(superblockFile, copy.offset, paddedBytes(copy)) &&
     disk.isSynced(superblockFile, copy.offset, copy.lengthBytes);
   const syncOther: CrashableDisk['sync'] = (file, done) => {
-    const { synced: tell } = listener;
-    if (tell === null) return disk.sync(file, done);
+    const { synced: onSynced } = listener;
+    if (onSynced === null) return disk.sync(file, done);
     disk.sync(file, (result) => {
-      if (result.ok) tell(file);
+      if (result.ok) onSynced(file);
       done(result);
     });
   };
@@ -170,7 +170,7 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
       }
       const superblock = readSuperblock(bytes);
       if (superblock === null) return disk.write(file, offset, bytes, done);
-      const copy = { offset, bytes: withoutZerosBehind(bytes), lengthBytes: bytes.length, superblock };
+      const copy = { offset, bytes: withoutTrailingZeros(bytes), lengthBytes: bytes.length, superblock };
       listener.superblockWritten(superblock);
       copies.set(offset, copy);
       disk.write(file, offset, bytes, (result) => {
@@ -182,10 +182,10 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
     // The superblock is never written this way: its copies share a sync.
     writeDurable: (file, offset, bytes, done) => {
       listener.wrote(file, offset, bytes);
-      const { synced: tell } = listener;
-      if (tell === null) return disk.writeDurable(file, offset, bytes, done);
+      const { synced: onSynced } = listener;
+      if (onSynced === null) return disk.writeDurable(file, offset, bytes, done);
       disk.writeDurable(file, offset, bytes, (result) => {
-        if (result.ok) tell(file);
+        if (result.ok) onSynced(file);
         done(result);
       });
     },
@@ -194,7 +194,7 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
       const covered = written;
       disk.sync(file, (result) => {
         if (!result.ok) return done(result);
-        for (const copy of [...left.filter(isWhole), ...covered]) settled.set(copy.offset, copy);
+        for (const copy of [...left.filter(isIntact), ...covered]) settled.set(copy.offset, copy);
         left = [];
         written = written.filter((copy) => !covered.includes(copy));
         const later = laterOf(synced, agreed());
@@ -206,7 +206,7 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
       });
     },
     syncDirectory: (done) => disk.syncDirectory(done),
-    // How a format ends: what is renamed has been synced.
+    // Formatting ends by renaming the synced superblock into place.
     rename: (from, to, done) =>
       disk.rename(from, to, (result) => {
         if (result.ok && from === unfinishedFile && formatted !== null) {

@@ -4,19 +4,19 @@ import type { Groups } from './groups.ts';
 import type { Ledger } from './ledger.ts';
 import type { KnownPrepare, Prepares } from './prepares.ts';
 
-/** What a primary heard before it chose the log of its view. */
-interface Heard {
+/** The highest timestamp that a primary received in the do_view_changes of a view. */
+interface HighestTimestamp {
   readonly view: number;
   timestamp: number;
 }
 
 /**
- * Each prepare is later than the one it follows, whichever views and boots made the two; an op is executed with the
- * timestamp of its prepare; and a new primary starts above every timestamp it was told of in do_view_changes, those
- * of undone ops included (pitfall 17).
+ * Timestamps rise (pitfall 17). Each prepare is later than its parent, across views and boots. An op is executed with
+ * its prepare's timestamp. A new primary starts above every timestamp that it received in do_view_changes, including
+ * those of truncated ops.
  */
 export function timestamps(groups: Groups, prepares: Prepares, commits: Commits, ledger: Ledger, fail: Fail): Checker {
-  const heard: (Heard | undefined)[] = [];
+  const received: (HighestTimestamp | undefined)[] = [];
   /** By view, fixed when its primary began to write the log it had chosen. */
   const floors = new Map<number, number>();
 
@@ -51,17 +51,18 @@ export function timestamps(groups: Groups, prepares: Prepares, commits: Commits,
     heard: (replica, message) => {
       if (message.type !== 'do-view-change') return;
       const { view, timestamp } = message;
-      const before = heard[replica];
-      if (before === undefined || before.view < view) heard[replica] = { view, timestamp };
+      const before = received[replica];
+      if (before === undefined || before.view < view) received[replica] = { view, timestamp };
       else if (before.view === view) before.timestamp = Math.max(before.timestamp, timestamp);
     },
     superblockWritten: (replica, { view, logView }) => {
-      const told = heard[replica];
-      if (told === undefined || told.view !== view || view !== logView || groups.primaryOf(view) !== replica) return;
-      if (!floors.has(view)) floors.set(view, told.timestamp);
+      const highest = received[replica];
+      if (highest === undefined || highest.view !== view || view !== logView || groups.primaryOf(view) !== replica)
+        return;
+      if (!floors.has(view)) floors.set(view, highest.timestamp);
     },
     down: (replica) => {
-      heard[replica] = undefined;
+      received[replica] = undefined;
     },
   };
 }

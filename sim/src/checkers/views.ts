@@ -4,13 +4,14 @@ import type { Checker, Fail } from './checker.ts';
 import type { Groups } from './groups.ts';
 
 /**
- * A replica is in a view only after a view-change quorum has been in the one before: nobody runs up its view alone,
- * by itself, on old votes or on one vote that was counted twice (pitfalls 32, 60). Judged by the disks, and by the
- * group of the view's epoch; the first view of an epoch is entered by whoever knows the op that made it committed.
+ * A replica enters a view only after a view-change quorum has been in the previous one, so no replica raises its view
+ * alone, on expired votes or on a vote counted twice (pitfalls 32, 60). Uses the views on the disks and the group of
+ * the view's epoch. The first view of an epoch is exempt: a replica enters it on learning that the epoch's op
+ * committed.
  */
 export function orderlyViews(groups: Groups, fail: Fail): Checker {
   const views: number[] = [];
-  /** A machine that takes the place of a lost one begins in a view that nobody has been in. */
+  /** A replacement starts in a view that no replica has been in. */
   const replacing = new Set<number>();
   let excused = 0;
   return {
@@ -34,7 +35,10 @@ export function orderlyViews(groups: Groups, fail: Fail): Checker {
   };
 }
 
-/** No primary prepares more than P ops above the commit number it sends along, inherited ones included (pitfall 55). */
+/**
+ * No primary prepares more than `pipelineMax` ops above the commit number it sends, counting inherited ops (pitfall
+ * 55).
+ */
 export function pipelineBound(fail: Fail): Checker {
   return {
     name: 'pipeline-bound',

@@ -1,6 +1,6 @@
 import type { Model, Operation } from './linearizability.ts';
 
-// The search of Wing & Gong with Lowe's memory, over one partition.
+// Wing and Gong's search over one partition, with Lowe's cache of visited configurations.
 
 export interface Search {
   readonly type: 'order' | 'impossible' | 'budget';
@@ -9,7 +9,7 @@ export interface Search {
   readonly longest: readonly number[];
 }
 
-/** Calls and returns by time that are not taken yet; at one time calls come first, so that touching calls are concurrent. */
+/** The calls and returns not yet taken, by time. At equal times calls come first, which makes them concurrent. */
 class Timeline {
   /** Node k is the call, node count + k the return of the operation with rank k; the last node is the head. */
   private readonly next: Int32Array;
@@ -44,7 +44,7 @@ class Timeline {
     return node < 0 ? -1 : node - this.count;
   }
 
-  /** The call behind `rank`, or the first (-1), if no return comes before it; else -1. */
+  /** The call after `rank` (the first call if `rank` is -1), or -1 if a return comes first. */
   callAfter(rank: number): number {
     const node = this.next[rank < 0 ? 2 * this.count : rank] ?? -1;
     return node < this.count ? node : -1;
@@ -74,24 +74,24 @@ class Timeline {
   }
 }
 
-/** Bits of a number that can hold the operations taken beyond the prefix, and states beside them. */
+/** A configuration is packed into one number: the prefix length, a window of later operations, and the state's id. */
 const windowBits = 18;
 const stateBits = 12;
 const prefixMax = 2 ** (52 - windowBits - stateBits);
 
 /**
- * The configurations that were visited: operations taken, and the state they led to. Those taken are nearly a prefix
- * by time of call, so a number can mostly name them. Of the unknown ones only those are kept that were used: whoever
- * used fewer to come to the same place can do all that one with more can.
+ * The visited configurations: the operations taken and the state they led to. The operations are nearly a prefix in
+ * call order, so one number can usually encode them. The set of unknown-outcome operations used is stored separately,
+ * because a visit that used a subset of them can do everything that this one can.
  */
-class Memory {
+class VisitedConfigurations {
   private readonly taken: Uint8Array;
   private prefix = 0;
   private highest = -1;
   private readonly states = new Map<string, number>();
-  /** Without any unknown one: nothing is better. */
+  /** Configurations reached without any unknown operation, which no other visit can improve on. */
   private readonly visited = new Set<number | string>();
-  /** With some: which. */
+  /** For the other configurations, the sets of unknown operations with which they were reached. */
   private readonly visitedWith = new Map<number | string, bigint[]>();
 
   constructor(count: number) {
@@ -120,7 +120,7 @@ class Memory {
     if (highest - prefix < windowBits && id < 2 ** stateBits && prefix < prefixMax) {
       let window = 0;
       for (let rank = prefix + 1; rank <= highest; rank++) window = window * 2 + (taken[rank] ?? 0);
-      // The leading one tells windows of different lengths apart.
+      // A leading 1 bit distinguishes windows of different lengths.
       if (highest > prefix) window += 2 ** (highest - prefix);
       return (prefix * 2 ** windowBits + window) * 2 ** stateBits + id;
     }
@@ -129,7 +129,7 @@ class Memory {
     return text;
   }
 
-  /** True when nobody was here before with these unknown ones used, or with fewer. */
+  /** Records a visit. Returns false if the configuration was already reached with a subset of `unknown`. */
   visit(state: string, unknown: bigint): boolean {
     const name = this.name(state);
     if (this.visited.has(name)) return false;
@@ -149,7 +149,7 @@ class Memory {
 interface Unknown {
   readonly index: number;
   readonly invokedAt: number;
-  /** The one before it that does the very same; it goes first. -1: none. */
+  /** The previous unknown operation with the same input, which must be used first; -1: none. */
   readonly alike: number;
 }
 
@@ -179,8 +179,8 @@ interface Frame<State> {
 const start = -1;
 
 /**
- * Depth first over the orders in which the operations of one partition may have taken effect. What has to return
- * first is tried first and unknown outcomes last: nothing is taken before somebody needs it.
+ * Depth-first search over the orders in which one partition's operations may have taken effect. It tries the operation
+ * that must return first, and unknown outcomes last, so that no operation is taken before it is needed.
  */
 export class WglSearch<State, Input, Output> {
   private readonly model: Model<State, Input, Output>;
@@ -190,7 +190,7 @@ export class WglSearch<State, Input, Output> {
   private readonly ranked: readonly number[];
   private readonly unknown: readonly Unknown[];
   private readonly timeline: Timeline;
-  private readonly memory: Memory;
+  private readonly memory: VisitedConfigurations;
   private readonly stack: Frame<State>[] = [];
   private used = 0n;
   private steps = 0;
@@ -205,7 +205,7 @@ export class WglSearch<State, Input, Output> {
     this.ranked = known;
     this.unknown = unknownOf(operations, this.inputs);
     this.timeline = new Timeline(operations, known);
-    this.memory = new Memory(known.length);
+    this.memory = new VisitedConfigurations(known.length);
   }
 
   run(key: string, budget: number, keepLongest: boolean): Search {
@@ -215,7 +215,7 @@ export class WglSearch<State, Input, Output> {
     while (left > 0) {
       cursor = this.candidateAfter(cursor);
       if (cursor === start) {
-        // Nothing that may come next explains what has to return: the last one taken was wrong.
+        // No candidate explains the next return, so backtrack.
         if (keepLongest && this.stack.length > this.longest.length) this.longest = this.order();
         const last = this.stack.pop();
         if (last === undefined) return { type: 'impossible', steps: this.steps, longest: this.longest };
@@ -227,7 +227,7 @@ export class WglSearch<State, Input, Output> {
       this.steps += 1;
       if (this.steps > budget) return { type: 'budget', steps: this.steps, longest: this.longest };
       const next = this.stepTo(state, cursor);
-      if (next === null || this.isPointless(cursor, next)) continue;
+      if (next === null || this.isRedundant(cursor, next)) continue;
       const isKnown = this.take(cursor);
       if (!this.memory.visit(this.model.stateKey(next), this.used)) {
         this.putBack(cursor);
@@ -241,7 +241,7 @@ export class WglSearch<State, Input, Output> {
     return { type: 'order', steps: this.steps, longest: keepLongest ? this.order() : [] };
   }
 
-  /** Candidates: ranks of known operations, then, behind them, the unknown ones. */
+  /** Candidates number the known operations by rank, then the unknown ones. */
   private indexOf(candidate: number): number {
     const { ranked, unknown } = this;
     return ranked[candidate] ?? unknown[candidate - ranked.length]?.index ?? 0;
@@ -277,10 +277,10 @@ export class WglSearch<State, Input, Output> {
   }
 
   /**
-   * An unknown one straight behind another that makes no difference to it: without the other it comes to the same, and
-   * leaves more to choose from. Without this, every set of writes that somebody overwrote would be tried.
+   * Whether an unknown operation directly follows another that does not affect its result. Omitting the first gives the
+   * same state and leaves more choices. Without this pruning, every subset of overwritten writes would be tried.
    */
-  private isPointless(candidate: number, next: State): boolean {
+  private isRedundant(candidate: number, next: State): boolean {
     const last = this.stack.at(-1);
     if (last === undefined || candidate < this.ranked.length || last.candidate < this.ranked.length) return false;
     const without = this.stepTo(last.state, candidate);
@@ -294,7 +294,7 @@ export class WglSearch<State, Input, Output> {
     return this.model.step(state, input, this.operations[index]?.returned?.output ?? null);
   }
 
-  /** True for a known operation. */
+  /** Returns true for an operation with a known outcome. */
   private take(candidate: number): boolean {
     const { ranked } = this;
     if (candidate >= ranked.length) {

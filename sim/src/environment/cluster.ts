@@ -326,7 +326,7 @@ export class Cluster {
       received: (node, connection, frame) => {
         const machine = this.machines[node];
         machine?.input(() => {
-          this.observer.clientAsks(connection);
+          this.observer.clientFrameReceived(connection);
           machine.host?.receiveClient(connection, frame);
         });
       },
@@ -367,7 +367,7 @@ export class Cluster {
           this.links.withhold(connection);
           return this.observer.clientMuted(from);
         }
-        this.observer.clientTold(from, connection);
+        this.observer.clientFrameSent(from, connection);
         this.links.sendToClient(connection, frame);
       },
       waitingBytes: (connection) => this.links.waitingBytes(connection),
@@ -404,7 +404,7 @@ export class Cluster {
     const state = this.state(index);
     if (state === undefined || this.supervisor.endRemoved(index)) return;
     this.setup.options.plants?.turned?.(state, index);
-    this.observer.looksAt(index, state.state);
+    this.observer.observeState(index, state.state);
     this.flips.turned(index, state);
     this.supervisor.unseatWrong(index, state);
     this.whenTurned?.(index, state);
