@@ -1,0 +1,104 @@
+import type { Hasher } from '@kimberlite/base';
+import { createCheckers } from '../checkers/index.ts';
+import type { ClusterClient } from '../clients/cluster-client.ts';
+import { PlainClient } from '../clients/plain-client.ts';
+import { SdkClient } from '../clients/sdk-client.ts';
+import { Watcher } from '../clients/watcher.ts';
+import { Cluster } from '../environment/cluster.ts';
+import { simCluster } from '../environment/format-machines.ts';
+import { Scheduler } from '../environment/scheduler.ts';
+import { Nemesis } from '../nemesis/nemesis.ts';
+import type { RunOptions } from '../options.ts';
+import { planRun, type RunPlan } from '../plan.ts';
+import { followedTopic } from '../workloads/deliveries.ts';
+import { Workload } from '../workloads/workload.ts';
+
+/** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
+const busyScrubSeconds = 2;
+
+/** The cluster, clients and fault injector of one run, and the event loop that drives them. */
+export class Harness {
+  readonly plan: RunPlan;
+  readonly cluster: Cluster;
+  readonly clients: readonly ClusterClient[];
+  readonly watchers: readonly Watcher[];
+  readonly workload: Workload;
+  readonly nemesis: Nemesis;
+  /** Called after every event and every injected fault. */
+  afterEvent: (() => void) | null = null;
+  /** View changes during startup, which the statistics leave out. */
+  viewChangesBefore = 0;
+  /** The cluster stopped, as it may, because its disks lost more than the protocol tolerates. */
+  stopped = false;
+  private readonly eventsMax: number;
+
+  constructor(seed: number, options: RunOptions, hasher: Hasher | undefined) {
+    const setup = { seed, options, createCheckers, ...(hasher === undefined ? {} : { hasher }) };
+    this.eventsMax = options.eventsMax ?? Number.POSITIVE_INFINITY;
+    this.plan = planRun(new Scheduler(seed).random('plan'), options);
+    const { plan } = this;
+    this.cluster = new Cluster({
+      ...setup,
+      nodes: plan.nodes,
+      checkpointInterval: plan.checkpointInterval,
+      scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
+      upgrades: plan.faults.includes('upgrade'),
+    });
+    const { cluster } = this;
+    const { scheduler, links, codec, hasher: clusterHasher } = cluster;
+    const machines = (): number => cluster.nodes;
+    const { nodes, giveUpUs } = plan;
+    this.clients = plan.clients.map((kind, index) => {
+      const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index, giveUpUs };
+      return kind === 'sdk' ? new SdkClient(shared) : new PlainClient({ ...shared, machines, cluster: simCluster });
+    });
+    const topics = [
+      ...Array<undefined>(plan.watchers ?? 0),
+      ...(plan.workload.deliveryRate === undefined ? [] : [followedTopic, followedTopic]),
+    ];
+    this.watchers = topics.map((topic, i) => {
+      const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index: plan.clients.length + i };
+      const failed = (why: string): void =>
+        cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
+      return new Watcher({ ...shared, topic, told: (told) => cluster.tellWatched(told), failed });
+    });
+    this.workload = new Workload({
+      scheduler,
+      clients: this.clients,
+      options: plan.workload,
+      called: (call) => options.observer?.called(call),
+      returned: (call) => this.cluster.tellReturned(call),
+      fail: (kind, message) => this.cluster.fail(kind, message),
+    });
+    this.nemesis = new Nemesis({
+      cluster: this.cluster,
+      workload: this.workload,
+      plan,
+      script: options.script,
+    });
+  }
+
+  /** Runs until `reached` holds, the run fails or `seconds` of virtual time pass. Returns true in the first case. */
+  within(seconds: number, reached: () => boolean): boolean {
+    const { cluster, nemesis } = this;
+    const { scheduler } = cluster;
+    const until = scheduler.nowUs + seconds * 1_000_000;
+    let done = reached();
+    while (!done && cluster.failure === null) {
+      if (!scheduler.step(Math.min(until, nemesis.nextAtUs))) {
+        if (nemesis.nextAtUs > until) {
+          // Advance the clock to the deadline even if no event is due there.
+          scheduler.runUntil(until);
+          break;
+        }
+        scheduler.runUntil(nemesis.nextAtUs);
+        nemesis.act();
+        if (nemesis.isCalm) break;
+      }
+      this.afterEvent?.();
+      done = reached();
+      if (scheduler.steps > this.eventsMax) cluster.fail('undecided', `more than ${this.eventsMax} events`);
+    }
+    return done && cluster.failure === null;
+  }
+}

@@ -1,0 +1,144 @@
+import { defaultTiming } from '@kimberlite/client';
+import { membersOf } from '@kimberlite/vsr';
+import { rudeClientNumber } from '../clients/misbehaving-clients.ts';
+import { endpointOf } from '../clients/session-links.ts';
+import type { Watcher } from '../clients/watcher.ts';
+import { awaitsTimer } from '../workloads/deliveries.ts';
+import { simTenant } from '../workloads/workload.ts';
+import { ClusterHealth } from './cluster-health.ts';
+import type { Harness } from './harness.ts';
+import { reportStall } from './stall.ts';
+
+/** Calls that must be answered after the faults have stopped. */
+const recoveredCallsMin = 20;
+/** The load continues this long after recovery, and all of it must be answered. */
+const settledSeconds = 0.5;
+/**
+ * The time a client may need to reach the recovered cluster. Its connection may have died silently as the faults ended: the
+ * SDK detects that after `deadLinkMs`, and reconnects within half a second.
+ */
+const reconnectUs = (defaultTiming.deadLinkMs + 500) * 1000;
+/** The longest that a plain client stays with a broken replica that believes it is the primary. */
+const brokenPrimaryUs = 1_400_000;
+/** Misbehaving clients disconnect within this time. */
+const rudeSecondsMax = 2;
+/** Messages per second between two replicas of an idle cluster: heartbeats, their answers and pings. */
+const idleMessagesPerPairMax = 150;
+
+/** Checks that the cluster recovers once a quorum is healthy, then passes the final states to the checkers. */
+export function runLivenessPhase(harness: Harness): void {
+  const { cluster, plan, workload } = harness;
+  const health = new ClusterHealth(cluster, plan);
+  const isOver = (): boolean => cluster.failure !== null || harness.stopped;
+  recover(harness, health);
+  if (!isOver() && plan.finalBlackout) blackout(harness, health);
+  if (!isOver()) expectWatched(harness, health);
+  if (!isOver()) expectIdle(harness, health);
+  if (cluster.failure !== null) return;
+  // A cluster that has stopped permanently is judged only by what its clients saw.
+  cluster.tellEnded({ history: workload.history, replicas: harness.stopped ? [] : health.healthy });
+}
+
+/** Calls must be answered again, every call must end, and the replicas must converge. */
+function recover(harness: Harness, health: ClusterHealth): void {
+  const { workload, cluster } = harness;
+  const { patienceSeconds } = harness.plan;
+  const before = workload.history.answered;
+  // Some memory corruption shows only when replicas compare state hashes, so the load continues until it is gone.
+  const isClean = (): boolean => health.healthy.every(({ self }) => !cluster.flips.isThere(self));
+  const answered = (): boolean => workload.history.answered >= before + recoveredCallsMin;
+  const enough = (): boolean => (answered() && isClean()) || workload.exhausted;
+  if (!harness.within(patienceSeconds, enough)) {
+    const lately = cluster.scheduler.nowUs - (patienceSeconds / 2) * 1_000_000;
+    // Too few answers are the fault of the cluster only if a client was waiting.
+    if (answered() || workload.history.isWaitedFor(lately)) {
+      return reportStall(harness, 'no calls are answered after the faults stopped');
+    }
+    // A shrunk run has no minimum, so that it passes once the bug is fixed.
+    if (harness.plan.acknowledgedMin > 0) {
+      return cluster.fail('hollow', 'the clients make too few calls after the faults stopped');
+    }
+  }
+  const settledUs = cluster.scheduler.nowUs;
+  harness.within(settledSeconds, () => false);
+  workload.running = false;
+  const ended = (): boolean => harness.clients.every((client) => client.inFlight === 0);
+  if (!harness.within(patienceSeconds, ended)) return reportStall(harness, `${workload.open} calls never complete`);
+  expectAnswers(harness, settledUs);
+  for (const client of harness.clients) client.stop();
+  harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
+  // The clients have stopped, and their leases and timers are much shorter than the timeout.
+  const allExpired = (): boolean => health.healthy.every(({ state }) => !awaitsTimer(state, simTenant));
+  if (!harness.within(patienceSeconds, allExpired)) return reportStall(harness, 'rows remain after their expiry time');
+  if (!harness.within(patienceSeconds, () => health.converged()))
+    return reportStall(harness, 'the replicas do not converge');
+  cluster.note('phase', 'converged');
+  if (health.broken.size === 0 || !harness.plan.mendsBroken) return;
+  health.broken.clear();
+  harness.nemesis.mend();
+  cluster.note('phase', 'mended');
+  if (!harness.within(patienceSeconds, () => health.converged()))
+    reportStall(harness, 'a restored replica does not catch up');
+}
+
+/** Fails the run if a call timed out although the cluster had recovered in time to answer it. */
+function expectAnswers(harness: Harness, settledUs: number): void {
+  const { cluster, workload, plan } = harness;
+  // A session flood may evict a session, which ends its calls.
+  if (harness.nemesis.fired.has('session-flood')) return;
+  const inTime = settledUs + reconnectUs + plan.broken.length * brokenPrimaryUs - plan.giveUpUs;
+  for (const { type, client, key, marker, invokedUs, end } of workload.history.calls) {
+    if (end === null || end.type === 'ok' || end.type === 'rejected') continue;
+    if (invokedUs < inTime || end.returnedUs < settledUs) continue;
+    // An older call timed out and ended the session, and this call with it.
+    if (end.returnedUs - invokedUs < plan.giveUpUs) continue;
+    const seconds = ((end.returnedUs - invokedUs) / 1_000_000).toFixed(1);
+    const what = `its ${type} ${marker} of row ${key} after ${seconds} seconds: ${end.type}`;
+    cluster.fail('liveness', `after the cluster recovered, client ${client} gave up ${what}`);
+  }
+}
+
+/** Cuts the power of every machine. The replicas must converge again afterwards. */
+function blackout(harness: Harness, health: ClusterHealth): void {
+  const { cluster, plan } = harness;
+  cluster.note('phase', 'blackout');
+  cluster.machines.forEach((_, index) => cluster.crash(index));
+  cluster.machines.forEach((_, index) => {
+    if (!health.broken.has(index)) cluster.boot(index);
+  });
+  if (!harness.within(plan.patienceSeconds, () => health.converged()))
+    reportStall(harness, 'after a blackout the replicas do not converge');
+}
+
+/** Every watcher must eventually receive every change. */
+function expectWatched(harness: Harness, health: ClusterHealth): void {
+  const [first] = health.healthy;
+  const position = first === undefined ? 0 : first.machine.position(first.state);
+  const late = (): readonly Watcher[] => harness.watchers.filter(({ through }) => through < position);
+  if (!harness.within(harness.plan.patienceSeconds, () => late().length === 0)) {
+    const endpoints = membersOf(harness.cluster.group).map(endpointOf);
+    // Excuse a watcher whose known endpoints all left the cluster while it was disconnected.
+    const stuck = late().find(({ tried }) => tried.size === 0 || endpoints.some((endpoint) => tried.has(endpoint)));
+    if (stuck !== undefined)
+      reportStall(harness, `a watcher has received changes up to position ${stuck.through} of ${position}`);
+  }
+  for (const watcher of harness.watchers) watcher.stop();
+}
+
+/** An idle cluster must send few messages, commit nothing and keep its view. Lasts until the minimum run time. */
+function expectIdle(harness: Harness, health: ClusterHealth): void {
+  const { cluster, plan } = harness;
+  const { nowUs } = cluster.scheduler;
+  const { nodes } = cluster;
+  const seconds = Math.max(1, plan.simulatedSecondsMin - nowUs / 1_000_000);
+  const before = cluster.network.counts.sent;
+  const { commit, view } = health.healthy[0] ?? { commit: 0, view: 0 };
+  harness.within(seconds, () => false);
+  if (cluster.failure !== null) return;
+  const sent = (cluster.network.counts.sent - before) / seconds;
+  const bound = idleMessagesPerPairMax * nodes * (nodes - 1);
+  if (sent > bound) cluster.fail('liveness', `an idle cluster sent ${sent} messages a second, more than ${bound}`);
+  if (!health.converged()) reportStall(harness, 'an idle cluster is no longer converged');
+  if (health.healthy.some((state) => state.commit !== commit)) reportStall(harness, 'an idle cluster commits');
+  if (health.healthy.some((state) => state.view !== view)) reportStall(harness, 'an idle cluster changes its view');
+}
