@@ -112,9 +112,6 @@ importers:
       csv-parse:
         specifier: ^7.0.3
         version: 7.0.3
-      fast-check:
-        specifier: ^4.10.2
-        version: 4.10.2
       iconv-lite:
         specifier: ^0.7.3
         version: 0.7.3
@@ -194,6 +191,9 @@ importers:
       '@kimberlite/sim':
         specifier: workspace:*
         version: link:../../sim
+      '@kimberlite/tooling':
+        specifier: workspace:*
+        version: link:../tooling
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire
@@ -389,12 +389,18 @@ importers:
       '@kimberlite/machine':
         specifier: workspace:*
         version: link:../packages/machine
+      '@kimberlite/tooling':
+        specifier: workspace:*
+        version: link:../packages/tooling
       '@kimberlite/vsr':
         specifier: workspace:*
         version: link:../packages/vsr
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../packages/wire
+      fast-check:
+        specifier: ^4.10.2
+        version: 4.10.2
     devDependencies:
       esbuild:
         specifier: ^0.28.2

@@ -53,6 +53,8 @@ function sourceOf(specifier: string, importer: string): string | null {
   if (specifier === '@kimberlite/wire/client') return `${root}/packages/wire/src/client/index.ts`;
   if (specifier === '@kimberlite/client/embedded') return `${root}/packages/client/src/transport/embedded.ts`;
   if (specifier === '@kimberlite/client/machine') return `${root}/packages/client/src/machine/index.ts`;
+  if (specifier === '@kimberlite/sim/front-end') return `${root}/sim/src/front-end/index.ts`;
+  if (specifier === '@kimberlite/drill/front-end') return `${root}/packages/drill/src/front-end/index.ts`;
   if (specifier === '@kimberlite/machine/runtime') return `${root}/packages/machine/src/runtime/index.ts`;
   const name = /^@kimberlite\/([\w-]+)$/.exec(specifier)?.[1];
   if (name !== undefined) return `${root}/${name === 'sim' ? 'sim' : `packages/${name}`}/src/index.ts`;

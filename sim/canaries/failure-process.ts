@@ -1,34 +1,17 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type * as Sim from '@kimberlite/sim';
-import type { Execute, RunOptions } from '@kimberlite/sim';
+import type { Execute } from '@kimberlite/sim';
+import type * as FrontEnd from '@kimberlite/sim/front-end';
+import type { Reporter } from '@kimberlite/tooling';
 import { canaryOf } from './canaries.ts';
 import type { LookTask } from './look-into.ts';
-import { platformHasher } from './platform-hasher.ts';
 import { runOptionsOf } from './run-options.ts';
 
-// A process of its own for one build: `node failure-process.js ROOT CANARY TASK`. It does with the planted build what
-// `kimberlite sim` does with a run that failed, and what `kimberlite sim --replay` does; the exit code is theirs.
+// Usage: `node failure-process.js ROOT CANARY TASK`. Reports or replays a failed run as `kimberlite sim` does, but with the
+// patched build at ROOT.
 
-/** As much of that build's command line as is used here. */
-interface Commands {
-  readonly reportFailure: (
-    context: object,
-    run: {
-      readonly seed: number;
-      readonly options: RunOptions;
-      readonly execute: Execute;
-      readonly replay: string;
-      readonly replayFile: (file: string) => string;
-    },
-    options: { readonly out?: string; readonly shrinkSeconds?: number },
-  ) => Promise<void>;
-  readonly replaySchedule: (
-    context: object,
-    file: string,
-    execute: Execute,
-    options: { readonly out?: string; readonly replayFile: (file: string) => string },
-  ) => 0 | 1;
+interface Terminal {
+  readonly out: (text: string) => void;
 }
 
 const [, , root, id, taskText] = process.argv;
@@ -38,35 +21,38 @@ if (world.type !== 'run')
   throw new Error(`canary ${id} compares costs between runs, so it has no single run to inspect`);
 const task = JSON.parse(taskText) as LookTask;
 const built = async (file: string): Promise<unknown> => import(pathToFileURL(join(root, file)).href);
-// Of that build, whatever it is: these very imports are what makes the process run the planted code.
-const sim = (await built('sim/dist/index.js')) as typeof Sim;
-const commands = (await built('packages/cli/dist/commands/sim-failure.js')) as Commands;
-const terminals = (await built('packages/cli/dist/terminal.js')) as { readonly processTerminal: () => object };
+// Importing from ROOT makes this process run the injected bug.
+const { executeSeed, replayFailure, reportFailure } = (await built('sim/dist/front-end/index.js')) as typeof FrontEnd;
+const { processTerminal } = (await built('packages/cli/dist/terminal.js')) as {
+  readonly processTerminal: () => Terminal;
+};
+const { terminalReporter } = (await built('packages/cli/dist/terminal-reporter.js')) as {
+  readonly terminalReporter: (terminal: Terminal) => Reporter;
+};
 
 const options = runOptionsOf(world);
 const { scenario } = world;
 // A scenario is no part of a schedule: it goes with the canary.
-const execute: Execute = (seed, of) =>
-  sim.runSeed(seed, scenario === undefined ? of : { ...of, ploy: scenario }, platformHasher);
-const context = {
-  terminal: terminals.processTerminal(),
-  env: process.env,
-  directory: process.cwd(),
-  readStdin: async () => '',
-};
+const execute: Execute = (seed, of) => executeSeed(seed, scenario === undefined ? of : { ...of, ploy: scenario });
+const terminal = processTerminal();
+const reporter = terminalReporter(terminal);
 const again = `kimberlite sim canaries --only ${id}`;
 const replayFile = (file: string): string => `${again} --replay ${file}`;
-const left = task.out === undefined ? {} : { out: task.out };
+const paths = { directory: process.cwd(), out: task.out };
 
 async function look(): Promise<0 | 1> {
-  if (task.type === 'replay') return commands.replaySchedule(context, task.file, execute, { ...left, replayFile });
+  if (task.type === 'replay') {
+    const { failed, verdict } = replayFailure(reporter, task.file, execute, { ...paths, replayFile });
+    for (const text of verdict) terminal.out(`${text}\n`);
+    return failed ? 1 : 0;
+  }
   const { seed, shrinkSeconds } = task;
   if (execute(seed, options).failure === null) {
     process.stderr.write(`seed ${seed} passes despite the injected bug\n`);
     return 0;
   }
   const run = { seed, options, execute, replay: `${again} --seed ${seed}`, replayFile };
-  await commands.reportFailure(context, run, { ...left, ...(shrinkSeconds === undefined ? {} : { shrinkSeconds }) });
+  await reportFailure(reporter, run, { ...paths, shrinkSeconds });
   return 1;
 }
 

@@ -3,9 +3,9 @@ import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import type * as Sim from '@kimberlite/sim';
 import type { World } from './canary.ts';
+import { platformHasher } from '@kimberlite/sim/platform-hasher';
 import { canaryOf } from './canaries.ts';
 import { tooDear } from './degraded.ts';
-import { platformHasher } from './platform-hasher.ts';
 import { runOptionsOf } from './run-options.ts';
 
 // A process of its own for one build: `node seed-process.js ROOT CANARY`. A line with a seed comes in, a line with

@@ -20,7 +20,11 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire', 'machine'], pure: false },
   tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'client'], pure: false },
-  sim: { path: 'sim', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client'], pure: false },
+  sim: {
+    path: 'sim',
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client', 'tooling'],
+    pure: false,
+  },
   node: {
     path: 'packages/node',
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'replay', 'auth', 'client'],
@@ -33,7 +37,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
     pure: false,
   },
   // wire: a probe has to ask one particular replica, which the SDK by design does not.
-  drill: { path: 'packages/drill', may: ['base', 'wire', 'client', 'node', 'sim'], pure: false },
+  drill: { path: 'packages/drill', may: ['base', 'wire', 'client', 'tooling', 'node', 'sim'], pure: false },
   cli: {
     path: 'packages/cli',
     may: [

@@ -1,14 +1,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { Readable } from 'node:stream';
 import { join } from 'node:path';
 import { nodeHasher } from '@kimberlite/node';
 import { type Execute, parseRunSchedule, runSeed } from '@kimberlite/sim';
-import picocolors from 'picocolors';
+import { replayFailure, reportFailure } from '@kimberlite/sim/front-end';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { viewBeforeDurable } from '../../../sim/test/plants.ts';
-import { replaySchedule, reportFailure } from '../src/commands/sim-failure.ts';
-import type { Context } from '../src/context.ts';
 import { run } from './harness.ts';
 
 // A bug that any seed meets within its first hundred events, so that everything after it is quick.
@@ -16,38 +13,22 @@ const sick: Execute = (seed, options) => runSeed(seed, { ...options, plants: vie
 const sound: Execute = (seed, options) => runSeed(seed, options, nodeHasher);
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-failure-'));
 
-interface Written {
-  readonly context: Context;
-  readonly out: () => string;
-  readonly err: () => string;
-}
-
-function collecting(): Written {
-  let out = '';
-  let err = '';
-  const terminal = {
-    out: (text: string) => void (out += text),
-    outVerbatim: (text: string) => void (out += text),
-    err: (text: string) => void (err += text),
-    lost: () => null,
-    interactive: false,
-    width: 100,
-    colors: picocolors.createColors(false),
-  };
-  const context = { terminal, env: {}, directory, stdin: () => Readable.from([]) };
-  return { context, out: () => out, err: () => err };
+function collecting() {
+  let notes = '';
+  const reporter = { note: (text: string) => void (notes += `${text}\n`), progress: () => {}, endProgress: () => {} };
+  return { reporter, err: () => notes };
 }
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe('a failed run', () => {
-  const { context, out, err } = collecting();
+  const { reporter, err } = collecting();
   const replay = 'kimberlite sim --seed 7 --runs 1 --nodes 5';
   const base = join(directory, 'left/seed-7-persistence');
 
   beforeAll(async () => {
     const failing = { seed: 7, options: { nodes: 5 }, execute: sick, replay };
-    await reportFailure(context, failing, { out: 'left', shrinkSeconds: 20 });
+    await reportFailure(reporter, failing, { directory, out: 'left', shrinkSeconds: 20 });
   });
 
   test('prints the seed, the command, the last events, and where everything is', () => {
@@ -62,7 +43,6 @@ describe('a failed run', () => {
     expect(text).toMatch(/ {2}0\.\d{6} failure persistence: .*\nshrunk from \d+ events, /);
     expect(text).toContain(` failure persistence: ${message}\nshrunk from `);
     for (const name of ['.json', '.txt', '.html', '-original.html']) expect(text).toContain(`${base}${name} (`);
-    expect(out()).toBe('');
   });
 
   test('leaves a smaller run behind, which fails in the same way', () => {
@@ -84,33 +64,33 @@ describe('a failed run', () => {
   });
 
   test('is run again from its file, event for event', () => {
-    const again = collecting();
-    expect(replaySchedule(again.context, `${base}.json`, sick, { out: 'again' })).toBe(1);
-    expect(again.out()).toMatch(/^✗ persistence: .*\ntrace [0-9a-f]{16}, the same as in the file\n$/);
+    const again = replayFailure(collecting().reporter, `${base}.json`, sick, { directory, out: 'again' });
+    expect(again.failed).toBe(true);
+    expect(again.verdict.join('\n')).toMatch(/^✗ persistence: .*\ntrace [0-9a-f]{16}, the same as in the file$/);
     expect(readdirSync(join(directory, 'again'))).toEqual([expect.stringMatching(/^seed-\d+-persistence\.html$/)]);
   });
 
   test('passes without the bug, and the file says what it had', () => {
-    const healed = collecting();
-    expect(replaySchedule(healed.context, `${base}.json`, sound, {})).toBe(0);
-    expect(healed.out()).toMatch(
+    const fixed = replayFailure(collecting().reporter, `${base}.json`, sound, { directory });
+    expect(fixed.failed).toBe(false);
+    expect(fixed.verdict.join('\n')).toMatch(
       /^✓ passed\ntrace [0-9a-f]{16}, not [0-9a-f]{16} in the file\nthe file expects persistence/,
     );
   });
 });
 
 test('a run that passes the second time says so', async () => {
-  const { context, err } = collecting();
+  const { reporter, err } = collecting();
   const failing = { seed: 1, options: { nodes: 3, seconds: 1, faults: [] }, execute: sound, replay: '' };
-  await reportFailure(context, failing, { out: 'none' });
+  await reportFailure(reporter, failing, { directory, out: 'none' });
   expect(err()).toContain('seed 1 passed when repeated');
 });
 
 test('a failure that only the seed shows is told as it was, not as the run that its list of faults gives', async () => {
-  const { context, err } = collecting();
+  const { reporter, err } = collecting();
   const onlyDrawn: Execute = (seed, options) => (options.script === undefined ? sick : sound)(seed, options);
   const failing = { seed: 7, options: { nodes: 3, seconds: 1, faults: [] }, execute: onlyDrawn, replay: '' };
-  await reportFailure(context, failing, { out: 'drawn', shrinkSeconds: 0 });
+  await reportFailure(reporter, failing, { directory, out: 'drawn', shrinkSeconds: 0 });
   expect(err()).toMatch(/a different result \(passes\); use the seed to reproduce this failure\n/);
   expect(err()).toMatch(/ {2}0\.\d{6} failure persistence: .*\ntrace: .*seed-7-persistence\.txt/);
   expect(readdirSync(join(directory, 'drawn'))).toEqual(['seed-7-persistence.txt']);

@@ -6,7 +6,7 @@ import { describeReport } from './report.ts';
 import { acknowledgedMinDefault, DrillError, roundsDefault, runDrill } from './run-drill.ts';
 import { isScenario, scenarios, workloads } from './scenario.ts';
 
-// `kimberlite drill` with everything that can be turned, for those who work on Kimberlite itself.
+// Runs one scenario with options that `kimberlite drill` does not offer, for work on Kimberlite itself.
 
 const usage = `usage: node packages/drill/dist/main.js SCENARIO [options]
 
@@ -44,7 +44,7 @@ function parse() {
   });
 }
 
-/** Only what was given: the defaults are not ours. */
+/** Omits the options that were not given, so that the library's defaults apply. */
 function numbersOf(values: ReturnType<typeof parse>['values']): Record<string, number> {
   const given = {
     rounds: values.rounds,
@@ -75,7 +75,6 @@ async function main(): Promise<number> {
   const [name] = positionals;
   const workload = workloads.find((each) => each === values.workload);
   const numbers = numbersOf(values);
-  // NaN rounds are none.
   const areCounts = Object.values(numbers).every((number) => Number.isSafeInteger(number) && number >= 0);
   if (values.help || name === undefined || !isScenario(name) || workload === undefined || !areCounts) {
     process.stderr.write(`${usage}\n`);

@@ -1,4 +1,6 @@
+import { fileURLToPath } from 'node:url';
 import {
+  type HandOver,
   acknowledgedMinDefault,
   holdMsDefault,
   observeMsMax,
@@ -6,11 +8,34 @@ import {
   roundsDefault,
   workloads,
 } from '@kimberlite/drill';
+import {
+  chooseScenarios,
+  type DrillFlags,
+  type DrillName,
+  ignoresEndpoints,
+  notTested,
+  ownClusterAdvice,
+  planDrills,
+  runDrills,
+  scenarioHelp,
+} from '@kimberlite/drill/front-end';
 import { type Command, Option } from 'commander';
-import { type Context, examples, wholeNumber, withCredentials, withJson } from '../context.ts';
+import {
+  type Context,
+  endpointsOf,
+  type ExitCode,
+  examples,
+  printJson,
+  wholeNumber,
+  withCredentials,
+  withJson,
+} from '../context.ts';
 import { nodeCount } from '../dev/node-count.ts';
-import { chooseScenarios, type DrillFlags, scenarioHelp } from '../drill/flags.ts';
-import { runAll } from '../drill/run-all.ts';
+import { onSignals } from '../dev/stop-signals.ts';
+import { askPrimary } from '../operate.ts';
+import { line } from '../terminal.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
+import { version } from '../version.ts';
 
 /** Below this, the pauses between calls would show as write gaps. */
 const rateMin = 50;
@@ -36,7 +61,7 @@ export function addDrill(program: Command, context: Context): void {
       wholeNumber('--max-gap-ms', 1, observeMsMax),
     )
     .action(async (scenario: string | undefined, flags: DrillFlags) => {
-      process.exitCode = await runAll(context, chooseScenarios(scenario, flags), flags);
+      process.exitCode = await act(context, chooseScenarios(scenario, flags), flags);
     });
   addLoadOptions(command);
   addClusterOptions(command);
@@ -95,4 +120,60 @@ function addClusterOptions(command: Command): void {
     )
     .option('--command <shell>', 'cause the fault of observe with this shell command')
     .option('--repair-command <shell>', 'undo that fault with this shell command, also after a failure or Ctrl-C');
+}
+
+const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
+
+const handOver: HandOver = async (urls, { token, tls }) => {
+  const answer = await askPrimary({ urls: [...new Set(urls)], token, tls }, '/transfer');
+  return answer['ok'] === true ? null : String(answer['reason']);
+};
+
+async function act(context: Context, names: readonly DrillName[], flags: DrillFlags): Promise<ExitCode> {
+  const { terminal, directory, env } = context;
+  const { out, err, colors } = terminal;
+  const endpoints = flags.endpoints === undefined ? undefined : endpointsOf(context, flags);
+  const environment = { directory, env, bin, version, endpoints, handOver };
+  const plan = planDrills(names, flags, environment);
+  const { release, ...signals } = listenForStop(context, names, flags);
+  if (flags.all === true && flags.from === undefined) line(err, 'rolling-upgrade is skipped, because it needs --from');
+  const ignoredEndpoints = ignoresEndpoints(environment, flags);
+  if (ignoredEndpoints) {
+    line(err, colors.yellow(`This drill starts a scratch cluster and does not test ${notTested}.`));
+    line(err, colors.yellow(ownClusterAdvice(names)));
+  }
+  const onVerdict = (text: string, passed: boolean): void => {
+    if (flags.json !== true) line(out, (passed ? colors.green : colors.red)(text));
+  };
+  const controls = { reporter: terminalReporter(terminal), onVerdict, ...signals };
+  const { reports, isWritten } = await runDrills(plan, controls).finally(release);
+  const failed = reports.filter(({ verdict }) => verdict !== 'pass').map(({ scenario }) => scenario);
+  if (flags.json === true) printJson(context, flags.all === true ? reports : reports[0]);
+  else if (flags.all === true) {
+    const rest = failed.length === 0 ? '' : `; failed or could not run: ${failed.join(', ')}`;
+    const where = ignoredEndpoints ? `on scratch clusters, not on ${notTested}` : 'on scratch clusters';
+    line(out, `${reports.length - failed.length} of ${reports.length} scenarios passed ${where}${rest}`);
+  }
+  return failed.length === 0 && isWritten ? 0 : 1;
+}
+
+/** A signal aborts the drill. When the operator causes the faults, the first one, or Enter, ends it with a verdict. */
+function listenForStop({ terminal }: Context, names: readonly DrillName[], { command, duration }: DrillFlags) {
+  const abort = new AbortController();
+  const finish = new AbortController();
+  const isManual = names.includes('observe') && command === undefined;
+  const removeHandlers = onSignals({
+    onStop: () => (isManual ? finish : abort).abort(),
+    // An aborted drill kills its nodes at once, so a further signal can only cut a repair command's wait short.
+    onKill: () => (command === undefined ? abort.abort() : process.exit(1)),
+  });
+  // With --duration, stdin is left alone: reading a terminal would suspend a background job.
+  const input = isManual && duration === undefined ? process.stdin : null;
+  input?.on('data', (chunk: Buffer) => chunk.includes('\n') && finish.abort()).on('error', () => undefined);
+  if (isManual) line(terminal.err, `observe: press ${input === null ? '' : 'Enter or '}Ctrl-C to end with a verdict`);
+  const release = (): void => {
+    removeHandlers();
+    input?.destroy();
+  };
+  return { signal: abort.signal, finish: finish.signal, release };
 }

@@ -18,8 +18,8 @@ interface Flags {
   readonly shrink?: number;
 }
 
-// The canaries ship with nobody: they plant bugs in the built output of the checkout they lie in. So nothing is
-// imported from them here; this is as much of their report as is printed.
+// The canaries are not in the tarball, because they patch a checkout's build. They are loaded at run time, and these
+// types describe the parts that this command uses.
 interface Result {
   readonly pitfall: string;
   readonly canary: string;
@@ -140,7 +140,7 @@ function onlyOne({ only }: Flags): string {
   throw new UsageFailure('--seed and --replay need exactly one canary. Pass its id to --only.');
 }
 
-/** The first that was found by a run, for somebody who wants to see one. */
+/** The command that shows the first detected bug's run. */
 function hint({ results }: Report): string | null {
   const result = results.find(({ caught, checker }) => caught && checker !== 'performance');
   const found = result?.hunts.find((one) => one.found !== null)?.found ?? null;
@@ -154,7 +154,7 @@ const verdictOf = ({ colors }: Terminal, { caught, medianSeeds, hunts }: Result)
     ? `found after ${medianSeeds} seed(s)`
     : colors.red(`not found in ${hunts.map(({ seeds, others }) => `${seeds} (${endsOf(others)})`).join(', ')}`);
 
-/** How the seeds ended that did not count. */
+/** Counts the runs that ended without the expected failure. */
 const endsOf = (others: Readonly<Record<string, number>>): string =>
   Object.entries(others)
     .map(([end, count]) => `${count} ${end}`)

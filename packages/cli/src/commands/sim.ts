@@ -1,29 +1,22 @@
-import { randomInt } from 'node:crypto';
-import { availableParallelism } from 'node:os';
-import { nodeHasher } from '@kimberlite/node';
+import { type CampaignOptions, type FaultKind, faultKinds, type SimulationReport } from '@kimberlite/sim';
 import {
-  type CampaignOptions,
-  type FaultKind,
-  faultKinds,
-  replayCommand,
-  type RunOptions,
-  type RunResult,
-  runSeed,
-  type SimulationProgress,
-  type SimulationReport,
-  simulate,
-} from '@kimberlite/sim';
-import { type Reporter, UsageFailure } from '@kimberlite/tooling';
+  executeSeed,
+  type MachineReport,
+  replayFailure,
+  reportFirstFailure,
+  runCampaign,
+  shrinkSecondsDefault,
+  simulateMachine,
+  summaryLines,
+} from '@kimberlite/sim/front-end';
+import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
-import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { createWorkerRunner } from '../sim/runners.ts';
-import { simulateMachine } from '../sim/simulate-machine.ts';
-import { progressLine, summaryLines } from '../sim/summary.ts';
+import { type Context, type ExitCode, examples, printJson, wholeNumber, withJson } from '../context.ts';
+import { requireModule } from '../machine-option.ts';
 import { line, type Terminal } from '../terminal.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { addExplore } from './explore.ts';
 import { addSimCanaries } from './sim-canaries.ts';
-import { replaySchedule, reportFailure, shrinkSecondsDefault } from './sim-failure.ts';
 
 interface Flags {
   readonly seed?: number;
@@ -40,8 +33,6 @@ interface Flags {
   readonly shrink: number;
 }
 
-/** Failures shown with their trace and shrunk; the seeds of the others are enough to come back to them. */
-const explainedMax = 1;
 const jobsMax = 256;
 
 const isFaultKind = (text: string): text is FaultKind => faultKinds.some((kind) => kind === text);
@@ -116,71 +107,51 @@ export function addSim(program: Command, context: Context): void {
   addExplore(command, context);
 }
 
-async function act(context: Context, flags: Flags): Promise<0 | 1> {
-  if (flags.machine !== undefined) return simulateMachine(context, flags.machine, flags);
-  const { terminal } = context;
+async function act(context: Context, flags: Flags): Promise<ExitCode> {
+  const { terminal, directory } = context;
   const { nodes, faults, watchers, out } = flags;
-  const execute = (of: number, options: RunOptions): RunResult => runSeed(of, options, nodeHasher);
-  const left = out === undefined ? {} : { out };
-  if (flags.replay !== undefined) return replaySchedule(context, flags.replay, execute, left);
+  const reporter = terminalReporter(terminal);
+  if (flags.replay !== undefined) {
+    const { failed, verdict } = replayFailure(reporter, flags.replay, executeSeed, { directory, out });
+    for (const text of verdict) line(terminal.out, text);
+    return failed ? 1 : 0;
+  }
+  const abort = new AbortController();
+  // A second Ctrl-C ends the process.
+  process.once('SIGINT', () => abort.abort());
+  const { signal } = abort;
+  if (flags.machine !== undefined) {
+    const report = await simulateMachine(
+      flags.machine,
+      (path) => requireModule(context, path),
+      flags,
+      reporter,
+      signal,
+    );
+    if (flags.json === true) printJson(context, report);
+    else printMachineReport(terminal, report);
+    return report.ok ? 0 : 1;
+  }
   const campaign: CampaignOptions = {
     ...(nodes === undefined ? {} : { nodes }),
     ...(faults === undefined ? {} : { faults }),
     ...(watchers === undefined ? {} : { watchers }),
   };
-  const abort = new AbortController();
-  // Once: what is under way ends and is counted; a second Ctrl-C ends the process.
-  process.once('SIGINT', () => abort.abort());
-  const { signal } = abort;
-  const report = await run(terminal, flags, campaign, signal);
-  for (const failure of report.failures.slice(0, explainedMax)) {
-    const again = { seed: failure.seed, options: campaign, execute, replay: replayCommand(failure.seed, campaign) };
-    // Two clusters were compared: there is no schedule of faults to shrink, or to show.
-    if (failure.kind === 'performance') {
-      line(terminal.err, `replay: ${again.replay}`);
-      continue;
-    }
-    await reportFailure(context, again, { ...left, shrinkSeconds: flags.shrink, signal });
-  }
+  const report = await runCampaign(campaign, flags, reporter, signal);
+  await reportFirstFailure(reporter, report, campaign, { directory, out, shrinkSeconds: flags.shrink, signal });
   if (flags.json === true) printJson(context, report);
   else printReport(terminal, report);
   return isClean(report) ? 0 : 1;
 }
 
-async function run(
-  terminal: Terminal,
-  flags: Flags,
-  campaign: CampaignOptions,
-  signal: AbortSignal,
-): Promise<SimulationReport> {
-  const { runs, minutes } = flags;
-  const single = runs === undefined ? minutes === undefined : runs === 1;
-  const jobs = single ? 1 : (flags.jobs ?? availableParallelism());
-  const workers = jobs === 1 ? null : createWorkerRunner(campaign, jobs);
-  const seed = flags.seed ?? randomInt(2 ** 32);
-  if (!single)
-    line(terminal.err, `starting at seed ${seed}, ${jobs} in parallel; Ctrl-C stops and prints the results so far`);
-  const shown = terminalReporter(terminal);
-  const report = await simulate({
-    ...campaign,
-    seed,
-    hasher: nodeHasher,
-    signal,
-    ...(workers === null ? {} : { runner: workers }),
-    ...(runs === undefined ? {} : { runs }),
-    ...(minutes === undefined ? {} : { minutes }),
-    onProgress: (progress) => showProgress(shown, progress),
-  });
-  await workers?.close();
-  shown.endProgress();
-  return report;
-}
-
-/** What failed is said at once: the end of a campaign may be hours away. */
-function showProgress(shown: Reporter, progress: SimulationProgress): void {
-  const { seed, failure } = progress.last;
-  if (failure !== null && progress.of !== 1) shown.note(`✗ seed ${seed}: ${failure.kind}: ${failure.message}`);
-  shown.progress(() => progressLine(progress));
+function printMachineReport({ out, colors }: Terminal, { seed, runs, commands, faults, failure }: MachineReport): void {
+  if (failure === null) {
+    const counts = `${commands} commands, ${faults.length} kinds of fault`;
+    return line(out, `${colors.green('✓')} ${runs} runs passed (seeds ${seed} to ${seed + runs - 1}), ${counts}`);
+  }
+  line(out, `${colors.red('✗')} seed ${failure.seed}: ${failure.kind}: ${failure.message}`);
+  for (const request of failure.recent) line(out, `  ${request}`);
+  line(out, `replay: ${failure.replay}`);
 }
 
 const isClean = ({ failures, untested }: SimulationReport): boolean => failures.length === 0 && untested.length === 0;

@@ -5,11 +5,13 @@ import {
   type ScenarioName,
   scenarios,
   type WorkloadName,
-} from '@kimberlite/drill';
+} from '../index.ts';
 import { UsageFailure } from '@kimberlite/tooling';
-import type { EndpointFlags } from '../endpoints.ts';
 
-export interface DrillFlags extends EndpointFlags {
+export interface DrillFlags {
+  readonly endpoints?: string;
+  readonly tokenFile?: string;
+  readonly ca?: string;
   readonly nodes?: 3 | 5;
   readonly rounds?: number;
   readonly acknowledged?: number;

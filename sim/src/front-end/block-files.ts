@@ -1,12 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Spill } from '@kimberlite/sim';
+import type { Spill } from '../index.ts';
 
-/**
- * Blocks of numbers in files of a temporary directory, which is made when the first one is written: most explorations
- * fit into memory. `close` removes it.
- */
+/** Stores blocks in a temporary directory, which `close` removes. It is created on the first write: most explorations fit in memory. */
 export function blockFiles(): Spill & { readonly close: () => void } {
   let directory: string | null = null;
   const path = (name: string, block: number): string => {

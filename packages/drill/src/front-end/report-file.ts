@@ -1,9 +1,8 @@
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { type PageSection, renderPage } from '@kimberlite/drill';
+import { type PageSection, renderPage } from '../index.ts';
 import { fail } from '@kimberlite/tooling';
-import type { Context } from '../context.ts';
-import { version } from '../version.ts';
+import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, rateOf } from './flags.ts';
 import { ignoresEndpoints, notTested } from './tested.ts';
 
@@ -15,13 +14,13 @@ export class ReportFile {
   private readonly settings: readonly (readonly [string, string])[];
 
   /** Throws if the file cannot be written. An existing file keeps its contents until the first `write`. */
-  constructor(context: Context, given: string, scenario: string, flags: DrillFlags) {
-    this.path = resolve(context.directory, given);
-    this.settings = settingsOf(context, scenario, flags);
+  constructor(environment: DrillEnvironment, given: string, scenario: string, flags: DrillFlags) {
+    this.path = resolve(environment.directory, given);
+    this.settings = settingsOf(environment, scenario, flags);
     try {
       // The drill would create the directory of --out only later.
       const directory = dirname(this.path);
-      if (flags.out !== undefined && resolve(context.directory, flags.out) === directory) {
+      if (flags.out !== undefined && resolve(environment.directory, flags.out) === directory) {
         mkdirSync(directory, { recursive: true });
       }
       const isNew = !existsSync(this.path);
@@ -45,16 +44,16 @@ export class ReportFile {
   }
 }
 
-function settingsOf(context: Context, scenario: string, flags: DrillFlags): (readonly [string, string])[] {
+function settingsOf(environment: DrillEnvironment, scenario: string, flags: DrillFlags): (readonly [string, string])[] {
   const rate = rateOf(scenario, flags);
   const entries = [
     ['Started', `${new Date().toISOString().slice(0, 19).replace('T', ' ')} UTC`],
-    ['CLI version', version],
+    ['CLI version', environment.version],
     [
       'Cluster',
       flags.endpoints ?? `scratch, started by the drill${flags.secure === true ? ' with TLS and tokens' : ''}`,
     ],
-    ['Not tested', ignoresEndpoints(context, flags) ? notTested : undefined],
+    ['Not tested', ignoresEndpoints(environment, flags) ? notTested : undefined],
     ['Workload', rate === undefined ? flags.workload : `${flags.workload}, limited to ${rate} calls per second`],
     ['Upgrade from', flags.from],
     ['Command', flags.command],

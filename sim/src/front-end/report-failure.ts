@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { counted, fail, type Reporter } from '@kimberlite/tooling';
 import {
   buildReport,
   type Candidate,
@@ -25,41 +26,47 @@ import {
   type Shrunk,
   type Size,
   sizeOf,
-} from '@kimberlite/sim';
-import { fail } from '@kimberlite/tooling';
-import type { Context } from '../context.ts';
-import { line } from '../terminal.ts';
+} from '../index.ts';
 
-/** Lines of the trace that are printed; the file beside them has all. */
+/** The trace file has all events. */
 const traceLinesPrinted = 30;
-/** A shrink that is not done by then keeps what it has; so long unless somebody wants it otherwise. */
+/** When this time is up, shrinking keeps the smallest run found so far. */
 export const shrinkSecondsDefault = 60;
 
 export interface FailingRun {
   readonly seed: number;
-  /** As the run was started: the same seed with them fails again. */
+  /** The options with which the seed fails. */
   readonly options: RunOptions;
   readonly execute: Execute;
-  /** The command that runs it again. */
+  /** The command that repeats the run. */
   readonly replay: string;
-  /** The command that runs a schedule in a file; left out: `kimberlite sim --replay`. */
+  /** The command that replays a schedule file. The default is `kimberlite sim --replay`. */
   readonly replayFile?: (file: string) => string;
 }
 
 const replayFileDefault = (file: string): string => `kimberlite sim --replay ${file}`;
 
 export interface FailureOptions {
-  /** Directory for what a failure leaves behind; below the system's temporary one when left out. */
-  readonly out?: string;
-  /** How long a smaller failing run is looked for; 0: not at all. */
-  readonly shrinkSeconds?: number;
+  /** The base of relative paths. */
+  readonly directory: string;
+  /** Where the files are written. The default is under the system's temporary directory. */
+  readonly out?: string | undefined;
+  /** How long to search for a smaller failing run. */
+  readonly shrinkSeconds?: number | undefined;
   readonly signal?: { readonly aborted: boolean };
 }
 
 export interface ReplayOptions {
-  /** Directory for the page; left out: none is written. */
-  readonly out?: string;
+  /** The base of relative paths. */
+  readonly directory: string;
+  /** Where the HTML report is written. Without it, there is none. */
+  readonly out?: string | undefined;
   readonly replayFile?: (file: string) => string;
+}
+
+export interface Replayed {
+  readonly failed: boolean;
+  readonly verdict: readonly string[];
 }
 
 interface Written {
@@ -68,61 +75,58 @@ interface Written {
   readonly bytes: number;
 }
 
-const counted = (count: number, thing: string): string => `${count} ${thing}${count === 1 ? '' : 's'}`;
 const sizeText = ({ events, actions, clients, nodes }: Size): string =>
   [counted(events, 'event'), counted(actions, 'fault'), counted(clients, 'client'), counted(nodes, 'node')].join(', ');
 
-/** Prints what a person needs to look into a failed run, shrinks it, and writes it down. */
-export async function reportFailure(context: Context, run: FailingRun, options: FailureOptions): Promise<void> {
-  const { terminal } = context;
+/** Reports a failed run, shrinks it, and writes its schedule, trace and HTML reports. */
+export async function reportFailure(reporter: Reporter, run: FailingRun, options: FailureOptions): Promise<void> {
   const original = recordRun(run.seed, run.options, run.execute);
   const { failure } = original.result;
   if (failure === null) {
-    line(terminal.err, `seed ${run.seed} passed when repeated: the run is not deterministic`);
+    reporter.note(`seed ${run.seed} passed when repeated: the run is not deterministic`);
     return;
   }
-  line(terminal.err, `seed ${run.seed}: ${failure.kind}: ${failure.message}`);
-  line(terminal.err, `replay: ${run.replay}`);
-  line(terminal.err, `trace ${original.result.traceHash}`);
-  // Whatever drew the run is pinned now; what is left, a broken part say, stays with it.
+  reporter.note(`seed ${run.seed}: ${failure.kind}: ${failure.message}`);
+  reporter.note(`replay: ${run.replay}`);
+  reporter.note(`trace ${original.result.traceHash}`);
+  // The schedule replaces these three options. The others, such as an injected bug, still apply.
   const { nodes: _nodes, faults: _faults, seconds: _seconds, ...rest } = run.options;
   const execute: Execute = (seed, pinned) => run.execute(seed, { ...rest, ...pinned });
-  const shrunk = await shrinkWithProgress(context, original.result, execute, options);
+  const shrunk = await shrinkWithProgress(reporter, original.result, execute, options);
   const smallest = recordRun(shrunk.candidate.seed, optionsOf(shrunk.candidate), execute);
   if (!isSameFailure(failure, smallest.result.failure)) {
     const instead = smallest.result.failure?.kind ?? 'passes';
-    line(
-      terminal.err,
+    reporter.note(
       `replaying the fault schedule gives a different result (${instead}); use the seed to reproduce this failure`,
     );
-    printTrace(context, original, 'run');
-    return printWritten(context, [writeTrace(baseOf(context, run, failure, options), original)]);
+    printTrace(reporter, original, 'run');
+    return printWritten(reporter, [writeTrace(baseOf(run, failure, options), original)]);
   }
-  const written = writeAll(context, { run, failure, original, shrunk, smallest }, options);
-  printTrace(context, smallest, 'shrunk run');
+  const written = writeAll({ run, failure, original, shrunk, smallest }, options);
+  printTrace(reporter, smallest, 'shrunk run');
   const [before, after] = [sizeText(shrunk.original), sizeText(shrunk.size)];
-  line(terminal.err, `shrunk from ${before} to ${after}, in ${shrunk.runs} runs`);
-  printWritten(context, written.files);
-  line(terminal.err, `replay the shrunk run: ${written.replay}`);
-  line(terminal.err, `trace ${smallest.result.traceHash}`);
+  reporter.note(`shrunk from ${before} to ${after}, in ${shrunk.runs} runs`);
+  printWritten(reporter, written.files);
+  reporter.note(`replay the shrunk run: ${written.replay}`);
+  reporter.note(`trace ${smallest.result.traceHash}`);
 }
 
-function printTrace({ terminal }: Context, { events }: RecordedRun, what: string): void {
+function printTrace(reporter: Reporter, { events }: RecordedRun, what: string): void {
   const failed = events.findIndex(({ kind }) => kind === 'failure');
   const until = failed === -1 ? events.length : failed + 1;
   const kept = events.slice(Math.max(0, until - traceLinesPrinted), until);
-  line(terminal.err, `the last ${kept.length} of ${until} events of the ${what}:`);
-  for (const event of kept) line(terminal.err, `  ${formatEvent(event)}`);
+  reporter.note(`the last ${kept.length} of ${until} events of the ${what}:`);
+  for (const event of kept) reporter.note(`  ${formatEvent(event)}`);
 }
 
-function printWritten({ terminal }: Context, written: readonly Written[]): void {
+function printWritten(reporter: Reporter, written: readonly Written[]): void {
   for (const { what, path, bytes } of written) {
-    line(terminal.err, `${what}: ${path} (${(bytes / 1024).toFixed(0)} KiB)`);
+    reporter.note(`${what}: ${path} (${(bytes / 1024).toFixed(0)} KiB)`);
   }
 }
 
 async function shrinkWithProgress(
-  { terminal }: Context,
+  reporter: Reporter,
   failing: RunResult,
   execute: Execute,
   { signal, shrinkSeconds = shrinkSecondsDefault }: FailureOptions,
@@ -133,11 +137,11 @@ async function shrinkWithProgress(
   for (;;) {
     const step = steps.next();
     if (step.done === true) {
-      if (terminal.interactive) terminal.err('\r\u001b[K');
+      reporter.endProgress();
       return step.value;
     }
-    if (terminal.interactive) terminal.err(`\r\u001b[K${progressText(step.value)}`);
-    // Ctrl-C is heard between two runs.
+    reporter.progress(() => progressText(step.value));
+    // Lets a signal handler run.
     await new Promise<void>((done) => setImmediate(done));
   }
 }
@@ -147,16 +151,17 @@ const progressText = ({ runs, pass, original, smallest }: ShrinkProgress): strin
 
 interface Everything {
   readonly run: FailingRun;
-  /** Of the original. */
+  /** The original run's failure. */
   readonly failure: Failure;
   readonly original: RecordedRun;
   readonly shrunk: Shrunk;
   readonly smallest: RecordedRun;
 }
 
-/** Where what a failure leaves behind goes, but for the ends of the names. */
-function baseOf(context: Context, run: FailingRun, { kind }: Failure, { out }: FailureOptions): string {
-  const directory = out === undefined ? join(tmpdir(), 'kimberlite-sim') : resolve(context.directory, out);
+/** The path of a failure's files, without their extensions. */
+function baseOf(run: FailingRun, { kind }: Failure, options: FailureOptions): string {
+  const { out } = options;
+  const directory = out === undefined ? join(tmpdir(), 'kimberlite-sim') : resolve(options.directory, out);
   mkdirSync(directory, { recursive: true });
   return join(directory, `seed-${run.seed}-${kind}`);
 }
@@ -165,14 +170,13 @@ const writeTrace = (base: string, { events }: RecordedRun): Written =>
   write('trace', `${base}.txt`, `${events.map(formatEvent).join('\n')}\n`);
 
 function writeAll(
-  context: Context,
   everything: Everything,
   options: FailureOptions,
 ): { readonly files: readonly Written[]; readonly replay: string } {
   const { run, original, shrunk, smallest } = everything;
-  // The shrunk run's own words for it: other numbers, the same kind.
+  // The shrunk run's failure has the same kind, but its message may have other numbers.
   const failure = smallest.result.failure ?? everything.failure;
-  const name = baseOf(context, run, failure, options);
+  const name = baseOf(run, failure, options);
   const schedule = scheduleOf({
     candidate: shrunk.candidate,
     failure,
@@ -214,7 +218,7 @@ function pageOf(run: RecordedRun, replay: string, { size, original }: Schedule, 
   return renderReport(buildReport({ run, replay, facts }), page);
 }
 
-/** Null where only the types were built: everything else a failure leaves behind is still there. */
+/** Returns null if only `tsc` has run, so that the page's script is missing. */
 function loadPage(): PageParts | null {
   const { resolve: find } = createRequire(import.meta.url);
   const read = (name: string): string => readFileSync(find(`@kimberlite/sim/report-page/${name}`), 'utf8');
@@ -225,31 +229,28 @@ function loadPage(): PageParts | null {
   }
 }
 
-/** Runs what a schedule says; 1 when it fails, as it should, with the trace it had. */
-export function replaySchedule(context: Context, file: string, execute: Execute, options: ReplayOptions): 0 | 1 {
-  const { terminal } = context;
-  const schedule = readSchedule(resolve(context.directory, file));
+/** Replays the schedule of a failed run. Returns whether it fails again, and the lines of the verdict. */
+export function replayFailure(reporter: Reporter, file: string, execute: Execute, options: ReplayOptions): Replayed {
+  const schedule = readSchedule(resolve(options.directory, file));
   const { seed, plan, script, endsWhenCalm, traceHash, failure: expected } = schedule;
   const candidate: Candidate = { seed, plan, script, endsWhenCalm };
   const run = recordRun(seed, optionsOf(candidate), execute);
-  const { result } = run;
-  printTrace(context, run, 'shrunk run');
-  const verdict = result.failure === null ? 'passed' : `${result.failure.kind}: ${result.failure.message}`;
-  line(terminal.out, `${result.failure === null ? '✓' : '✗'} ${verdict}`);
-  const same = result.traceHash === traceHash;
-  line(terminal.out, `trace ${result.traceHash}, ${same ? 'the same as' : `not ${traceHash}`} in the file`);
-  if (result.failure?.kind !== expected.kind)
-    line(terminal.out, `the file expects ${expected.kind}: ${expected.message}`);
+  const { failure, traceHash: actual } = run.result;
+  printTrace(reporter, run, 'shrunk run');
   const page = loadPage();
   if (page !== null && options.out !== undefined) {
-    const directory = resolve(context.directory, options.out);
+    const directory = resolve(options.directory, options.out);
     mkdirSync(directory, { recursive: true });
     const path = join(directory, `seed-${seed}-${expected.kind}.html`);
-    printWritten(context, [
-      write('page', path, pageOf(run, (options.replayFile ?? replayFileDefault)(file), schedule, page)),
-    ]);
+    const command = (options.replayFile ?? replayFileDefault)(file);
+    printWritten(reporter, [write('page', path, pageOf(run, command, schedule, page))]);
   }
-  return result.failure === null ? 0 : 1;
+  const verdict = [
+    failure === null ? '✓ passed' : `✗ ${failure.kind}: ${failure.message}`,
+    `trace ${actual}, ${actual === traceHash ? 'the same as' : `not ${traceHash}`} in the file`,
+    ...(failure?.kind === expected.kind ? [] : [`the file expects ${expected.kind}: ${expected.message}`]),
+  ];
+  return { failed: failure !== null, verdict };
 }
 
 function readSchedule(path: string): Schedule {

@@ -1,7 +1,5 @@
-import { fileURLToPath } from 'node:url';
 import {
   acknowledgedAtRate,
-  type HandOver,
   type Measured,
   observeCluster,
   runDrill,
@@ -10,16 +8,13 @@ import {
   type RunningDrillOptions,
   type RunningDrillResult,
   transferScenario,
-} from '@kimberlite/drill';
-import type { Endpoints } from '@kimberlite/tooling';
-import { askPrimary } from '../operate.ts';
+} from '../index.ts';
+import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, type DrillName, rateOf } from './flags.ts';
 import { nodesFor } from './tested.ts';
 
-export interface DrillRun {
+export interface DrillRun extends Pick<DrillEnvironment, 'bin' | 'endpoints' | 'handOver'> {
   readonly flags: DrillFlags;
-  /** Undefined for a new cluster. */
-  readonly endpoints: Endpoints | undefined;
   /** The absolute paths of `--out` and `--from`. */
   readonly out: string | undefined;
   readonly from: string | undefined;
@@ -34,19 +29,12 @@ export interface DrillOutcome extends Measured {
   readonly kept: string | null;
 }
 
-const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
-
-const handOver: HandOver = async (urls, { token, tls }) => {
-  const answer = await askPrimary({ urls: [...new Set(urls)], token, tls }, '/transfer');
-  return answer['ok'] === true ? null : String(answer['reason']);
-};
-
 /** Omits the fields that are undefined, so that the library's defaults apply. */
 const given = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
 
 export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutcome> {
-  const { flags, endpoints, signal, onProgress } = run;
+  const { flags, bin, endpoints, signal, onProgress } = run;
   const rate = rateOf(name, flags);
   const options = {
     ...given({ rate, rounds: flags.rounds, maxGapMs: flags.maxGapMs }),
@@ -67,7 +55,7 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
     nodes: nodesFor(name, flags),
     ...given({ out: run.out, from: run.from, secure: flags.secure }),
   };
-  const { kept, ...measured } = await runDrill(isOfTable ? name : transferScenario(handOver), {
+  const { kept, ...measured } = await runDrill(isOfTable ? name : transferScenario(run.handOver), {
     ...options,
     ...cluster,
   });
@@ -75,7 +63,7 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
 }
 
 function onRunning(name: DrillName, run: DrillRun, options: RunningDrillOptions): Promise<RunningDrillResult> {
-  if (name === 'transfer') return runDrillOnRemote(transferScenario(handOver), options);
+  if (name === 'transfer') return runDrillOnRemote(transferScenario(run.handOver), options);
   if (name !== 'observe') return runDrillOnRunning(name, options);
   const { command, repairCommand, duration } = run.flags;
   const durationMs = duration === undefined ? undefined : duration * 1000;

@@ -1,5 +1,5 @@
-import { isScenario, scenarios } from '@kimberlite/drill';
-import type { Context } from '../context.ts';
+import { isScenario, scenarios } from '../index.ts';
+import type { DrillEnvironment } from './environment.ts';
 import type { DrillFlags, DrillName } from './flags.ts';
 
 /** The cluster that a drill ran on. */
@@ -17,7 +17,7 @@ export const nodesFor = (name: DrillName, { nodes = 3 }: DrillFlags): number =>
   Math.max(nodes, isScenario(name) ? scenarios[name].nodesMin : 3);
 
 /** Only --endpoints selects a running cluster: a variable left in a shell must never cause faults in production. */
-export const ignoresEndpoints = ({ env }: Context, flags: DrillFlags): boolean =>
+export const ignoresEndpoints = ({ env }: DrillEnvironment, flags: DrillFlags): boolean =>
   flags.endpoints === undefined && Boolean(env['KIMBERLITE_ENDPOINTS']?.trim());
 
 export const notTested = 'the cluster in KIMBERLITE_ENDPOINTS';

@@ -1,37 +1,36 @@
+import { createRequire } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
-import { type CampaignOptions, lostRun, type Runner, type RunReport } from '@kimberlite/sim';
+import { type CampaignOptions, lostRun, type Runner, type RunReport } from '../index.ts';
 
-/**
- * Most of what a run makes is gone soon. With room for more of it before the collector comes, a run costs a tenth less
- * (measured on Node 20).
- */
+/** Most of a run's objects are short-lived. A larger young generation makes a run a tenth cheaper on Node 20. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192 };
 
 /**
- * The simulated disks are arrays outside of the heap. V8 looks through all of the heap after every 64 MB of those, once or
- * twice a run, unless they count like the rest: a run then costs a seventh less. Only this V8, that of Node 24, was measured,
- * and older ones do not know the flag.
+ * Simulated disks are arrays outside the heap, and V8 runs a full collection after every 64 MB of those. Counting them as heap
+ * makes a run a seventh cheaper. This was measured only on Node 24's V8; older versions lack the flag.
  */
 function countArraysAsHeap(): void {
   if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
-/** No run takes a hundredth of it; one that does goes round in circles. */
+/** A hundred times a normal run, so a run that reaches it is stuck. */
 const runSecondsMax = 600;
 
 export interface WorkerRunner extends Runner {
   readonly close: () => Promise<void>;
 }
 
-/** Executes runs in threads of their own. A thread that dies, or a run that does not end, is that run's failure. */
+/** Executes runs in worker threads. A run fails if its thread dies or it does not end. */
 export function createWorkerRunner(options: CampaignOptions, width: number): WorkerRunner {
   countArraysAsHeap();
+  // By package name, because this module may be part of the CLI's bundle.
+  const script = createRequire(import.meta.url).resolve('@kimberlite/sim/worker');
   const idle: Worker[] = [];
-  const everyone = new Set<Worker>();
+  const workers = new Set<Worker>();
   const start = (): Worker => {
-    const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData: options, resourceLimits });
-    everyone.add(worker);
+    const worker = new Worker(script, { workerData: options, resourceLimits });
+    workers.add(worker);
     return worker;
   };
   const run = (seed: number): Promise<RunReport> => {
@@ -40,7 +39,7 @@ export function createWorkerRunner(options: CampaignOptions, width: number): Wor
     return new Promise((resolve) => {
       const lost = (message: string): void => {
         settle();
-        everyone.delete(worker);
+        workers.delete(worker);
         void worker.terminate();
         resolve(lostRun(seed, message, (performance.now() - startedMs) / 1000));
       };
@@ -61,7 +60,7 @@ export function createWorkerRunner(options: CampaignOptions, width: number): Wor
     });
   };
   const close = async (): Promise<void> => {
-    await Promise.all([...everyone].map((worker) => worker.terminate()));
+    await Promise.all([...workers].map((worker) => worker.terminate()));
   };
   return { width, run, close };
 }

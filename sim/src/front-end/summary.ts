@@ -1,11 +1,10 @@
-import { coverageMarks, type Distribution, type SimulationProgress, type SimulationReport } from '@kimberlite/sim';
+import { coverageMarks, type Distribution, type SimulationProgress, type SimulationReport } from '../index.ts';
 
 const percent = (part: number, whole: number): string => `${whole === 0 ? 0 : Math.round((100 * part) / whole)} %`;
 
 const spread = ({ min, p10, median, p90, max, mean }: Distribution): string =>
   `min ${min}, p10 ${p10}, median ${median}, p90 ${p90}, max ${max}, mean ${mean}`;
 
-/** Seconds as hours, minutes and seconds. */
 function duration(seconds: number): string {
   const whole = Math.round(seconds);
   const [hours, minutes] = [Math.floor(whole / 3600), Math.floor(whole / 60) % 60];
@@ -13,7 +12,6 @@ function duration(seconds: number): string {
   return minutes > 0 ? `${minutes} min ${whole % 60} s` : `${whole} s`;
 }
 
-/** One line that is drawn over itself while a campaign runs. */
 export function progressLine({ runs, of, failed, simulatedSeconds, wallSeconds }: SimulationProgress): string {
   const rate = runs / wallSeconds;
   const rest = of === null ? '' : `, ${duration((of - runs) / rate)} left`;
@@ -31,17 +29,16 @@ function faultLines({ runs, summary }: SimulationReport): string[] {
   );
 }
 
-/** A campaign of so many runs should leave no mark out, so those it did are named. */
+/** A campaign this long should hit every coverage mark, so the summary names those that it missed. */
 const marksNamedRunsMin = 100;
 
-/** Branches of protocol and log that were taken, and which no run took. */
 function markLine({ runs, summary }: SimulationReport): string {
   const missed = coverageMarks.filter((mark) => (summary.marks[mark] ?? 0) === 0);
   const names = missed.length === 0 || runs < marksNamedRunsMin ? '' : `; not hit: ${missed.join(', ')}`;
   return `coverage marks hit: ${coverageMarks.length - missed.length} of ${coverageMarks.length}${names}`;
 }
 
-/** What was in a campaign, in lines: nobody should have to take "passed" at its word. */
+/** Describes what a campaign exercised, so that the reader can judge what a pass means. */
 export function summaryLines(report: SimulationReport): readonly string[] {
   const { runs, jobs, wallSeconds, seedsPerSecond, simulatedSecondsPerSecond, summary } = report;
   const { slowest } = summary;

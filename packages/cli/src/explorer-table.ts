@@ -1,8 +1,7 @@
 import type { ConvergenceReport, WalkReport, WorldReport } from '@kimberlite/sim';
-import { table } from '../rows-table.ts';
-import { line, type Terminal } from '../terminal.ts';
-
-export type ExplorerReport = WorldReport | ConvergenceReport | WalkReport;
+import type { ExplorerReport } from '@kimberlite/sim/front-end';
+import { table } from './rows-table.ts';
+import { line, type Terminal } from './terminal.ts';
 
 const grouped = (value: number): string => String(value).replace(/\B(?=(\d{3})+$)/g, ' ');
 const perSecond = (states: number, seconds: number): string => grouped(Math.round(states / Math.max(seconds, 0.001)));
@@ -12,7 +11,7 @@ interface Row {
   readonly cells: readonly string[];
 }
 
-/** One row a world; then what was expected in it and not seen. */
+/** Prints a row per world, then the expected situations that were never reached. */
 export function printReports(terminal: Terminal, reports: readonly ExplorerReport[]): void {
   const rows = reports.map((report) => rowOf(terminal, report));
   const [first] = rows;

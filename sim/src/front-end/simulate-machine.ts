@@ -1,28 +1,36 @@
 import { randomInt } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { isRecord } from '@kimberlite/kernel';
 import type { NamedCommand } from '@kimberlite/machine';
-import { type LoadedMachine, nodeHasher } from '@kimberlite/node';
-import {
-  type FaultKind,
-  type Invariants,
-  machineFaultKinds,
-  type MachineRunResult,
-  runMachineSeed,
-} from '@kimberlite/sim';
-import { fail, UsageFailure } from '@kimberlite/tooling';
-import { type Context, printJson } from '../context.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { requireModule } from '../machine-option.ts';
-import { line } from '../terminal.ts';
+import { fail, type Reporter, UsageFailure } from '@kimberlite/tooling';
+import { type FaultKind, type Invariants, machineFaultKinds, type MachineRunResult, runMachineSeed } from '../index.ts';
+import { platformHasher } from './platform-hasher.ts';
 
-export interface MachineSimFlags {
+/** A loaded state machine, with all exports of its module. */
+type MachineModule = Parameters<typeof runMachineSeed>[1]['program'] & {
+  readonly exports: Readonly<Record<string, unknown>>;
+};
+
+export interface MachineReport {
+  readonly ok: boolean;
+  /** The first seed. */
+  readonly seed: number;
+  readonly runs: number;
+  readonly commands: number;
+  readonly faults: readonly FaultKind[];
+  /** Of the last run. */
+  readonly traceHash: string;
+  readonly failure:
+    | (NonNullable<MachineRunResult['failure']> & { readonly seed: number; readonly replay: string })
+    | null;
+}
+
+export interface MachineCampaign {
   readonly seed?: number;
   readonly runs?: number;
   readonly minutes?: number;
   readonly nodes?: number;
   readonly faults?: readonly FaultKind[];
-  readonly json?: boolean;
 }
 
 interface Simulation {
@@ -42,7 +50,7 @@ const invalid = (problem: string): Error =>
     'Write: export const simulation = { commands: (fc) => fc.record({ type: … }), invariants: { … } };',
   );
 
-async function simulationOf({ exports: { simulation } }: LoadedMachine): Promise<Simulation> {
+async function simulationOf({ exports: { simulation } }: MachineModule): Promise<Simulation> {
   const { commands, invariants = {} } = isRecord(simulation) ? simulation : { commands: null };
   if (typeof commands !== 'function') throw invalid('The module exports no `simulation` with a `commands` function');
   if (!isRecord(invariants) || Object.values(invariants).some((each) => typeof each !== 'function')) {
@@ -72,28 +80,30 @@ async function simulationOf({ exports: { simulation } }: LoadedMachine): Promise
   return { commandsOf, invariants: invariants as Invariants };
 }
 
-function replayCommand(path: string, seed: number, { nodes, faults }: MachineSimFlags): string {
+function replayCommand(path: string, seed: number, { nodes, faults }: MachineCampaign): string {
   const module = /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
   const pinned = `${nodes === undefined ? '' : ` --nodes ${nodes}`}${faults === undefined ? '' : ` --faults ${faults.join()}`}`;
   return `kimberlite sim --machine ${module} --seed ${seed}${pinned}`;
 }
 
-/** Runs seeds of an application's machine until the first failure. Returns the exit code. */
-export async function simulateMachine(context: Context, path: string, flags: MachineSimFlags): Promise<0 | 1> {
-  const { terminal } = context;
+/** Runs seeds of the state machine at `path` until the first failure. */
+export async function simulateMachine(
+  path: string,
+  load: (path: string) => Promise<MachineModule>,
+  flags: MachineCampaign,
+  reporter: Reporter,
+  signal: AbortSignal,
+): Promise<MachineReport> {
   const { nodes, faults, minutes } = flags;
   const unsupported = faults?.find((kind) => !machineFaultKinds.includes(kind));
   if (unsupported !== undefined) throw new UsageFailure(`The fault "${unsupported}" cannot be used with --machine.`);
-  const program = await requireModule(context, path);
+  const program = await load(path);
   const { commandsOf, invariants } = await simulationOf(program);
   const first = flags.seed ?? randomInt(2 ** 31);
   const runsMax =
     flags.runs ?? (minutes !== undefined ? Number.POSITIVE_INFINITY : flags.seed === undefined ? runsDefault : 1);
   const untilMs = performance.now() + (minutes ?? Number.POSITIVE_INFINITY) * 60_000;
-  const abort = new AbortController();
-  process.once('SIGINT', () => abort.abort());
-  const progress = terminalReporter(terminal);
-  const struck = new Set<FaultKind>();
+  const injected = new Set<FaultKind>();
   let [runs, commands] = [0, 0];
   let last: MachineRunResult;
   do {
@@ -104,33 +114,22 @@ export async function simulateMachine(context: Context, path: string, flags: Mac
       invariants,
       nodes,
       faults,
-      hasher: nodeHasher,
+      hasher: platformHasher,
     });
     commands += last.acknowledged;
-    for (const kind of last.faults) struck.add(kind);
-    progress.progress(() => `${runs} runs, ${commands} commands`);
-    await nextTurn();
-  } while (last.failure === null && runs < runsMax && performance.now() < untilMs && !abort.signal.aborted);
-  progress.endProgress();
+    for (const kind of last.faults) injected.add(kind);
+    reporter.progress(() => `${runs} runs, ${commands} commands`);
+    await nextIteration();
+  } while (last.failure === null && runs < runsMax && performance.now() < untilMs && !signal.aborted);
+  reporter.endProgress();
   const failure = last.failure && { seed: last.seed, ...last.failure, replay: replayCommand(path, last.seed, flags) };
-  if (flags.json === true) {
-    const { traceHash } = last;
-    printJson(context, {
-      ok: failure === null,
-      seed: first,
-      runs,
-      commands,
-      faults: [...struck].sort(),
-      traceHash,
-      failure,
-    });
-  } else if (failure === null) {
-    const counts = `${commands} commands, ${struck.size} kinds of fault`;
-    line(terminal.out, `${terminal.colors.green('✓')} ${runs} runs passed (seeds ${first} to ${last.seed}), ${counts}`);
-  } else {
-    line(terminal.out, `${terminal.colors.red('✗')} seed ${failure.seed}: ${failure.kind}: ${failure.message}`);
-    for (const request of failure.recent) line(terminal.out, `  ${request}`);
-    line(terminal.out, `replay: ${failure.replay}`);
-  }
-  return failure === null ? 0 : 1;
+  return {
+    ok: failure === null,
+    seed: first,
+    runs,
+    commands,
+    faults: [...injected].sort(),
+    traceHash: last.traceHash,
+    failure,
+  };
 }

@@ -1,0 +1,15 @@
+import type { ClusterAccess } from '../cluster-access.ts';
+import type { HandOver } from '../index.ts';
+
+/** What a drill needs from the command that runs it. */
+export interface DrillEnvironment {
+  /** The base of relative paths. */
+  readonly directory: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The `kimberlite.js` that starts nodes, and its version. */
+  readonly bin: string;
+  readonly version: string;
+  /** The running cluster that `--endpoints` selects, or undefined for a new cluster. */
+  readonly endpoints: (ClusterAccess & { readonly urls: readonly string[] }) | undefined;
+  readonly handOver: HandOver;
+}
