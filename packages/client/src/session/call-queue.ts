@@ -1,30 +1,8 @@
 import { assert, commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import { batchOverheadBytes, compactItemBytesMax, isCompact } from '@kimberlite/wire/client';
+import type { Call } from './call-records.ts';
 import { isLarge } from './crowded-out.ts';
-import type { Request } from './request.ts';
-import type { QueryInFlight } from './requests-in-flight.ts';
 import { ReturnedSizes } from './returned-sizes.ts';
-import type { CallId, Level } from './session-types.ts';
-
-/** One call of the SDK: a command or a query, until it is settled. */
-export interface Call {
-  readonly id: CallId;
-  readonly type: 'command' | 'query';
-  readonly packed: Uint8Array;
-  readonly level: Level;
-  readonly deadlineMs: number;
-  /** No command behind it is sent before it is answered. */
-  readonly isBarrier: boolean;
-  /** The `replyShare` for rows of an ordinary size. */
-  readonly ordinaryShare: number;
-  /** Identifies the table whose rows it returns. */
-  readonly returnsFrom: string | undefined;
-  /** Scaled when the call is batched. */
-  replyShare: number;
-  /** The request or query that carries it; null while it is in the queue. */
-  at: Request | QueryInFlight | null;
-  settled: boolean;
-}
 
 const sweepMin = 1024;
 

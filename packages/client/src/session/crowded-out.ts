@@ -1,5 +1,5 @@
 import type { Outcome } from '@kimberlite/kernel';
-import type { Call } from './call-queue.ts';
+import type { Call } from './call-records.ts';
 
 // The commands of one op share limits, and one that meets them is rejected without effect. It can be sent again unnoticed as
 // long as no later call has taken effect.

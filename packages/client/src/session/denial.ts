@@ -1,8 +1,8 @@
-import type { Call } from './call-queue.ts';
+import type { Call, Request } from './call-records.ts';
 import { type CallFailure, failure } from './failure.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Refusal } from './refusals.ts';
-import { certainlyNotAdmitted, type Request } from './request.ts';
+import { certainlyNotAdmitted } from './request.ts';
 
 export const permissionDenied = (message = 'the token does not allow this call'): CallFailure =>
   failure('PermissionDenied', 'not-applied', message);

@@ -1,6 +1,7 @@
+import type { Request } from './call-records.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Refusal } from './refusals.ts';
-import { certainlyNotAdmitted, type Request } from './request.ts';
+import { certainlyNotAdmitted } from './request.ts';
 
 /**
  * Fails the calls for which the cluster has no heap. The other calls of the request, such as deletes, are sent again without

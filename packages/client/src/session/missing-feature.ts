@@ -1,7 +1,7 @@
 import { releaseOfVersion } from '@kimberlite/base';
 import type { ChangeFilter, ClientCommand } from '@kimberlite/kernel';
 import { type MissingFeature, needsVersion, newestFeature, unpack } from '@kimberlite/wire/client';
-import type { Call } from './call-queue.ts';
+import type { Call } from './call-records.ts';
 import type { CallFailure } from './failure.ts';
 
 // An older release rejects a newer feature as if it were a mistake, and its wording cannot change. The SDK recognizes

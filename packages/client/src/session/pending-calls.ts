@@ -1,11 +1,10 @@
 import { assert, requestBodyBytesMax } from '@kimberlite/base';
 import { batchOverheadBytes } from '@kimberlite/wire/client';
-import { type Call, CallQueue } from './call-queue.ts';
+import { CallQueue } from './call-queue.ts';
+import type { Call, QueryInFlight, Request } from './call-records.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { pendingBytesMax, pendingCallsMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
-import type { Request } from './request.ts';
-import type { QueryInFlight } from './requests-in-flight.ts';
 import type { CallId, CallResult, SessionInput, SessionOutput } from './session-types.ts';
 
 const linearizable = { type: 'linearizable' } as const;

@@ -3,8 +3,10 @@ import type { ServerMessage } from '@kimberlite/wire/client';
 import type { ClientErrorCode } from './failure.ts';
 import { type ClientTiming, tickMs } from './limits.ts';
 
-type Reply = Extract<ServerMessage, { type: 'reply' }>['reply'];
+export type Reply = Extract<ServerMessage, { type: 'reply' }>['reply'];
 export type Refusal = Extract<Reply, { type: 'refused' }>['refusal'];
+
+export const diskFullText = 'The disk of the primary is full. Free disk space to resume writes; reads still work.';
 
 /** What the cluster refuses and why, and for how long it is left alone after that. */
 export class Refusals {

@@ -1,36 +1,6 @@
-import { assert, type Checksum, type Hasher, type RequestNumber } from '@kimberlite/base';
+import { assert, type Hasher, type RequestNumber } from '@kimberlite/base';
 import { joinCommands } from '@kimberlite/wire/client';
-import type { Call } from './call-queue.ts';
-
-/**
- * A numbered batch of commands, from its making until its number is of no more interest. What may be said about
- * its calls hangs on the fate of every single transmission (pitfalls 42 and 67), so these are counted.
- */
-export interface Request {
-  readonly number: RequestNumber;
-  /** The calls in the body, in order, settled ones included. */
-  calls: readonly Call[];
-  /** The sum of the original calls' `replyShare`. */
-  readonly replyShare: number;
-  body: Uint8Array;
-  checksum: Checksum;
-  /** Transmissions on the present connection that were not refused so far. */
-  onWire: number;
-  /** Transmissions whose fate can no longer be learnt: the connection went away, or the view changed. */
-  lost: number;
-  /** Transmissions of all, for the pause before the next. */
-  attempts: number;
-  sentMs: number;
-  /** When it turned out that the last transmission had arrived; infinity: not yet. */
-  arrivedMs: number;
-  /** The connection of the last transmission, and the value of `lost` before the first transmission there. */
-  connection: number;
-  lostElsewhere: number;
-  /** The calls of longer bodies that may have been admitted under this number before a denial. */
-  earlierBodies?: readonly (readonly Call[])[];
-  /** A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch. */
-  fillsGap: boolean;
-}
+import type { Call, Request } from './call-records.ts';
 
 export function makeRequest(number: RequestNumber, calls: readonly Call[], hasher: Hasher): Request {
   const body = joinCommands(calls.map((call) => call.packed));

@@ -1,22 +1,9 @@
 import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
-import type { Call } from './call-queue.ts';
+import type { Call, QueryInFlight, Request } from './call-records.ts';
 import { isLarge } from './crowded-out.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInFlightMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
-import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Request } from './request.ts';
-
-/** A query that was taken from the queue. */
-export interface QueryInFlight {
-  readonly query: number;
-  readonly call: Call;
-  /** It takes effect after this request and before any later one; 0: none. */
-  after: RequestNumber;
-  onWire: boolean;
-  attempts: number;
-  sentMs: number;
-  /** As that of a request. */
-  arrivedMs: number;
-}
+import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild } from './request.ts';
 
 export const noRequest = requestNumber(0);
 

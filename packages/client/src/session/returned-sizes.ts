@@ -1,5 +1,5 @@
 import { type Outcome, returnedBytesMax } from '@kimberlite/kernel';
-import type { Call } from './call-queue.ts';
+import type { Call } from './call-records.ts';
 
 // A call's `replyShare` assumes rows of an ordinary size. The session scales it by what each table has returned, so that
 // writes of large rows are not batched into a request whose limit they would exceed.

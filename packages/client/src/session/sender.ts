@@ -1,11 +1,10 @@
 import { assert, type SessionNumber, sessionNumber } from '@kimberlite/base';
 import type { ClientMessage } from '@kimberlite/wire/client';
-import type { Call } from './call-queue.ts';
+import type { Call, QueryInFlight, Request } from './call-records.ts';
 import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
 import type { Connections } from './connections.ts';
 import type { PendingCalls } from './pending-calls.ts';
-import type { Request } from './request.ts';
-import { noRequest, type QueryInFlight, type RequestsInFlight } from './requests-in-flight.ts';
+import { noRequest, type RequestsInFlight } from './requests-in-flight.ts';
 import type { SessionOptions, SessionOutput } from './session-types.ts';
 
 export const noSession: SessionNumber = sessionNumber(0);

@@ -1,0 +1,67 @@
+import type { Checksum, RequestNumber } from '@kimberlite/base';
+import type { CallId, Level } from './session-types.ts';
+
+// A call and the request or query that carries it refer to each other.
+
+/** One call of the SDK: a command or a query, until it is settled. */
+export interface Call {
+  readonly id: CallId;
+  readonly type: 'command' | 'query';
+  readonly packed: Uint8Array;
+  readonly level: Level;
+  readonly deadlineMs: number;
+  /** No later command is sent until this call is answered. */
+  readonly isBarrier: boolean;
+  /** The `replyShare` for rows of an ordinary size. */
+  readonly ordinaryShare: number;
+  /** Identifies the table whose rows it returns. */
+  readonly returnsFrom: string | undefined;
+  /** Scaled when the call is batched. */
+  replyShare: number;
+  /** The request or query that carries it; null while it is in the queue. */
+  at: Request | QueryInFlight | null;
+  settled: boolean;
+}
+
+/**
+ * A numbered batch of commands. Its calls are `not-applied` only if every transmission was refused, so transmissions
+ * are counted.
+ */
+export interface Request {
+  readonly number: RequestNumber;
+  /** The calls in the body, in order, settled ones included. */
+  calls: readonly Call[];
+  /** The sum of the original calls' `replyShare`. */
+  readonly replyShare: number;
+  body: Uint8Array;
+  checksum: Checksum;
+  /** Transmissions on the active connection that have not been refused. */
+  onWire: number;
+  /** Transmissions that may have been admitted and are no longer awaited: the connection or view changed, or they timed out. */
+  lost: number;
+  /** All transmissions. The resend delay grows with them. */
+  attempts: number;
+  sentMs: number;
+  /** When the client learned that the latest transmission had arrived; infinity until then. */
+  arrivedMs: number;
+  /** The connection of the last transmission, and the value of `lost` before the first transmission there. */
+  connection: number;
+  lostElsewhere: number;
+  /** The calls of longer bodies that may have been admitted under this number before a denial. */
+  earlierBodies?: readonly (readonly Call[])[];
+  /** A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch. */
+  fillsGap: boolean;
+}
+
+/** A query that was taken from the queue. */
+export interface QueryInFlight {
+  readonly query: number;
+  readonly call: Call;
+  /** The query runs after this request and before any later one; 0 if it need not wait. */
+  after: RequestNumber;
+  onWire: boolean;
+  attempts: number;
+  sentMs: number;
+  /** See {@link Request.arrivedMs}. */
+  arrivedMs: number;
+}

@@ -1,0 +1,105 @@
+import { speaks, unreachable } from '@kimberlite/base';
+import type { ServerMessage } from '@kimberlite/wire/client';
+import type { Link } from './connections.ts';
+import { onReply } from './on-reply.ts';
+import { restartSending, type SessionState } from './session-state.ts';
+
+// Decodes a frame, and handles the messages that concern the connection or the cluster.
+
+type Message<Type> = Extract<ServerMessage, { type: Type }>;
+
+/** Refusals must be counted before an eviction, because they prove that their requests were not admitted. */
+function evictionsLast(messages: readonly ServerMessage[]): readonly ServerMessage[] {
+  const isEvicted = (message: ServerMessage): boolean => message.type === 'reply' && message.reply.type === 'evicted';
+  return messages.some(isEvicted)
+    ? [...messages.filter((message) => !isEvicted(message)), ...messages.filter(isEvicted)]
+    : messages;
+}
+
+function drop({ links, sender }: SessionState, link: Link, reason: string | null, nowMs: number): void {
+  if (links.drop(link, reason, nowMs)) sender.loseWire();
+}
+
+export function onFrame(state: SessionState, connection: number, frame: Uint8Array, nowMs: number): void {
+  const link = state.links.find(connection);
+  if (link === null) return;
+  link.heardMs = nowMs;
+  const messages = state.options.codec.decodeServerFrame(frame);
+  if (!messages.ok) return drop(state, link, messages.error.message, nowMs);
+  if (messages.value.some(({ type }) => type !== 'status')) {
+    link.saidMs = nowMs;
+    link.unheardMs = Number.POSITIVE_INFINITY;
+    if (link === state.links.active) {
+      state.flight.noteAnswer();
+      state.listenedMs = 0;
+    }
+  }
+  for (const message of evictionsLast(messages.value)) onMessage(state, link, message, nowMs);
+}
+
+function onMessage(state: SessionState, link: Link, message: ServerMessage, nowMs: number): void {
+  switch (message.type) {
+    case 'welcome':
+      return onWelcome(state, link, message, nowMs);
+    case 'view':
+      // A view change discards what the old primary had queued.
+      if (state.links.learn(message.view, message.primary)) restartSending(state);
+      return;
+    case 'reply':
+      return onReply(state, link, message.reply, nowMs);
+    case 'error':
+      return onError(state, link, message, nowMs);
+    case 'notice':
+      return onNotice(state, message);
+    case 'status':
+      state.links.toldStatus(link, nowMs);
+      if (message.row.cluster === state.links.cluster) state.version.learn(message.row.versionInForce);
+      return state.policy.told(message.row.epoch, message.row.members);
+    // Watches have connections of their own (see `watch-session.ts`).
+    case 'changes':
+    case 'progress':
+    case 'watch-ended':
+      return;
+    default:
+      return unreachable(message);
+  }
+}
+
+function onWelcome(state: SessionState, link: Link, welcome: Message<'welcome'>, nowMs: number): void {
+  const { links, version } = state;
+  const { protocolVersion, cluster } = welcome;
+  if (!speaks(state.options.codec.versions, protocolVersion)) {
+    links.drop(link, `wrong-version: the node chose unsupported protocol version ${protocolVersion}`, nowMs);
+    return;
+  }
+  // A hello that was sent before the first welcome named no cluster, so the node could not refuse it.
+  if (links.cluster !== null && cluster !== links.cluster) {
+    return drop(state, link, `wrong-cluster: the node belongs to cluster ${cluster}`, nowMs);
+  }
+  // A node that was rolled back would reject compact calls as invalid, although another node can serve them.
+  if (protocolVersion < version.known) {
+    const why = `wrong-version: the node supports protocol ${protocolVersion}, but ${version.known} is in force`;
+    return drop(state, link, why, nowMs);
+  }
+  links.welcomed(link, welcome, nowMs);
+  if (!state.welcomed) state.emit({ type: 'welcomed' });
+  state.welcomed = true;
+}
+
+function onError(state: SessionState, link: Link, { code, message }: Message<'error'>, nowMs: number): void {
+  if (state.links.find(link.number) === null) return;
+  let refused = code === 'unauthenticated' ? link.credential : undefined;
+  if (refused && link.phase !== 'ready' && state.policy.mayRetryLogin(refused, nowMs)) refused = undefined;
+  if (refused !== undefined) state.options.credentials?.refused(refused, message);
+  drop(state, link, refused === undefined ? `${code}: ${message}` : null, nowMs);
+}
+
+function onNotice(state: SessionState, { position, notice: code, message }: Message<'notice'>): void {
+  const { noticed, noticedPosition } = state;
+  // After a failover, the new primary may repeat a notice.
+  if (position < noticedPosition || (position === noticedPosition && noticed.has(message))) return;
+  if (position > noticedPosition) noticed.clear();
+  state.noticedPosition = position;
+  noticed.add(message);
+  state.emit({ type: 'notice', notice: { position, code, message } });
+}

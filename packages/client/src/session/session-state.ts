@@ -1,0 +1,62 @@
+import { Connections } from './connections.ts';
+import { type ClientTiming, defaultTiming } from './limits.ts';
+import { PendingCalls } from './pending-calls.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
+import { Refusals } from './refusals.ts';
+import { RequestsInFlight } from './requests-in-flight.ts';
+import { Sender } from './sender.ts';
+import type { SessionOptions, SessionOutput } from './session-types.ts';
+import { VersionInForce } from './version-in-force.ts';
+
+/** What the handlers of a session's inputs share. */
+export interface SessionState {
+  readonly options: SessionOptions;
+  readonly timing: ClientTiming;
+  readonly emit: (output: SessionOutput) => void;
+  readonly policy: ReconnectPolicy;
+  readonly links: Connections;
+  readonly calls: PendingCalls;
+  readonly flight: RequestsInFlight;
+  readonly sender: Sender;
+  readonly refusals: Refusals;
+  readonly version: VersionInForce;
+  /** Whether any handshake has completed. */
+  welcomed: boolean;
+  /** Time since the active connection last replied, not counting stalls of this process. */
+  listenedMs: number;
+  /** The position of the latest notice. */
+  noticedPosition: number;
+  /** The texts already reported for that position. One command can cause several notices. */
+  readonly noticed: Set<string>;
+}
+
+export function createSessionState(options: SessionOptions, emit: SessionState['emit']): SessionState {
+  const timing = { ...defaultTiming, ...options.timing };
+  const { endpoints, random, forwarding, requiresTls } = options;
+  const policy = new ReconnectPolicy(endpoints, timing, random, forwarding, requiresTls);
+  const flight = new RequestsInFlight(timing, options.hasher);
+  const links = new Connections(options, policy, timing, flight, emit);
+  const calls = new PendingCalls(emit);
+  return {
+    options,
+    timing,
+    emit,
+    policy,
+    links,
+    calls,
+    flight,
+    sender: new Sender({ session: options, links, calls, flight, resendMs: timing.resendMs }),
+    refusals: new Refusals(timing, random),
+    version: new VersionInForce(),
+    welcomed: false,
+    listenedMs: 0,
+    noticedPosition: 0,
+    noticed: new Set(),
+  };
+}
+
+/** After a change of view or of active connection, earlier transmissions and refusals no longer apply. */
+export function restartSending({ refusals, sender }: SessionState): void {
+  refusals.startOver();
+  sender.loseWire();
+}
