@@ -51,7 +51,7 @@ const slow = [
 /** The source file that an import of workspace code names, or null for any other import. */
 function sourceOf(specifier: string, importer: string): string | null {
   if (specifier === '@kimberlite/wire/client') return `${root}/packages/wire/src/client/index.ts`;
-  if (specifier === '@kimberlite/client/embedded') return `${root}/packages/client/src/transport/embedded.ts`;
+  if (specifier === '@kimberlite/client/embedded') return `${root}/packages/client/src/embedded.ts`;
   if (specifier === '@kimberlite/client/machine') return `${root}/packages/client/src/machine/index.ts`;
   if (specifier === '@kimberlite/sim/front-end') return `${root}/sim/src/front-end/index.ts`;
   if (specifier === '@kimberlite/drill/front-end') return `${root}/packages/drill/src/front-end/index.ts`;

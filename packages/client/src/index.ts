@@ -2,7 +2,7 @@
 export type { AccessOptions, TlsOptions } from './access/access.ts';
 export type { Token } from './access/token-source.ts';
 export type { Credential, Credentials } from './session/credentials.ts';
-export { type Derived, isBuilding, untilBuilt } from './api/await-build.ts';
+export { type Derived, isBuilding, untilBuilt } from './calls/await-build.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export type {
   ExecResult,
@@ -17,10 +17,10 @@ export type {
   TransactionResult,
   WriteOptions,
   WriteResult,
-} from './api/call-types.ts';
+} from './calls/call-types.ts';
 export type { BigintDatabase, BigintTenant } from './api/bigint-client.ts';
-export type { Counted, CreateOptions, DropOptions, Matched, Pending, SchemaResult } from './api/write-types.ts';
-export type { CancelResult, ScheduleResult, Timing } from './api/timer-types.ts';
+export type { Counted, CreateOptions, DropOptions, Matched, Pending, SchemaResult } from './calls/write-types.ts';
+export type { CancelResult, ScheduleResult, Timing } from './calls/timer-types.ts';
 export { LiveQuery } from './live/live-query.ts';
 export type { LiveOptions, LiveResult, LiveSnapshot } from './live/live-types.ts';
 export {
@@ -29,7 +29,7 @@ export {
   type IndexDefinition,
   type TableDefinition,
 } from './schema/define-table.ts';
-export type { MigrateOptions, Migration, Schema } from './schema/migrate.ts';
+export type { MigrateOptions, Migration, Schema } from './api/migrate.ts';
 export type { WhereOf } from './schema/query-types.ts';
 export type { InsertOf, KeyOf, RowOf, UpdateOf } from './schema/row-types.ts';
 export type { TypedTable, TypedTransactionTable } from './schema/typed-table.ts';
@@ -45,7 +45,7 @@ export {
   Watch,
   type WatchOptions,
 } from './watch/watch.ts';
-export type { CallOptions } from './transport/driver.ts';
+export type { CallOptions } from './driver/call-options.ts';
 export {
   type CallFailure,
   type CallOutcome,
@@ -61,7 +61,7 @@ export { WatchSession } from './session/watch-session.ts';
 export type { WatchInput, WatchOutput, WatchSessionOptions } from './session/watch-types.ts';
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
 export type { PreconditionInput, TransactionBuilder, TransactionTable } from './api/transaction.ts';
-export type { Columns, Found, RowInput, WhereInput } from './api/typed-rows.ts';
+export type { Columns, Found, RowInput, WhereInput } from './calls/typed-rows.ts';
 /** Argument and result types, re-exported so that applications need not depend on the kernel. */
 export type {
   Aggregates,

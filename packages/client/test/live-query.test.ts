@@ -1,6 +1,6 @@
 import type { Row } from '@kimberlite/kernel';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import type { QueryResult, ReadOptions, TableQuery } from '../src/api/call-types.ts';
+import type { QueryResult, ReadOptions, TableQuery } from '../src/calls/call-types.ts';
 import { liveQuery } from '../src/live/live-query.ts';
 import type { Changes, LiveOptions, LiveSource } from '../src/live/live-types.ts';
 import { StableRows } from '../src/live/stable-rows.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, vi } from 'vitest';
-import { platform } from '../src/transport/socket.ts';
+import { platform } from '../src/transport/platform.ts';
 import { type SocketInput, Sockets } from '../src/transport/sockets.ts';
 
 it('takes an endpoint that the platform refuses to dial for one that cannot be reached', async () => {

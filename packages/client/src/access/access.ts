@@ -1,5 +1,6 @@
 import { redactTokens } from '@kimberlite/base';
-import { isNode, type Platform, platform, safely } from '../transport/socket.ts';
+import { isNode, platform } from '../transport/platform.ts';
+import { type Platform, safely } from '../transport/socket.ts';
 import { type Authorities, AuthoritySource, parseAuthorities } from './authority-source.ts';
 import { type Token, TokenSource } from './token-source.ts';
 

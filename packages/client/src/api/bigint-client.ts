@@ -1,11 +1,11 @@
+import type { TransactionResult, WriteOptions } from '../calls/call-types.ts';
+import type { Known } from '../calls/typed-rows.ts';
+import type { WithReturned } from '../calls/write-types.ts';
 import type { TableDefinition } from '../schema/define-table.ts';
 import type { TypedTable, TypedTransactionTable } from '../schema/typed-table.ts';
-import type { TransactionResult, WriteOptions } from './call-types.ts';
 import type { Database } from './database.ts';
 import type { Tenant } from './tenant.ts';
 import type { TransactionBuilder } from './transaction.ts';
-import type { Known } from './typed-rows.ts';
-import type { WithReturned } from './write-types.ts';
 
 // The types of a client with `ints: 'bigint'`. They are intersections instead of type parameters, so that such a client
 // is still assignable to `Database`. The first member's signatures take precedence.

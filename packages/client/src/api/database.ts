@@ -8,13 +8,22 @@ import {
   validateQuery,
   type WatchedChange,
 } from '@kimberlite/wire/client';
-import { beginWatch } from '../watch/begin-watch.ts';
-import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';
-import { checkCommand, checkWriteOptions } from './command-guards.ts';
+import { awaitTimestamp } from '../calls/await-timestamp.ts';
+import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from '../calls/call-types.ts';
+import { checkCommand, checkWriteOptions } from '../calls/command-guards.ts';
+import { type Conversion, convertInput, untyped, withNulls } from '../calls/convert-input.ts';
+import type { Executor } from '../calls/executor.ts';
+import { internals } from '../calls/internals.ts';
+import { answerOf, levelOf, withBigints } from '../calls/read-results.ts';
+import { replyShare, returnsFrom } from '../calls/reply-share.ts';
+import type { RowMapping } from '../calls/row-mapping.ts';
+import { execSchemaCommand } from '../calls/schema-commands.ts';
+import type { CreateOptions, DropOptions, SchemaResult } from '../calls/write-types.ts';
+import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
+import { type Driver, orThrow } from '../driver/driver.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { CallResult } from '../session/session-types.ts';
-import { awaitTimestamp } from './await-timestamp.ts';
 import { type ClusterStatus, statusWith } from '../status/status.ts';
 import {
   type InternalWatchOptions,
@@ -24,15 +33,8 @@ import {
   Watch,
   type WatchOptions,
 } from '../watch/watch.ts';
-import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
-import { type Conversion, convertInput, untyped, withNulls } from './convert-input.ts';
-import { internals } from './internals.ts';
-import { answerOf, levelOf, withBigints } from './read-results.ts';
-import type { RowMapping } from './row-mapping.ts';
-import { execSchemaCommand } from './schema-commands.ts';
-import { replyShare, returnsFrom } from './reply-share.ts';
+import { beginWatch } from './begin-watch.ts';
 import { Tenant } from './tenant.ts';
-import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts';
 
 /**
  * A client of a cluster, returned by `connect`. It reconnects and follows failovers automatically.
@@ -40,7 +42,7 @@ import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts'
  * Share one instance across your application. Calls take effect in the order issued, even if you do not await them. A
  * failed call rejects with a {@link KimberliteError}.
  */
-export class Database {
+export class Database implements Executor {
   private readonly driver: Driver;
   private readonly ints: 'auto' | 'bigint';
   private readonly conversion: Conversion;

@@ -1,9 +1,9 @@
-import type { Tenant } from './tenant.ts';
-import { type CallOptions, durationRule, invalidOption, isDuration } from '../transport/driver.ts';
-import { inBackground, type Timer } from '../transport/timers.ts';
-import { randomClientId } from '../random-client-id.ts';
+import { type CallOptions, durationRule, invalidOption, isDuration } from '../driver/call-options.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
-import type { TransactionTable } from './transaction.ts';
+import { randomClientId } from '../transport/random-client-id.ts';
+import { inBackground, type Timer } from '../transport/timers.ts';
+import type { Table } from './table.ts';
+import type { TransactionBuilder, TransactionTable } from './transaction.ts';
 
 // A lock is a row that expires, with the name as its key: whoever inserts it has the lock, and keeps it by giving it more
 // time. The position of that insert is the fencing token.
@@ -19,6 +19,17 @@ export interface LockOptions extends CallOptions {
    * @default 10000
    */
   readonly ttlMs?: number;
+}
+
+/** The methods of a `Tenant` that a lock uses. */
+interface LockTenant {
+  table(table: string): Table;
+  transaction(build: (tx: TransactionBuilder) => void, options?: CallOptions): Promise<unknown>;
+  createTable(
+    table: string,
+    schema: { readonly columns: typeof columns; readonly primaryKey: readonly string[] },
+    options?: CallOptions,
+  ): Promise<unknown>;
 }
 
 /** Where locks are, in each tenant that has had one. */
@@ -42,7 +53,7 @@ const isGone = (error: unknown): boolean => error instanceof KimberliteError && 
 
 /** Changes a lock's row, if it is still this holder's. */
 async function changeOf(
-  tenant: Tenant,
+  tenant: LockTenant,
   { name, holder }: { readonly name: string; readonly holder: string },
   build: (rows: TransactionTable) => void,
   options?: CallOptions,
@@ -63,7 +74,7 @@ export class Lock {
   readonly name: string;
   /** The fencing token. It is greater than the token of every earlier holder. */
   readonly token: number;
-  private readonly tenant: Tenant;
+  private readonly tenant: LockTenant;
   private readonly holder: string;
   private readonly ttlMs: number;
   private readonly ended = new AbortController();
@@ -75,7 +86,7 @@ export class Lock {
 
   /** Use {@link Tenant.lock} instead. `sinceMs` is the `performance.now()` value at which the lock was requested. */
   constructor(
-    tenant: Tenant,
+    tenant: LockTenant,
     of: { readonly name: string; readonly holder: string; readonly token: number; readonly ttlMs: number },
     sinceMs: number,
   ) {
@@ -181,7 +192,7 @@ function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
 const codeOf = (error: unknown): string | null => (error instanceof KimberliteError ? error.code : null);
 
 /** Waits until the lock is free, and takes it. */
-export async function acquireLock(tenant: Tenant, name: string, options: LockOptions): Promise<Lock> {
+export async function acquireLock(tenant: LockTenant, name: string, options: LockOptions): Promise<Lock> {
   const { ttlMs = ttlMsDefault, timeoutMs = timeoutMsDefault, signal } = options;
   if (!Number.isSafeInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > ttlMsMax) {
     const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${ttlMsMax}, not ${String(ttlMs)}`;
@@ -225,7 +236,7 @@ export async function acquireLock(tenant: Tenant, name: string, options: LockOpt
   );
 }
 
-async function createTable(tenant: Tenant, options: CallOptions): Promise<void> {
+async function createTable(tenant: LockTenant, options: CallOptions): Promise<void> {
   try {
     await tenant.createTable(table, { columns, primaryKey: ['name'] }, options);
   } catch (error) {

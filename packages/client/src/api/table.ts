@@ -1,7 +1,4 @@
 import type { ChangeFilter, CommandInput, QueryInput, Row } from '@kimberlite/kernel';
-import { type LiveQuery, liveQuery } from '../live/live-query.ts';
-import type { LiveOptions } from '../live/live-types.ts';
-import type { TableWatchOptions, Watch } from '../watch/watch.ts';
 import type {
   GetOptions,
   QueryResult,
@@ -10,15 +7,14 @@ import type {
   TableQueryInput,
   WriteOptions,
   WriteResult,
-} from './call-types.ts';
-import type { Database } from './database.ts';
-import { internals } from './internals.ts';
-import { readByKey } from './key-reads.ts';
-import type { RowMapping } from './row-mapping.ts';
-import { scanRows } from './scan.ts';
-import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from './typed-rows.ts';
-import { commandOptions, type Draft, finishCommand, moveOptions } from './write-commands.ts';
-import { convertResult } from './write-results.ts';
+} from '../calls/call-types.ts';
+import type { Executor } from '../calls/executor.ts';
+import { internals } from '../calls/internals.ts';
+import { readByKey } from '../calls/key-reads.ts';
+import type { RowMapping } from '../calls/row-mapping.ts';
+import { scanRows } from '../calls/scan.ts';
+import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
+import { commandOptions, type Draft, finishCommand, moveOptions } from '../calls/write-commands.ts';
 import type {
   Counted,
   DeleteSettings,
@@ -33,7 +29,11 @@ import type {
   UpdateWhereSettings,
   WithRow,
   WithRows,
-} from './write-types.ts';
+} from '../calls/write-types.ts';
+import { type LiveQuery, liveQuery } from '../live/live-query.ts';
+import type { LiveOptions } from '../live/live-types.ts';
+import type { TableWatchOptions, Watch } from '../watch/watch.ts';
+import { convertResult } from './write-results.ts';
 
 type ScanQuery = Omit<TableQueryInput, 'cursor' | 'explain'>;
 type LiveInput = Omit<ScanQuery, 'at'>;
@@ -45,10 +45,10 @@ type LiveInput = Omit<ScanQuery, 'at'>;
 export class Table<R extends object = Row, New extends object = RowInput<R>> {
   readonly tenantId: number;
   readonly name: string;
-  private readonly database: Database;
+  private readonly database: Executor;
   private readonly mapping: RowMapping | undefined;
 
-  constructor(database: Database, tenantId: number, name: string, mapping?: RowMapping) {
+  constructor(database: Executor, tenantId: number, name: string, mapping?: RowMapping) {
     this.database = database;
     this.tenantId = tenantId;
     this.name = name;

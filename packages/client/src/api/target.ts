@@ -1,18 +1,18 @@
+import type { Executor } from '../calls/executor.ts';
+import { internals } from '../calls/internals.ts';
+import type { RowMapping } from '../calls/row-mapping.ts';
 import type { TableDefinition } from '../schema/define-table.ts';
 import { schemaMapping } from '../schema/schema-mapping.ts';
-import type { Database } from './database.ts';
-import { internals } from './internals.ts';
-import type { RowMapping } from './row-mapping.ts';
 
 /** The table that a handle reads and writes. Only a defined table has a mapping. */
 export interface Target {
-  readonly database: Database;
+  readonly database: Executor;
   readonly tenantId: number;
   readonly name: string;
   readonly mapping: RowMapping | undefined;
 }
 
-export function targetOf(database: Database, tenantId: number, table: string | TableDefinition): Target {
+export function targetOf(database: Executor, tenantId: number, table: string | TableDefinition): Target {
   // Validation reports a name that is no string, at the first call.
   if (typeof table !== 'object' || table === null) return { database, tenantId, name: table, mapping: undefined };
   return { database, tenantId, name: table.name, mapping: schemaMapping(table, internals.get(database)) };

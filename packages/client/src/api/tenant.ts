@@ -1,27 +1,27 @@
 import type { Aggregates, ColumnInput, CommandInput, JsonValue, Row } from '@kimberlite/kernel';
+import { type Derived, isBuilding, untilBuilt } from '../calls/await-build.ts';
+import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from '../calls/call-types.ts';
+import type { Executor } from '../calls/executor.ts';
+import { type Internals, internals } from '../calls/internals.ts';
+import { execSchemaCommand } from '../calls/schema-commands.ts';
+import type { CancelResult, ScheduleResult, Timing } from '../calls/timer-types.ts';
+import type { Known, RowInput, WhereInput } from '../calls/typed-rows.ts';
+import type { CreateOptions, DropOptions, SchemaResult, WithReturned } from '../calls/write-types.ts';
 import type { ColumnDefinition, TableDefinition } from '../schema/define-table.ts';
-import { type MigrateOptions, type Migration, migrate, type Schema } from '../schema/migrate.ts';
 import type { TypedTable } from '../schema/typed-table.ts';
-import { type Derived, isBuilding, untilBuilt } from './await-build.ts';
-import { acquireLock, type Lock, type LockOptions } from './lock.ts';
-import { execSchemaCommand } from './schema-commands.ts';
-import { type Internals, internals } from './internals.ts';
-import type { CancelResult, ScheduleResult, Timing } from './timer-types.ts';
-import { runTransaction, scheduleCommand, type TransactionBuilder } from './transaction.ts';
-import type { Known, RowInput, WhereInput } from './typed-rows.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
-import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from './call-types.ts';
-import type { Database } from './database.ts';
+import { acquireLock, type Lock, type LockOptions } from './lock.ts';
+import { type MigrateOptions, type Migration, migrate, type Schema } from './migrate.ts';
 import { Table } from './table.ts';
 import { targetOf } from './target.ts';
-import type { CreateOptions, DropOptions, SchemaResult, WithReturned } from './write-types.ts';
+import { runTransaction, scheduleCommand, type TransactionBuilder } from './transaction.ts';
 
 /** A handle for one tenant's tables, transactions, messages, timers and locks, returned by {@link Database.tenant}. */
 export class Tenant {
   readonly tenantId: number;
-  private readonly database: Database;
+  private readonly database: Executor;
 
-  constructor(database: Database, tenantId: number) {
+  constructor(database: Executor, tenantId: number) {
     this.database = database;
     this.tenantId = tenantId;
   }

@@ -1,17 +1,11 @@
 import { type CommandInput, type CommandResult, isRecord, type Precondition, type Row } from '@kimberlite/kernel';
-import type { TableDefinition } from '../schema/define-table.ts';
-import type { TypedTransactionTable } from '../schema/typed-table.ts';
-import { KimberliteError } from '../session/failure.ts';
-import { invalidOption } from '../transport/driver.ts';
-import type { TransactionResult, WriteOptions } from './call-types.ts';
-import { mapRecord } from './convert-input.ts';
-import type { Database } from './database.ts';
-import { type Target, targetOf } from './target.ts';
-import type { Dated, Fields, Known, Returned, RowInput, WhereInput } from './typed-rows.ts';
-import { checkCommand } from './command-guards.ts';
-import type { Timing } from './timer-types.ts';
-import { checkGuard, commandOptions, type Draft, finishCommand, moveOptions } from './write-commands.ts';
-import { type Convert, convertResult } from './write-results.ts';
+import type { TransactionResult, WriteOptions } from '../calls/call-types.ts';
+import { checkCommand } from '../calls/command-guards.ts';
+import { mapRecord } from '../calls/convert-input.ts';
+import type { Executor } from '../calls/executor.ts';
+import type { Timing } from '../calls/timer-types.ts';
+import type { Dated, Fields, Known, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
+import { checkGuard, commandOptions, type Draft, finishCommand, moveOptions } from '../calls/write-commands.ts';
 import type {
   Chained,
   Counted,
@@ -25,7 +19,13 @@ import type {
   RowSettings,
   UpdateWhereSettings,
   WithRows,
-} from './write-types.ts';
+} from '../calls/write-types.ts';
+import { invalidOption } from '../driver/call-options.ts';
+import type { TableDefinition } from '../schema/define-table.ts';
+import type { TypedTransactionTable } from '../schema/typed-table.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { type Target, targetOf } from './target.ts';
+import { type Convert, convertResult } from './write-results.ts';
 
 /** A precondition that may hold Dates. */
 export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
@@ -302,7 +302,7 @@ export function scheduleCommand(
 
 /** Sends what `build` records. */
 export async function runTransaction(
-  database: Database,
+  database: Executor,
   tenantId: number,
   build: (tx: TransactionBuilder) => unknown,
   options: WriteOptions | undefined,
@@ -320,7 +320,7 @@ export async function runTransaction(
 }
 
 /** The results of a transaction's commands, in their order; null where one gives none. */
-export function resultsOf(result: unknown): readonly (CommandResult | null)[] {
+function resultsOf(result: unknown): readonly (CommandResult | null)[] {
   if (typeof result === 'object' && result !== null && 'results' in result && Array.isArray(result.results)) {
     return result.results as readonly (CommandResult | null)[];
   }

@@ -1,8 +1,8 @@
 import type { ColumnType, Row } from '@kimberlite/kernel';
+import { internals } from '../calls/internals.ts';
+import { withBigints } from '../calls/read-results.ts';
+import type { CallOptions } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import type { CallOptions } from '../transport/driver.ts';
-import { internals } from './internals.ts';
-import { withBigints } from './read-results.ts';
 import type { Target } from './target.ts';
 
 // Converts the rows that a write returns, as the rows of a query are converted.

@@ -1,5 +1,5 @@
 import { backoffMs } from '@kimberlite/base';
-import type { QueryResult } from '../api/call-types.ts';
+import type { QueryResult } from '../calls/call-types.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { onAltered } from '../watch/watch.ts';
 import type { Changes, LiveQueryInput, LiveSource } from './live-types.ts';

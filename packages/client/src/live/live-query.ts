@@ -1,7 +1,7 @@
 import type { Row } from '@kimberlite/kernel';
-import type { QueryResult } from '../api/call-types.ts';
+import type { QueryResult } from '../calls/call-types.ts';
+import { invalidOption, isSignal, signalRule } from '../driver/call-options.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
-import { invalidOption, isSignal, signalRule } from '../transport/driver.ts';
 import { follow } from './follower.ts';
 import type { LiveOptions, LiveQueryInput, LiveResult, LiveSnapshot, LiveSource } from './live-types.ts';
 import { StableRows } from './stable-rows.ts';

@@ -1,6 +1,6 @@
 import type { Row } from '@kimberlite/kernel';
-import type { QueryResult, ReadOptions } from '../api/call-types.ts';
-import type { Database } from '../api/database.ts';
+import type { QueryResult, ReadOptions } from '../calls/call-types.ts';
+import type { Executor } from '../calls/executor.ts';
 import type { KimberliteError } from '../session/failure.ts';
 import type { ChangeBatch } from '../watch/watch.ts';
 
@@ -37,7 +37,7 @@ export interface LiveQueryInput {
 /** The table or projection that a live query reads. */
 export interface LiveSource<R, Query extends LiveQueryInput> {
   /** Reads the schema, and watches the source table of a projection. */
-  readonly database: Pick<Database, 'query' | 'watch'>;
+  readonly database: Pick<Executor, 'query' | 'watch'>;
   readonly tenantId: number;
   readonly name: string;
   /** The table's `query`. */

@@ -1,11 +1,11 @@
 import { assert, decodeUtf8 } from '@kimberlite/base';
 import type { AnyMachine } from '@kimberlite/machine';
-import { internals } from '../api/internals.ts';
-import { answerOf } from '../api/read-results.ts';
+import { internals } from '../calls/internals.ts';
+import { answerOf } from '../calls/read-results.ts';
 import { type ConnectOptions, connect } from '../connect.ts';
-import { randomClientId } from '../random-client-id.ts';
+import type { Driver } from '../driver/driver.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
-import type { Driver } from '../transport/driver.ts';
+import { randomClientId } from '../transport/random-client-id.ts';
 import { describeQuery, MachineClient } from './machine-client.ts';
 
 /** Options for {@link connectMachine}. Apart from `machine`, they are those of `connect`. */

@@ -1,11 +1,12 @@
 import { isNatural, isWellFormed } from '@kimberlite/base';
 import type { AnyMachine } from '@kimberlite/machine';
 import { machineCallEncoder, pack } from '@kimberlite/wire/client';
-import type { ReadOptions } from '../api/call-types.ts';
-import { answerOf, levelOf } from '../api/read-results.ts';
+import type { ReadOptions } from '../calls/call-types.ts';
+import { answerOf, levelOf } from '../calls/read-results.ts';
+import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
+import { type Driver, orThrow } from '../driver/driver.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { resync } from '../session/watch-session.ts';
-import { type CallOptions, type Driver, invalidOption, isSignal, orThrow } from '../transport/driver.ts';
 import { Watch, type WatchOptions, type WatchStart } from '../watch/watch.ts';
 import type {
   Answered,

@@ -8,10 +8,10 @@ import {
   type Value,
 } from '@kimberlite/kernel';
 import { validate } from '@kimberlite/wire/client';
-import { convertInput, untyped } from '../api/convert-input.ts';
+import { convertInput, untyped } from '../calls/convert-input.ts';
+import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
-import { invalidOption } from '../transport/driver.ts';
 import type { TableDefinition } from './define-table.ts';
 
 // Compares table definitions with a tenant's system tables, without any I/O.

@@ -1,10 +1,10 @@
 import { type Aggregates, isRecord, type Row } from '@kimberlite/kernel';
-import { type Conversion, convertInput, mapRecord, mapWhere, omitted } from '../api/convert-input.ts';
-import { toDate, toMicros } from '../api/dates.ts';
-import type { Internals } from '../api/internals.ts';
-import type { RowMapping } from '../api/row-mapping.ts';
+import { type Conversion, convertInput, mapRecord, mapWhere, omitted } from '../calls/convert-input.ts';
+import { toDate, toMicros } from '../calls/dates.ts';
+import type { Internals } from '../calls/internals.ts';
+import type { RowMapping } from '../calls/row-mapping.ts';
+import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { invalidOption } from '../transport/driver.ts';
 import { checkDefinition, type TableDefinition } from './define-table.ts';
 
 /** A number is refused because `Date.now()` would be stored as a time in 1970. */

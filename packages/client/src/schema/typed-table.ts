@@ -1,5 +1,5 @@
 import type { MomentInput } from '@kimberlite/kernel';
-import type { QueryResult, ReadOptions, ScanOptions, WriteOptions, WriteResult } from '../api/call-types.ts';
+import type { QueryResult, ReadOptions, ScanOptions, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import type {
   Assignments,
   Chained,
@@ -14,7 +14,7 @@ import type {
   ReturningInput,
   WithRow,
   WithRows,
-} from '../api/write-types.ts';
+} from '../calls/write-types.ts';
 import type { LiveQuery } from '../live/live-query.ts';
 import type { LiveOptions } from '../live/live-types.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';

@@ -9,9 +9,9 @@ import {
 } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire/client';
 import type { Credential } from './credentials.ts';
-import type { ReconnectPolicy } from './reconnect-policy.ts';
-import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
+import { StallDetector } from './process-stall.ts';
+import type { ReconnectPolicy } from './reconnect-policy.ts';
 import type { RequestsInFlight } from './requests-in-flight.ts';
 import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';
 

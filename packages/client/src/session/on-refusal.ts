@@ -1,8 +1,8 @@
 import type { Call, Request } from './call-records.ts';
+import type { Link } from './connections.ts';
 import { failDenied, permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
-import type { Link } from './connections.ts';
 import { explainMissingFeature } from './missing-feature.ts';
 import { diskFullText, type Refusal, type Reply } from './refusals.ts';
 import { certainlyNotAdmitted } from './request.ts';

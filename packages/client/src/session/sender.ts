@@ -1,8 +1,8 @@
 import { assert, type SessionNumber, sessionNumber } from '@kimberlite/base';
 import type { ClientMessage } from '@kimberlite/wire/client';
 import type { Call, QueryInFlight, Request } from './call-records.ts';
-import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
 import type { Connections } from './connections.ts';
+import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import { noRequest, type RequestsInFlight } from './requests-in-flight.ts';
 import type { SessionOptions, SessionOutput } from './session-types.ts';

@@ -9,12 +9,12 @@ import {
 import { type ClientMessage, decodeChanges, type ServerMessage, type WatchedChange } from '@kimberlite/wire/client';
 import type { Credential } from './credentials.ts';
 import { permissionDenied } from './denial.ts';
-import { missingWatchFeature, withMissingFeature } from './missing-feature.ts';
-import { ReconnectPolicy } from './reconnect-policy.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { StallDetector } from './process-stall.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
+import { missingWatchFeature, withMissingFeature } from './missing-feature.ts';
 import { complete, lastWhole, none, type Watch } from './open-watch.ts';
+import { StallDetector } from './process-stall.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
 import type { ConnectionNumber } from './session-types.ts';
 import type { WatchId, WatchInput, WatchOutput, WatchSessionOptions } from './watch-types.ts';
 

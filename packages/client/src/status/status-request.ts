@@ -1,9 +1,9 @@
 import { protocolVersion, protocolVersionOldest } from '@kimberlite/base';
 import { createClientCodec, type StatusRow } from '@kimberlite/wire/client';
 import type { Credential } from '../session/credentials.ts';
-import { timerMsMax } from '../transport/timers.ts';
-import { randomClientId } from '../random-client-id.ts';
+import { randomClientId } from '../transport/random-client-id.ts';
 import { awaitsDnsText, lookupWaitMaxMs, type Platform } from '../transport/socket.ts';
+import { timerMsMax } from '../transport/timers.ts';
 
 export type StatusAnswer =
   | { readonly ok: true; readonly row: StatusRow }

@@ -1,11 +1,11 @@
 import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
 import { createClientCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
-import { randomClientId } from '../random-client-id.ts';
 import type { CallFailure } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { WatchSession } from '../session/watch-session.ts';
 import type { WatchId, WatchInput, WatchOutput } from '../session/watch-types.ts';
+import { randomClientId } from '../transport/random-client-id.ts';
 import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
 

@@ -1,8 +1,8 @@
 import type { JsonValue, Nulls, Row, Where } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
-import type { WatchDriver, WatchListener } from './watch-driver.ts';
 import type { WatchId } from '../session/watch-types.ts';
+import type { WatchDriver, WatchListener } from './watch-driver.ts';
 
 /** Options for any watch. */
 export interface WatchOptions {

@@ -1,6 +1,6 @@
-import type { WriteOptions } from './call-types.ts';
-import type { Database } from './database.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
+import type { WriteOptions } from './call-types.ts';
+import type { Executor } from './executor.ts';
 
 /** Identifies an index or projection. On a large table it is built in the background while writes continue. */
 export interface Derived {
@@ -24,7 +24,7 @@ export const isBuilding = (result: unknown): boolean =>
  * no queries and enforces nothing.
  */
 export async function untilBuilt(
-  database: Pick<Database, 'query'>,
+  database: Pick<Executor, 'query'>,
   { tenantId, kind, name }: Derived,
   { signal, idempotencyKey }: Pick<WriteOptions, 'signal' | 'idempotencyKey'> = {},
   untilMs: number = Number.POSITIVE_INFINITY,

@@ -1,11 +1,11 @@
 import type { CommandInput } from '@kimberlite/kernel';
-import type { Database } from './database.ts';
+import type { Executor } from './executor.ts';
 import { moveOptions } from './write-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts';
 
 /** Executes a command that creates or deletes something, with `ifNotExists` or `ifExists` from its options. */
 export async function execSchemaCommand(
-  database: Database,
+  database: Executor,
   command: CommandInput,
   options: CreateOptions | DropOptions | undefined,
 ): Promise<SchemaResult> {

@@ -1,9 +1,9 @@
 import type { Row } from '@kimberlite/kernel';
 import { encodeCompactGet, keyQuery } from '@kimberlite/wire/client';
+import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { invalidOption } from '../transport/driver.ts';
 import type { GetOptions } from './call-types.ts';
-import type { Database } from './database.ts';
+import type { Executor } from './executor.ts';
 import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
 
@@ -16,7 +16,7 @@ function onlyRow(rows: readonly Row[], table: string): Row | null {
 }
 
 export function readByKey(
-  database: Database,
+  database: Executor,
   { tenantId, name: table }: { readonly tenantId: number; readonly name: string },
   key: unknown,
   options: GetOptions = {},

@@ -1,5 +1,5 @@
+import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { invalidOption } from '../transport/driver.ts';
 
 // Converts between `Date`, which holds milliseconds, and timestamps, which hold microseconds.
 

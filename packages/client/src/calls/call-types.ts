@@ -1,7 +1,16 @@
-import type { Aggregates, Expiring, OrderBy, Plan, MomentInput, Nulls, Row, Where } from '@kimberlite/kernel';
-import type { CallOptions } from '../transport/driver.ts';
+import type {
+  Aggregates,
+  CommandResult,
+  Expiring,
+  OrderBy,
+  Plan,
+  MomentInput,
+  Nulls,
+  Row,
+  Where,
+} from '@kimberlite/kernel';
+import type { CallOptions } from '../driver/call-options.ts';
 import type { KimberliteError } from '../session/failure.ts';
-import type { resultsOf } from './transaction.ts';
 import type { WhereInput } from './typed-rows.ts';
 
 /** Options for any write. Unknown options are rejected. */
@@ -83,7 +92,7 @@ export interface WriteResult {
 /** The result of a committed transaction. */
 export interface TransactionResult extends WriteResult {
   /** The result of each command, in order; null for a command without one. */
-  readonly results: ReturnType<typeof resultsOf>;
+  readonly results: readonly (CommandResult | null)[];
 }
 
 /** The result of one command in a list passed to `Database.exec`. Check `ok` first. */

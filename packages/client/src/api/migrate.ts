@@ -1,10 +1,11 @@
 import type { Row } from '@kimberlite/kernel';
-import { untilBuilt } from '../api/await-build.ts';
-import type { Database } from '../api/database.ts';
+import { untilBuilt } from '../calls/await-build.ts';
+import type { Executor } from '../calls/executor.ts';
+import { type CallOptions, invalidOption } from '../driver/call-options.ts';
+import { checkDefinition, type TableDefinition } from '../schema/define-table.ts';
+import { type Catalogue, planMigration, wantedTables } from '../schema/plan-migration.ts';
 import { type ErrorCode, KimberliteError } from '../session/failure.ts';
-import { type CallOptions, invalidOption } from '../transport/driver.ts';
-import { checkDefinition, type TableDefinition } from './define-table.ts';
-import { type Catalogue, planMigration, wantedTables } from './plan-migration.ts';
+import { Table } from './table.ts';
 
 /** One table definition, a list of them, or an object of them, such as a module that exports only definitions. */
 export type Schema = TableDefinition | readonly TableDefinition[] | Readonly<Record<string, TableDefinition>>;
@@ -38,11 +39,10 @@ const overtaken: readonly ErrorCode[] = ['TableAlreadyExists', 'ColumnAlreadyExi
 /** Each lost race removes a step from the plan. More rounds than that are needed only if another client drops things. */
 const spareRoundsMax = 8;
 
-async function readCatalogue(database: Database, tenantId: number, call: CallOptions): Promise<Catalogue> {
-  const tenant = database.tenant(tenantId);
+async function readCatalogue(database: Executor, tenantId: number, call: CallOptions): Promise<Catalogue> {
   const read = async (table: string): Promise<Row[]> => {
     const rows: Row[] = [];
-    for await (const row of tenant.table(table).scan({}, { ...call, snapshot: false })) rows.push(row);
+    for await (const row of new Table(database, tenantId, table).scan({}, { ...call, snapshot: false })) rows.push(row);
     return rows;
   };
   const [tables, indexes, projections] = await Promise.all([read('$tables'), read('$indexes'), read('$projections')]);
@@ -77,7 +77,7 @@ function checkOptions({ dryRun = false, extraColumns = 'refuse', signal, timeout
  * again, and so compares the winner's change with its own definition.
  */
 export async function migrate(
-  database: Database,
+  database: Executor,
   tenantId: number,
   schema: Schema,
   options: MigrateOptions,

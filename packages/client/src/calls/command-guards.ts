@@ -1,4 +1,4 @@
-import { invalidOption } from '../transport/driver.ts';
+import { invalidOption } from '../driver/call-options.ts';
 import type { CallFailure } from '../session/failure.ts';
 
 // Commands that would be carried out, and do harm that nobody meant.

@@ -1,6 +1,6 @@
 import type { MomentInput } from '@kimberlite/kernel';
+import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { invalidOption } from '../transport/driver.ts';
 import type { QueryResult, ReadOptions, ScanOptions } from './call-types.ts';
 
 /** The members of a query that a scan inspects or sets. */

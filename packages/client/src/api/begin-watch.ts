@@ -1,12 +1,13 @@
 import { isNatural } from '@kimberlite/base';
 import type { ChangeFilter, Query } from '@kimberlite/kernel';
 import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire/client';
-import type { QueryResult } from '../api/call-types.ts';
-import { type Driver, invalidOption } from '../transport/driver.ts';
+import type { QueryResult } from '../calls/call-types.ts';
+import { invalidOption } from '../driver/call-options.ts';
+import type { Driver } from '../driver/driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import { resync } from '../session/watch-session.ts';
-import type { WatchStart } from './watch.ts';
+import type { WatchStart } from '../watch/watch.ts';
 
 type Ask = (query: Query, isBarrier?: boolean) => Promise<QueryResult>;
 

@@ -1,6 +1,6 @@
 import { isRecord, type WriteCommand } from '@kimberlite/kernel';
+import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { invalidOption } from '../transport/driver.ts';
 import { mapRecord, omitted } from './convert-input.ts';
 import type { RowMapping } from './row-mapping.ts';
 

@@ -1,7 +1,7 @@
 import type { ChangeFilter, Nulls } from '@kimberlite/kernel';
-import type { Driver } from '../transport/driver.ts';
+import type { Driver } from '../driver/driver.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
-import type { Database } from './database.ts';
+import type { Executor } from './executor.ts';
 import type { RowMapping } from './row-mapping.ts';
 
 /** What tables need from their database beyond its public interface. */
@@ -13,4 +13,4 @@ export interface Internals {
   readonly subscribe: <M>(filter: ChangeFilter, options?: WatchOptions) => Subscription<M>;
 }
 
-export const internals = new WeakMap<Database, Internals>();
+export const internals = new WeakMap<Executor, Internals>();

@@ -3,16 +3,16 @@ import type { Duplex } from 'node:stream';
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { CommandInput, Outcome } from '@kimberlite/kernel';
 import { encodeCommand, encodeCompactCommand, validate } from '@kimberlite/wire/client';
-import { TokenSource } from '../access/token-source.ts';
-import { checkCommand } from '../api/command-guards.ts';
-import { again, Database } from '../api/database.ts';
-import { internals } from '../api/internals.ts';
-import { replyShare, rowShare } from '../api/reply-share.ts';
-import type { CallFailure } from '../session/failure.ts';
-import { rejection } from '../session/rejection.ts';
-import { Driver } from './driver.ts';
-import { nodePlatform } from './node-platform.ts';
-import { type Platform, safely } from './socket.ts';
+import { TokenSource } from './access/token-source.ts';
+import { again, Database } from './api/database.ts';
+import { checkCommand } from './calls/command-guards.ts';
+import { internals } from './calls/internals.ts';
+import { replyShare, rowShare } from './calls/reply-share.ts';
+import { Driver } from './driver/driver.ts';
+import type { CallFailure } from './session/failure.ts';
+import { rejection } from './session/rejection.ts';
+import { nodePlatform } from './transport/node-platform.ts';
+import { type Platform, safely } from './transport/socket.ts';
 
 /** Stands for the enclosing node. It is never resolved. */
 const ownEndpoint = 'ws://this-node';

@@ -1,11 +1,10 @@
 import { assert, seedRandom } from '@kimberlite/base';
 import { createClientCodec } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
-import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
-import { StallDetector } from '../session/process-stall.ts';
+import { failure, KimberliteError } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { NumberMap } from '../session/number-map.ts';
-import { createClientSession } from '../session/session.ts';
+import { StallDetector } from '../session/process-stall.ts';
 import type {
   CallResult,
   ClientSession,
@@ -15,26 +14,14 @@ import type {
   SessionOutput,
   SessionView,
 } from '../session/session-types.ts';
-import { type AbortLink, AbortWatch } from './abort-watch.ts';
-import type { Platform } from './socket.ts';
-import { randomClientId } from '../random-client-id.ts';
-import { Sockets } from './sockets.ts';
-import { Ticker } from './ticker.ts';
+import { createClientSession } from '../session/session.ts';
+import { randomClientId } from '../transport/random-client-id.ts';
+import type { Platform } from '../transport/socket.ts';
+import { Sockets } from '../transport/sockets.ts';
+import { Ticker } from '../transport/ticker.ts';
 import { WatchDriver } from '../watch/watch-driver.ts';
-
-/** Options for every read and write. */
-export interface CallOptions {
-  /**
-   * Stops waiting and fails the call with `Aborted`. A write that was already sent may still take effect; check the
-   * error's `outcome`.
-   */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * Milliseconds allowed for the call, including retries. `Infinity` disables the timeout.
-   * @default the `timeoutMs` passed to `connect`, or 30000
-   */
-  readonly timeoutMs?: number | undefined;
-}
+import { type AbortLink, AbortWatch } from './abort-watch.ts';
+import { type CallOptions, durationRule, invalidOption, isDuration, isSignal, signalRule } from './call-options.ts';
 
 type Settled = Exclude<CallResult, { type: 'failure' }>;
 
@@ -45,24 +32,8 @@ interface Waiter {
   readonly abortLink: AbortLink | null;
 }
 
-export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
-export const durationRule = 'must be a non-negative number of milliseconds, or Infinity';
-
-/** From plain JavaScript an AbortController is given as easily: it would bring the process down once it is listened to. */
-export const isSignal = (value: unknown): value is AbortSignal | undefined =>
-  value === undefined || (typeof value === 'object' && value !== null && 'addEventListener' in value);
-export const signalRule = 'must be an AbortSignal; for an AbortController, pass controller.signal';
-
 /** Between two looks whether it is time to give up on connecting. */
 const lookMs = 100;
-
-/** An option that makes no sense: said before anything is sent. */
-export const invalidOption = (message: string): CallFailure => ({
-  code: 'InvalidCommand',
-  message,
-  retryable: false,
-  outcome: 'not-applied',
-});
 
 /** The shell around a session: sockets, timers and promises, and no decisions. */
 export class Driver {
@@ -121,7 +92,7 @@ export class Driver {
 
   /** The client's watches, which have a connection of their own: a slow reader holds up no call. */
   watches(): WatchDriver {
-    if (this.closed !== null) throw thrown(failure('Closed', 'not-applied', 'The client was closed.'));
+    if (this.closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
     const { access, timing } = this;
     const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
@@ -261,5 +232,3 @@ export function orThrow(result: CallResult): Settled {
   if (result.type === 'failure') throw new KimberliteError(result.failure);
   return result;
 }
-
-export const thrown = (problem: CallFailure): KimberliteError => new KimberliteError(problem);

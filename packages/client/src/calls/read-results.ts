@@ -1,9 +1,10 @@
 import { isNatural } from '@kimberlite/base';
 import type { Row, Value } from '@kimberlite/kernel';
 import type { TypedAnswer } from '@kimberlite/wire/client';
+import { invalidOption } from '../driver/call-options.ts';
+import { orThrow } from '../driver/driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult, Level } from '../session/session-types.ts';
-import { invalidOption, orThrow } from '../transport/driver.ts';
 
 // Converts between a read's public options and results and those of the session.
 

@@ -1,0 +1,31 @@
+import type { CallFailure } from '../session/failure.ts';
+
+/** Options for every read and write. */
+export interface CallOptions {
+  /**
+   * Stops waiting and fails the call with `Aborted`. A write that was already sent may still take effect; check the
+   * error's `outcome`.
+   */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Milliseconds allowed for the call, including retries. `Infinity` disables the timeout.
+   * @default the `timeoutMs` passed to `connect`, or 30000
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
+export const durationRule = 'must be a non-negative number of milliseconds, or Infinity';
+
+/** From plain JavaScript an AbortController is given as easily: it would bring the process down once it is listened to. */
+export const isSignal = (value: unknown): value is AbortSignal | undefined =>
+  value === undefined || (typeof value === 'object' && value !== null && 'addEventListener' in value);
+export const signalRule = 'must be an AbortSignal; for an AbortController, pass controller.signal';
+
+/** An option that makes no sense: said before anything is sent. */
+export const invalidOption = (message: string): CallFailure => ({
+  code: 'InvalidCommand',
+  message,
+  retryable: false,
+  outcome: 'not-applied',
+});
