@@ -80,7 +80,7 @@ export const membership: readonly Canary[] = [
     patches: [vsr('if (members.wholeEpoch === r.group.epoch)\n        return true;', 'return true;')],
     // The same bug by what it costs: acknowledged ops that are on no disk any more. That the ack came too soon is not
     // looked at here.
-    ground: [sim('checkWhole(replica, message.view)', 'undefined')],
+    ground: [sim('checkHasEarlierOps(replica, message.view)', 'undefined')],
     caughtBy: { kind: 'nothing-lost' },
     // The first primary of these runs is replica 1, and it is the one that is lost.
     world: scenario(leavesTooSoon, {}, { weak: [1], broken: [{ replica: 1, how: 'down' }], mendsBroken: false }),
