@@ -1,4 +1,4 @@
-# Runs a trial cluster with TLS and tokens on one machine. Create it once, in this directory:
+# Runs a trial cluster with TLS and tokens on one host. Create it once, in this directory:
 #   kimberlite init --hosts node-0,node-1,node-2 --out cluster
 #   chmod 644 cluster/node-*-key.pem    # for the container's user; cluster/ itself stays private
 #   for node in $(docker compose config --services); do docker compose run --rm $node format; done

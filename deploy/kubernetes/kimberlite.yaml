@@ -107,8 +107,8 @@ spec:
                 wss://kimberlite-1.kimberlite.$(POD_NAMESPACE).svc:7001,
                 wss://kimberlite-2.kimberlite.$(POD_NAMESPACE).svc:7001
             - { name: KIMBERLITE_CA, value: /etc/kimberlite/ca.pem }
-          # At least 1.5 times the budget (1 GiB unless changed with SetBudget) plus 200 MiB. The node reads the limit
-          # and stops growth early if it is lower.
+          # Enough for the default budget; see docs/operations/memory.md#sizing before SetBudget. The node reads the
+          # limit and stops growth early if it is too low.
           resources: &resources
             requests: { cpu: "1", memory: 3Gi }
             limits: { memory: 3Gi }

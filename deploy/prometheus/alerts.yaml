@@ -307,7 +307,7 @@ groups:
           summary: "The view changed {{ $value }} times in 15 minutes"
           runbook_url: deploy/runbook.md#frequent-failovers
       - alert: KimberliteBackupOld
-        # Assumes a daily backup, or a follower with `--base-every` of at most the default day, and allows it two hours.
+        # Assumes a daily backup, or an archiver with `--base-every` of at most the default day, and allows it two hours.
         # A node forgets the time when it restarts, so the rule looks back a week.
         expr: time() - max(max_over_time(kimberlite_backup_last_success_timestamp_seconds[7d])) > 26 * 3600
         for: 10m

@@ -1,4 +1,4 @@
-# /etc/kimberlite/node.yaml on the first of three machines. Generate yours, with its certificates, for three or five:
+# /etc/kimberlite/node.yaml on the first of three hosts. Generate yours, with its certificates, for three or five:
 #   kimberlite init --hosts db-0.internal,db-1.internal,db-2.internal --data-dir /var/lib/kimberlite --out cluster
 clusterId: 00000000000000000000000000000000
 replica: 0
