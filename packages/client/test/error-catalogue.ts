@@ -121,7 +121,7 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
     by: { query: { tenantId: 1, table: 'patients', at: { position: 99 } } },
   },
   DuplicateIdempotencyId: {
-    when: 'The idempotency id was used before, with another command.',
+    when: 'The idempotency key was used before, with another command.',
     by: [insert({ id: 2, name: 'Eva' }, { idempotencyId: 'req-1' })],
   },
   InvalidCommand: {

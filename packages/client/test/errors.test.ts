@@ -50,8 +50,7 @@ A call that fails rejects with a \`KimberliteError\`; the CLI prints the same as
 
 ## Rejections
 
-A rejected command changes nothing (\`not-applied\`). Match on \`code\`, because messages can change. While protocol
-version 1 is in force, commands are rejected with that version's older wording.
+A rejected command changes nothing (\`not-applied\`). Match on \`code\`, because messages can change.
 
 | Code | Cause | Retryable | Example |
 | --- | --- | --- | --- |
