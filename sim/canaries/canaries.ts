@@ -10,7 +10,7 @@ import { published } from './published.ts';
 import { storage } from './storage.ts';
 import { viewChange } from './view-change.ts';
 
-/** All of them, in the order of the pitfalls. */
+/** Every canary, in pitfall order. */
 export const canaries: readonly Canary[] = [
   ...published,
   ...viewChange,
@@ -24,7 +24,7 @@ export const canaries: readonly Canary[] = [
   ...lostHeads,
 ].sort((a, b) => (inOrder(a.id) < inOrder(b.id) ? -1 : 1));
 
-/** `9b` before `12a`. */
+/** A sort key that puts `9b` before `12a`. */
 function inOrder(id: string): string {
   return id.replace(/^\d+/, (number) => number.padStart(3, '0'));
 }

@@ -1,7 +1,7 @@
 import type { FailureKind, FaultKind, Scenario, RunOptions, WorkloadOptions } from '@kimberlite/sim';
 import type { Patch } from './patched-copy.ts';
 
-/** The world a seed is run in. The same one with the bug and without. */
+/** The configuration in which a seed runs, both with and without the bug. */
 export type World =
   | {
       readonly type: 'run';
@@ -10,37 +10,37 @@ export type World =
       /** Virtual seconds of faults. */
       readonly seconds: number;
       readonly plan?: RunOptions['plan'];
-      /** A schedule that leads to where the bug hurts, for what random faults would take too many seeds to meet. */
+      /** Scripted faults, for a bug that random faults would take too many seeds to trigger. */
       readonly scenario?: Scenario;
     }
-  /** The cost of a command with a backup gone, against that of the healthy and unpatched cluster. */
+  /** Compares the cost of a command with and without one backup. */
   | { readonly type: 'degraded'; readonly nodes: number; readonly fault: 'dead' | 'stopped' };
 
-/** Who has to find it, named beforehand. What another one finds does not count. */
+/** The failure that must detect the bug. A failure of any other kind does not count. */
 export interface CaughtBy {
   readonly kind: FailureKind;
-  /** Part of the message: only where the kind says too little, as with an assertion somewhere else. */
+  /** Text that the message must contain, for when the kind is too broad. */
   readonly message?: string;
 }
 
 export interface Canary {
-  /** Of the pitfall (`PITFALLS.md`); behind a dot a number, where one pitfall has several canaries. */
+  /** The pitfall's id in `PITFALLS.md`, followed by a dot and a number if the pitfall has several canaries. */
   readonly id: string;
-  /** What was done to the code. */
+  /** Describes the injected bug. */
   readonly name: string;
   readonly patches: readonly Patch[];
-  /** Applied to both builds: shrinks a limit, say, so that a run reaches it. */
-  readonly ground?: readonly Patch[];
+  /** Applied to the builds with and without the bug, for example to lower a limit so that a run reaches it. */
+  readonly sharedPatches?: readonly Patch[];
   /**
-   * silent: broken invariants go unnoticed inside, so that only what can be seen from outside counts. on: the named
-   * checker is an assertion elsewhere than in the patched function, since nothing outside can see the bug.
+   * `silent` disables assertions, so that only an external checker can find the bug. `on` is for a bug that no checker
+   * can see, and that an assertion outside the patched function detects.
    */
   readonly assertions: 'silent' | 'on';
   readonly caughtBy: CaughtBy;
   readonly world: World;
-  /** The bug has to be found within so many seeds. */
+  /** The bug must be found within this many seeds. */
   readonly seedsMax: number;
-  /** Found by the first few seeds: one of those that run with every test. */
+  /** The first few seeds find the bug, so the test suite and `--fast` can run it. */
   readonly fast?: true;
 }
 
@@ -62,15 +62,15 @@ export const sim: ReturnType<typeof patchOf> = patchOf('sim');
 /** Makes `names` available in the module that the patch changes. */
 export const importing = (names: readonly string[], patch: Patch): Patch => ({ ...patch, imports: names });
 
-/** Broken invariants are not noticed by the code itself. */
+/** Disables assertions. */
 export const silence: Patch = base('if (!condition)', 'if (false)');
 
 /** Patches of the build without the bug. */
-export const groundOf = ({ ground }: Canary): readonly Patch[] => ground ?? [];
+export const controlPatchesOf = ({ sharedPatches }: Canary): readonly Patch[] => sharedPatches ?? [];
 
 /** Patches of the build with the bug. */
-export const patchesOf = ({ ground, patches, assertions }: Canary): readonly Patch[] => [
-  ...(ground ?? []),
+export const patchesOf = ({ sharedPatches, patches, assertions }: Canary): readonly Patch[] => [
+  ...(sharedPatches ?? []),
   ...(assertions === 'silent' ? [silence] : []),
   ...patches,
 ];
@@ -83,7 +83,7 @@ export const faults = (...kinds: readonly FaultKind[]): Extract<World, { readonl
   seconds: 4,
 });
 
-/** Three replicas without random faults, on which a scenario is played. */
+/** Three replicas that run a scripted scenario, without random faults. */
 export const scenario = (
   steps: Scenario,
   workload: Partial<WorkloadOptions> = {},
@@ -107,8 +107,8 @@ export const scenario = (
   scenario: steps,
 });
 
-/** As `scenario`, and replica 0 is not expected back: in these runs it is the last in the order of views. */
-export const lostForGood = (steps: Scenario): World => {
+/** Like `scenario`, but replica 0, the last to become primary in these runs, is not expected to return. */
+export const scenarioWithLostReplica = (steps: Scenario): World => {
   const world = scenario(steps);
   return { ...world, plan: { ...world.plan, weak: [0], broken: [{ replica: 0, how: 'down' }], mendsBroken: false } };
 };

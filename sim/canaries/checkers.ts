@@ -2,9 +2,12 @@ import type { WorkloadOptions } from '@kimberlite/sim';
 import { type Canary, faults, kernel, plain, sim, vsr, type World } from './canary.ts';
 import { insertsOverRows } from './execution.ts';
 
-// A bug for each kind of failure that no other canary names (pitfall 44b): if its checker is off, the canary is not found.
+// One bug for each failure kind that no other canary expects, so that a disabled checker is noticed (pitfall 44b).
 
-/** Clients lose their connections, and no replica starts over: a checkpoint that is read shows some of these bugs sooner. */
+/**
+ * Only client connections fail. A restart would read a checkpoint, which reveals some of these bugs to another checker
+ * first.
+ */
 const withWorkload = (workload: Partial<WorkloadOptions>): World => ({
   ...faults('client-cut'),
   plan: {
@@ -16,7 +19,7 @@ export const checkers: readonly Canary[] = [
   {
     ...plain,
     id: '44b.1',
-    name: 'an idempotency id expires right after the op that used it',
+    name: 'an idempotency key expires right after the op that used it',
     patches: [kernel('timestamp - found.timestamp > idempotencyAgeMaxUs', 'timestamp > found.timestamp')],
     caughtBy: { kind: 'idempotency' },
     world: withWorkload({ sharedRate: 0.3 }),
@@ -33,9 +36,9 @@ export const checkers: readonly Canary[] = [
     ...plain,
     id: '44b.3',
     name: 'an insert overwrites an existing row',
-    // On ground where `log-order` does not look at values. Otherwise it always speaks first: a history that no order explains
-    // is not explained by that of the log either.
-    ground: [sim('                checkValues(row, placed);\n', '')],
+    // Disables the value check of `log-order`, which would always fail first: if no order explains a history, the log's
+    // order does not either.
+    sharedPatches: [sim('                checkValues(row, placed);\n', '')],
     patches: insertsOverRows,
     caughtBy: { kind: 'linearizability' },
     world: withWorkload({}),
@@ -52,10 +55,10 @@ export const checkers: readonly Canary[] = [
     ...plain,
     id: '44b.5',
     name: 'the state hash still includes overwritten rows',
-    // On ground where the replicas do not add it up anew themselves, in the background.
-    ground: [kernel('if (!isSameHash(sum, state.digest))', 'if (false)')],
+    // Disables the background audit, which recomputes the hash.
+    sharedPatches: [kernel('if (!isSameHash(sum, state.digest))', 'if (false)')],
     patches: [kernel('own.digest.add(record.hash);', 'own.digest.add(record.hash); draft.digest.add(beforeHash);')],
-    // Witness: all replicas are wrong alike, so no two of them differ: only a hash computed from nothing does.
+    // All replicas have the same wrong hash, so only recomputing it reveals the bug.
     caughtBy: { kind: 'replay' },
     world: withWorkload({}),
   },
@@ -74,7 +77,7 @@ export const checkers: readonly Canary[] = [
     patches: [
       vsr('    versions.proposed = version;', '    versions.proposed = version;\n    versions.inForce = version;'),
     ],
-    // Witness: the log puts a version in force, at the same op everywhere; here the primary is ahead of it.
+    // The log puts a version in force at the same op on every replica; here the primary is ahead of it.
     caughtBy: { kind: 'replica' },
     world: faults('upgrade'),
   },

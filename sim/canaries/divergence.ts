@@ -1,9 +1,8 @@
 import { type Canary, faults, importing, plain, vsr } from './canary.ts';
 import { slowDiskOf } from './scenarios-storage.ts';
 
-// Divergence (pitfall 65): who is wrong, and what that one may not do. Memory changes at one replica at a time.
+// Detecting and isolating a diverged replica (pitfall 65). Memory is corrupted at one replica at a time.
 
-/** What a replica would do that has not diverged: the primary among them. */
 const flips = faults('flip-state', 'crash');
 
 export const divergence: readonly Canary[] = [
@@ -21,10 +20,10 @@ export const divergence: readonly Canary[] = [
                 : leader === text(own) ? { type: 'agreed' } : { type: 'against', majority: leader };`,
         ),
       ),
-      // What the primary would find out by itself.
+      // Disables the audit, with which the primary would detect its own corruption.
       vsr("if (found?.type === 'damaged')", "if (found?.type === 'never')"),
     ],
-    // Witness: a replica of which nothing was changed says that it has diverged.
+    // An uncorrupted replica reports that it has diverged.
     caughtBy: { kind: 'divergence', message: 'but its state is correct' },
     world: flips,
   },
@@ -34,7 +33,7 @@ export const divergence: readonly Canary[] = [
     name: 'a diverged replica sends acks',
     patches: [vsr('if (mayHaveDiverged(r))', 'if (false)', 'function acknowledge(')],
     caughtBy: { kind: 'divergence', message: 'sends prepare-ok' },
-    // On a fast disk its state is made anew before the next prepare comes.
+    // With a fast disk, it would rebuild its state before the next prepare arrives.
     world: { ...faults('flip-state'), plan: { weak: [0], broken: [] }, scenario: slowDiskOf(0) },
   },
   {

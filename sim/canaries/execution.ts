@@ -1,17 +1,17 @@
 import { base, type Canary, client, faults, importing, kernel, plain, scenario, sim, vsr } from './canary.ts';
 import { readAtOldPrimary, readReturns } from './scenarios.ts';
-import { crowdedOut, writeReturns, youngSession } from './scenarios-clients.ts';
-import { askedAgain, readBeforeInherited } from './scenarios-views.ts';
+import { sessionEvicted, writeReturns, uncommittedRegistration } from './scenarios-clients.ts';
+import { requestResent, readBeforeInherited } from './scenarios-views.ts';
 import type { Patch } from './patched-copy.ts';
 
 // The state machine, reads, sessions and clients (pitfalls 36 to 44, and 6, 56 to 58, 67).
 
-/** A query is answered as soon as its round has started, whoever has confirmed it (pitfall 41). */
+/** A query is answered as soon as its round has started, without confirmations (pitfall 41). */
 export const readsWithoutRound: readonly Patch[] = [
   vsr('descending[r.quorums.replication - 1] ?? 0', 'r.reading.startedRound'),
 ];
 
-/** Nobody remembers what was admitted or executed, so a request sent again runs again (pitfalls 42, 56). */
+/** Replicas forget which requests were admitted or executed, so a resent request runs again (pitfalls 42, 56). */
 export const executedTwice: readonly Patch[] = [
   vsr("outcome === undefined ? 'none' : outcome.checksum === request.checksum ? 'same' : 'other'", "'none'"),
   vsr("{ name: 'in flight', matches: (f) => f.inFlight,", "{ name: 'in flight', matches: () => false,"),
@@ -22,16 +22,18 @@ export const executedTwice: readonly Patch[] = [
   ),
 ];
 
-/** What a transaction did before one of its commands was rejected stays (pitfall 69). */
+/** A rejected transaction keeps the changes of its earlier commands (pitfall 69). */
 export const halfTransactions: readonly Patch[] = [kernel('? draft : draft.fork()', '? draft : draft')];
 
-/** An insert is not rejected for a row that is there (pitfall 38). */
+/** An insert overwrites an existing row instead of being rejected (pitfall 38). */
 export const insertsOverRows: readonly Patch[] = [kernel('if (!isUpsert && old !== null)', 'if (false)')];
 
-/** Sessions are few, so that runs reach the end of the table. */
+/** Shrinks the session table, so that runs fill it. */
 const fewSessions: readonly Patch[] = [base('sessionsMax = 1024', 'sessionsMax = 6')];
 
-/** Few changes are kept, so that runs go beyond them. A watch that is told so has ended rightly, and is not waited for. */
+/**
+ * Shrinks the change log, so that runs overflow it. A watch that gets Resync has ended correctly and is not awaited.
+ */
 const shortHistory: readonly Patch[] = [
   kernel('changeChunkBytes = 65_536', 'changeChunkBytes = 1_024'),
   kernel('changeBytesPerTenantDefault = 16_777_216', 'changeBytesPerTenantDefault = 4_096'),
@@ -58,7 +60,7 @@ export const execution: readonly Canary[] = [
         ),
       ),
     ],
-    // Witness: the replicas compare what their tables say, and differ before a client waits in vain for its answer.
+    // The replicas compare their session tables and find the difference before a client hangs.
     caughtBy: { kind: 'divergence' },
     world: scenario(writeReturns),
   },
@@ -67,8 +69,7 @@ export const execution: readonly Canary[] = [
     id: '13a',
     name: 'reads survive a view change and complete when the replica is primary again',
     patches: [vsr("    refuseQueries(r, 'view-change');\n", '')],
-    // Witness: the answer has no round of its view that began after the query, whether the state it shows is old or
-    // not.
+    // The answer lacks a round of its view that began after the query, even if its value is current.
     caughtBy: { kind: 'read-confirmation' },
     world: scenario(readReturns, { readRate: 0.7 }),
   },
@@ -76,7 +77,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '36',
     name: 'a client is not notified that its session was evicted',
-    ground: fewSessions,
+    sharedPatches: fewSessions,
     patches: [
       vsr(
         "{ name: 'no such session', matches: (f) => !f.sessionKnown, primary: 'evicted'",
@@ -84,7 +85,7 @@ export const execution: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'liveness' },
-    world: scenario(crowdedOut),
+    world: scenario(sessionEvicted),
   },
   {
     ...plain,
@@ -96,8 +97,7 @@ export const execution: readonly Canary[] = [
         '        draft.rejected++;\n        draft.position--;\n        return { ok: false, error, position };',
       ),
     ],
-    // Witness: every request moves the position by one, rejected or not: here one does not, on all replicas alike, and
-    // what waits for the position stalls.
+    // Every command must advance the position by one, even if rejected. Here all replicas break that rule alike.
     caughtBy: { kind: 'state-hash' },
     world: faults('crash'),
     fast: true,
@@ -107,8 +107,8 @@ export const execution: readonly Canary[] = [
     id: '38',
     name: 'row existence is not checked when a command is applied',
     patches: insertsOverRows,
-    // Witness: the log's own order says that the row was there, which the answer of a check before consensus denies.
-    // The search that knows only the calls sees the same later.
+    // By the log's order the row existed, so the insert should have been rejected. The linearizability search would
+    // find the same later.
     caughtBy: { kind: 'log-order' },
     world: faults('crash'),
     fast: true,
@@ -137,7 +137,7 @@ export const execution: readonly Canary[] = [
         'draft.ownWindow(tenantId).objects?.get(known.position) ?? known.outcome;',
       ),
     ],
-    // Witness: replicas of one log that tell a client different bytes, and so come to keep different sessions.
+    // Replicas with the same log produce different reply bytes, and so different session tables.
     caughtBy: { kind: 'state-hash' },
     world: {
       ...faults('crash', 'kill'),
@@ -157,7 +157,7 @@ export const execution: readonly Canary[] = [
         'const parts = { idKey, position, timestamp: timestamp - (Math.floor(globalThis.performance.now() * 1000) % 2),',
       ),
     ],
-    // Witness: the very claim of determinism: equal logs, equal states.
+    // Equal logs must give equal states.
     caughtBy: { kind: 'state-hash' },
     world: faults('crash'),
     fast: true,
@@ -198,8 +198,7 @@ export const execution: readonly Canary[] = [
     id: '41a',
     name: 'a query is answered without its confirmation round',
     patches: readsWithoutRound,
-    // Witness: an answer without the confirmation that its query needs, whether somebody else has gone on by then or
-    // not.
+    // The answer lacks its confirmation, whether or not another primary has committed since.
     caughtBy: { kind: 'read-confirmation' },
     world: scenario(readAtOldPrimary, { window: 4, thinkUs: 150_000 }, { giveUpUs: 1_000_000 }),
   },
@@ -221,7 +220,7 @@ export const execution: readonly Canary[] = [
         '{ query, needed, round: r.reading.confirmedRound < r.reading.startedRound ? r.reading.startedRound : r.reading.nextRound,',
       ),
     ],
-    // Witness: the round began before the query arrived, and that is what the rule forbids.
+    // The round began before the query arrived.
     caughtBy: { kind: 'read-confirmation' },
     world: scenario(readAtOldPrimary, { window: 4, thinkUs: 150_000 }, { giveUpUs: 1_000_000 }),
   },
@@ -277,7 +276,7 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '43b',
     name: 'a watch silently skips changes that are no longer retained',
-    ground: shortHistory,
+    sharedPatches: shortHistory,
     patches: [kernel('if (from.through < lostThrough && !isFromBeginning)', 'if (false)')],
     caughtBy: { kind: 'watch' },
     world: { ...faults('kill', 'crash'), plan: { watchers: 3 } },
@@ -286,23 +285,22 @@ export const execution: readonly Canary[] = [
     ...plain,
     id: '56',
     name: 'a new primary does not index requests in flight',
-    // On ground where only the primary looks whether a request was seen before.
-    ground: [vsr("primary: 'resend-outcome', apply: 'skip' }", "primary: 'resend-outcome', apply: 'run' }")],
+    // Disables the duplicate check when applying, which leaves only the primary's check at admission.
+    sharedPatches: [vsr("primary: 'resend-outcome', apply: 'skip' }", "primary: 'resend-outcome', apply: 'run' }")],
     patches: [
       vsr('for (let op = r.applied + 1; op <= r.head; op++) {', 'for (let op = r.head + 1; op <= r.head; op++) {'),
     ],
     caughtBy: { kind: 'exactly-once' },
-    world: scenario(askedAgain),
+    world: scenario(requestResent),
   },
   {
     ...plain,
     id: '57',
     name: 'a session with an unapplied registration is reported as evicted',
     patches: [vsr('reached: r.applied >= request.session,', 'reached: true,')],
-    // Witness: the word "evicted" itself, held against the sessions that the log makes. It follows the registrations of
-    // the last committed op too, so it speaks long before a call that was given up for nothing could be missed.
+    // The eviction reply is compared with the sessions in the committed log, long before a client would miss its call.
     caughtBy: { kind: 'replies' },
-    world: scenario(youngSession),
+    world: scenario(uncommittedRegistration),
   },
   {
     ...plain,

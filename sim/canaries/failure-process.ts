@@ -32,7 +32,7 @@ const { terminalReporter } = (await built('packages/cli/dist/terminal-reporter.j
 
 const options = runOptionsOf(world);
 const { scenario } = world;
-// A scenario is no part of a schedule: it goes with the canary.
+// A schedule file does not store the scenario, so it comes from the canary.
 const execute: Execute = (seed, of) => executeSeed(seed, scenario === undefined ? of : { ...of, ploy: scenario });
 const terminal = processTerminal();
 const reporter = terminalReporter(terminal);

@@ -1,21 +1,23 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Canary, groundOf, patchesOf } from './canary.ts';
+import { type Canary, controlPatchesOf, patchesOf } from './canary.ts';
 import { patchedCopy } from './patched-copy.ts';
 import { repositoryRoot } from './repository.ts';
 import { Seeds } from './seeds.ts';
 
-/** What one search for one canary came to. */
+/** The result of one search for a seed that reveals a canary. */
 export interface Hunt {
   readonly firstSeed: number;
-  /** The seed that counts: found by the named checker, and passing without the bug. Null: none within the bound. */
+  /**
+   * The first seed that fails the expected checker and passes without the bug. Null if there is none within the limit.
+   */
   readonly found: number | null;
-  /** Seeds run, the one that counts included. */
+  /** Seeds run, including `found`. */
   readonly seeds: number;
-  /** What the named checker said. */
+  /** The expected checker's failure message. */
   readonly message: string;
-  /** How the other seeds ended; `passed` for those in which nobody saw anything. */
+  /** Counts of the other seeds by failure kind, or `passed`. */
   readonly others: Readonly<Record<string, number>>;
   readonly seconds: number;
 }
@@ -29,20 +31,20 @@ export interface HuntOptions {
 /** Runs seeds of the canary's world until the named checker fails on one that passes without the bug. */
 export async function hunt(canary: Canary, options: HuntOptions): Promise<readonly Hunt[]> {
   const scratch = mkdtempSync(join(tmpdir(), 'kimberlite-canary-'));
-  const sickRoot = join(scratch, 'sick');
-  const soundRoot = groundOf(canary).length === 0 ? repositoryRoot() : join(scratch, 'sound');
+  const buggyRoot = join(scratch, 'buggy');
+  const controlRoot = controlPatchesOf(canary).length === 0 ? repositoryRoot() : join(scratch, 'control');
   const builds: Seeds[] = [];
   try {
-    patchedCopy(sickRoot, patchesOf(canary));
-    if (soundRoot !== repositoryRoot()) patchedCopy(soundRoot, groundOf(canary));
+    patchedCopy(buggyRoot, patchesOf(canary));
+    if (controlRoot !== repositoryRoot()) patchedCopy(controlRoot, controlPatchesOf(canary));
     const hunts: Hunt[] = [];
     for (const firstSeed of options.firstSeeds) {
-      const sick = new Seeds(sickRoot, canary.id);
-      const sound = new Seeds(soundRoot, canary.id);
-      builds.push(sick, sound);
-      hunts.push(await huntFrom(canary, firstSeed, { sick, sound }, options));
-      sick.stop();
-      sound.stop();
+      const buggy = new Seeds(buggyRoot, canary.id);
+      const control = new Seeds(controlRoot, canary.id);
+      builds.push(buggy, control);
+      hunts.push(await huntFrom(canary, firstSeed, { buggy, control }, options));
+      buggy.stop();
+      control.stop();
     }
     return hunts;
   } finally {
@@ -54,7 +56,7 @@ export async function hunt(canary: Canary, options: HuntOptions): Promise<readon
 async function huntFrom(
   canary: Canary,
   firstSeed: number,
-  { sick, sound }: { readonly sick: Seeds; readonly sound: Seeds },
+  { buggy, control }: { readonly buggy: Seeds; readonly control: Seeds },
   options: HuntOptions,
 ): Promise<Hunt> {
   const { kind: wanted, message: part = '' } = canary.caughtBy;
@@ -64,16 +66,16 @@ async function huntFrom(
   const seconds = (): number => (performance.now() - startedMs) / 1000;
   for (let tried = 1; tried <= seedsMax; tried++) {
     const seed = firstSeed + tried - 1;
-    const { kind, message } = await sick.run(seed);
+    const { kind, message } = await buggy.run(seed);
     options.onSeed?.(canary, seed, kind, message);
     const caught = kind === wanted && message.includes(part);
-    const healthy = caught ? await sound.run(seed) : null;
+    const healthy = caught ? await control.run(seed) : null;
     if (healthy !== null && healthy.kind === null) {
       return { firstSeed, found: seed, seeds: tried, message, others, seconds: seconds() };
     }
     const end = healthy !== null ? `${healthy.kind} also without the bug` : (kind ?? 'passed');
     others[end] = (others[end] ?? 0) + 1;
-    // A process that is gone answers nothing any more.
+    // The worker process is gone and cannot run more seeds.
     if (kind === 'died' || kind === 'endless') break;
   }
   const seeds = Object.values(others).reduce((sum, count) => sum + count, 0);

@@ -1,5 +1,5 @@
 export { canaries, canaryOf } from './canaries.ts';
-export { type Canary, groundOf, patchesOf, pitfallOf } from './canary.ts';
+export { type Canary, controlPatchesOf, patchesOf, pitfallOf } from './canary.ts';
 export { type Hunt, hunt } from './hunt.ts';
 export { lookInto, type LookTask } from './look-into.ts';
 export { notNamed, type NotPlanted, notPlanted } from './not-planted.ts';

@@ -1,6 +1,6 @@
 import { type Canary, faults, importing, plain, scenario, vsr } from './canary.ts';
-import { deafBackup, deafPrimary, echoes, partlyIsolatedPrimary } from './scenarios.ts';
-import { twoHiccups, viewsApart, votesOfBefore } from './scenarios-clients.ts';
+import { deafBackup, deafPrimary, replayedHeartbeats, partlyIsolatedPrimary } from './scenarios.ts';
+import { votesFarApart, viewsApart, oneWayVotes } from './scenarios-clients.ts';
 import { slowPeer } from './scenarios-views.ts';
 
 // Liveness and cost (pitfalls 28 to 35, and 55, 59 to 61).
@@ -22,7 +22,7 @@ export const liveness: readonly Canary[] = [
       vsr('if (live && vote.view === r.view)', 'if (live)'),
     ],
     caughtBy: { kind: 'orderly-views' },
-    world: scenario(votesOfBefore),
+    world: scenario(oneWayVotes),
   },
   {
     ...plain,
@@ -227,7 +227,7 @@ export const liveness: readonly Canary[] = [
     name: 'votes never expire',
     patches: [vsr('const live = r.now - vote.receivedUs <= r.timing.voteWindowMs * 1000;', 'const live = true;')],
     caughtBy: { kind: 'liveness' },
-    world: scenario(twoHiccups),
+    world: scenario(votesFarApart),
   },
   {
     ...plain,
@@ -247,7 +247,7 @@ export const liveness: readonly Canary[] = [
         'r.replication.acks.set(op, ((r.replication.acks.get(op) ?? 0) << 1) | 1);',
       ),
     ],
-    // Witness: a commit with one backup's ack only, where the rule asks for a set of replicas.
+    // The op commits with one backup's ack, although a quorum needs distinct replicas.
     caughtBy: { kind: 'commit-quorum' },
     world: { ...faults('duplication', 'crash', 'isolate', 'partition'), nodes: 5 },
   },
@@ -257,7 +257,7 @@ export const liveness: readonly Canary[] = [
     name: 'a replayed heartbeat resets the heartbeat timeout',
     patches: [vsr('if (m.number > r.detector.heartbeatSeen) {', 'if (m.number >= 0) {')],
     caughtBy: { kind: 'liveness' },
-    world: scenario(echoes),
+    world: scenario(replayedHeartbeats),
     fast: true,
   },
   {
@@ -286,7 +286,7 @@ export const liveness: readonly Canary[] = [
     patches: [
       vsr('    if (r.detector.silent)\n        return;\n    for (let op', '    for (let op'),
       vsr(' && mayResendTo(r, peer, sent)', ''),
-      // One that gave up asks to be replaced, which alone would make up for it.
+      // An abdicated primary also votes to leave its view, which would mask the bug.
       vsr(
         "    if (r.detector.silent) {\n        r.mark('silent-primary-votes');",
         '    if (r.detector.silent) {\n        return;',

@@ -7,16 +7,16 @@ import { patchesOf } from './canary.ts';
 import { patchedCopy } from './patched-copy.ts';
 import { repositoryRoot } from './repository.ts';
 
-/** What to do with a planted build: explain, shrink and write down a seed that fails in it, or run a schedule again. */
+/** A task for a patched build: explain, shrink and save a failing seed, or replay a schedule. */
 export type LookTask =
   | { readonly type: 'seed'; readonly seed: number; readonly out?: string; readonly shrinkSeconds?: number }
   | { readonly type: 'replay'; readonly file: string; readonly out?: string };
 
-/** Plants one canary and looks into one run of it, in a process of its own; gives that process's exit code. */
+/** Injects one canary and inspects one run in a child process. Returns that process's exit code. */
 export async function lookInto(id: string, task: LookTask): Promise<number> {
   const scratch = mkdtempSync(join(tmpdir(), 'kimberlite-canary-'));
   try {
-    const root = join(scratch, 'sick');
+    const root = join(scratch, 'buggy');
     patchedCopy(root, patchesOf(canaryOf(id)));
     const out = task.type === 'seed' ? (task.out ?? join(tmpdir(), 'kimberlite-sim', `canary-${id}`)) : task.out;
     const script = join(repositoryRoot(), 'sim/canaries/dist/failure-process.js');

@@ -57,7 +57,7 @@ const bugs = [
 
 /** Each bug must be found twice: by the scripted scenario, and by the fault that campaigns draw. */
 export const lostHeads: readonly Canary[] = bugs.flatMap(({ id, name, patches }) => {
-  // Witness: the backup's do_view_change ends below an op that it acknowledged.
+  // The backup's do_view_change ends below an op that it acknowledged.
   const bug = { ...plain, patches, caughtBy: { kind: 'nacks' }, fast: true } as const;
   return [
     { ...bug, id: `${id}.1`, name, world: scenario(lostHead, {}, { checkpointInterval: 16_384 }) },

@@ -1,10 +1,10 @@
 import type { FaultKind } from '@kimberlite/sim';
 import { type Canary, faults, importing, plain, scenario, sim, vsr, type World } from './canary.ts';
-import { leavesTooSoon, missesTheEpoch } from './scenarios-membership.ts';
+import { voterRemovedEarly, missesTheEpoch } from './scenarios-membership.ts';
 
-// Changing the group (pitfall 68), and machines that take the place of others (64).
+// Changing the group (pitfall 68) and replacing a replica (pitfall 64).
 
-/** Where the members change all the time. */
+/** A world with frequent membership changes. */
 const changing = (...others: readonly FaultKind[]): World => ({
   ...faults('change-members', ...others),
   plan: { meanIntervalUs: 250_000, broken: [], finalBlackout: false },
@@ -16,7 +16,7 @@ export const membership: readonly Canary[] = [
     id: '64a',
     name: 'a lost machine is replaced without a fence',
     patches: [vsr("{ type: 'fence', replica, incarnation }, ...nothing,", '...nothing,')],
-    // Witness: the rule; what the old machine had said and is still under way does harm in very few orders.
+    // The checker tests the rule itself, because the old incarnation's delayed messages do harm in very few schedules.
     caughtBy: { kind: 'replacement', message: 'no fence' },
     world: faults('lose-machine', 'crash'),
   },
@@ -36,7 +36,7 @@ export const membership: readonly Canary[] = [
       vsr('if (!isVoter(r) || !hasEpochPrefix(r))\n', 'if (!hasEpochPrefix(r))\n'),
       vsr('from === r.self || !isVoter(r, from))', 'from === r.self)'),
     ],
-    // Witness: the ack itself; whether it is one of those that make a quorum is chance.
+    // The checker fails on the ack itself, whether or not it completes a quorum.
     caughtBy: { kind: 'epochs', message: 'is not a voter' },
     world: changing('crash'),
   },
@@ -69,7 +69,7 @@ export const membership: readonly Canary[] = [
     id: '68d.1',
     name: 'a new voter acknowledges before it has everything from before its epoch',
     patches: [vsr('if (members.wholeEpoch === r.group.epoch)\n        return true;', 'return true;')],
-    // Witness: what it has not when it acknowledges may be on no other disk once those who left are gone.
+    // The ops that it lacks may be on no disk once the removed replicas are gone.
     caughtBy: { kind: 'epochs', message: 'from before the epoch' },
     world: changing('isolate', 'crash', 'slow-disk'),
   },
@@ -78,12 +78,11 @@ export const membership: readonly Canary[] = [
     id: '68d.2',
     name: 'a new voter acknowledges before it has all earlier ops, and the other copies are lost',
     patches: [vsr('if (members.wholeEpoch === r.group.epoch)\n        return true;', 'return true;')],
-    // The same bug by what it costs: acknowledged ops that are on no disk any more. That the ack came too soon is not
-    // looked at here.
-    ground: [sim('checkHasEarlierOps(replica, message.view)', 'undefined')],
+    // Disables the check that catches 68d.1, to show the consequence: acknowledged ops are on no disk.
+    sharedPatches: [sim('checkHasEarlierOps(replica, message.view)', 'undefined')],
     caughtBy: { kind: 'nothing-lost' },
     // The first primary of these runs is replica 1, and it is the one that is lost.
-    world: scenario(leavesTooSoon, {}, { weak: [1], broken: [{ replica: 1, how: 'down' }], mendsBroken: false }),
+    world: scenario(voterRemovedEarly, {}, { weak: [1], broken: [{ replica: 1, how: 'down' }], mendsBroken: false }),
   },
   {
     ...plain,

@@ -1,9 +1,9 @@
 import { busy, type Canary, importing, log, plain, scenario, vsr } from './canary.ts';
 import { hole, inMemoryOnly, oldTailHeals } from './scenarios.ts';
-import { ghostTail, lateStartView, prepareComesTwice } from './scenarios-storage.ts';
+import { truncatedTailReturns, lateStartView, prepareComesTwice } from './scenarios-storage.ts';
 import { sentAgainInNextView } from './scenarios-views.ts';
 
-// Found in a model of this protocol with one rule left out at a time (pitfalls 45 to 67).
+// Bugs found by omitting one rule at a time from a model of this protocol (pitfalls 45 to 67).
 
 export const model: readonly Canary[] = [
   {
@@ -16,7 +16,7 @@ export const model: readonly Canary[] = [
       vsr('export function acknowledge(r, op) {', 'export function acknowledge(r, op, sure = false) {'),
       vsr('op > r.head || !isDurableAt(r, op))', 'op > r.head || !(sure || isDurableAt(r, op)))'),
     ],
-    // Witness: the ack leaves while its prepare is being written.
+    // The ack is sent while its prepare is still being written.
     caughtBy: { kind: 'persistence' },
     world: scenario(prepareComesTwice),
   },
@@ -30,7 +30,7 @@ export const model: readonly Canary[] = [
         "const found = r.recovery.recovered;\n    const hole = found.slots.find((slot) => slot.state !== 'durable' && slot.op > r.durable.commit);\n    const head = hole === undefined ? found.head : hole.op - 1;\n    const slots = found.slots.slice(0, head);",
       ),
     ],
-    // Witness: what lies above the hole was acknowledged, and the next do_view_change disowns it.
+    // The op above the hole was acknowledged, but the next do_view_change denies it.
     caughtBy: { kind: 'nacks' },
     world: scenario(hole('split')),
   },
@@ -48,7 +48,7 @@ export const model: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'agreement' },
-    world: { ...scenario(inMemoryOnly('rot')), nodes: 5 },
+    world: { ...scenario(inMemoryOnly('corrupt')), nodes: 5 },
   },
   {
     ...plain,
@@ -75,7 +75,7 @@ export const model: readonly Canary[] = [
       log('header?.view === wanted.logView ? header.id : null', 'header !== null ? header.id : null'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: scenario(ghostTail),
+    world: scenario(truncatedTailReturns),
   },
   {
     ...plain,
@@ -87,7 +87,7 @@ export const model: readonly Canary[] = [
         'for (let op = r.commit + 1; op <= m.op; op++)\n            countAck(r, op, m.from);',
       ),
     ],
-    // Witness: the commit counts acks of ops that nobody gave.
+    // The commit counts acks that no backup sent.
     caughtBy: { kind: 'commit-quorum' },
     world: scenario(hole('above')),
   },
@@ -121,7 +121,7 @@ export const model: readonly Canary[] = [
         ),
       ),
     ],
-    // Witness: its id is a right checksum of its new header; what is wrong is that the view has another prepare there.
+    // The new id is a valid checksum, but the view already has a different prepare at that op.
     caughtBy: { kind: 'one-prepare-per-view' },
     world: scenario(sentAgainInNextView),
   },

@@ -1,6 +1,6 @@
 import type { FailureKind } from '@kimberlite/sim';
 
-/** Why a bug of the list has no canary. */
+/** Why a pitfall has no canary. */
 export interface NotPlanted {
   readonly pitfall: string;
   readonly reason: string;
@@ -55,7 +55,7 @@ export const notPlanted: readonly NotPlanted[] = [
   },
 ];
 
-/** Why a kind of failure is named by no canary. */
+/** Why no canary expects a failure kind. */
 export const notNamed: Readonly<Partial<Record<FailureKind, string>>> = {
   nondeterminism:
     'needs two runs of one seed, but a canary has one; test/e2e/sim/campaign injects a difference between two runs',

@@ -67,8 +67,8 @@ export function patchTexts(patches: readonly Patch[]): ReadonlyMap<string, strin
 }
 
 /**
- * A copy of the built packages with bugs planted in it; gives the copy's `kimberlite.js`. The shipped code has no
- * switch for any of them.
+ * Copies the built packages, applies the patches, and returns the path of the copy's `kimberlite.js`. The shipped code
+ * needs no switch for any injected bug.
  */
 export function patchedCopy(directory: string, patches: readonly Patch[]): string {
   const repository = repositoryRoot();

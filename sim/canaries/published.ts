@@ -19,7 +19,7 @@ export const published: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'agreement' },
-    world: { ...scenario(inMemoryOnly('young')), nodes: 5 },
+    world: { ...scenario(inMemoryOnly('not-installed')), nodes: 5 },
   },
   {
     ...plain,

@@ -9,11 +9,11 @@ export interface CanaryResult {
   readonly pitfall: string;
   readonly canary: string;
   readonly name: string;
-  /** Who had to find it. */
+  /** The checker that had to find it. */
   readonly checker: string;
   /** Found in every hunt. */
   readonly caught: boolean;
-  /** Seeds until found, the middle one of all hunts; null unless caught. */
+  /** The median number of seeds needed over all hunts; null unless caught. */
   readonly medianSeeds: number | null;
   readonly hunts: readonly Hunt[];
   readonly seconds: number;
@@ -28,31 +28,31 @@ export interface CanaryReport {
 }
 
 export interface CanaryOptions {
-  /** Ids of canaries or pitfalls, or the number of a pitfall for all that it holds; left out: all. */
+  /** Canary ids, pitfall ids or pitfall numbers (`20b.1`, `20b`, `20`). By default all canaries run. */
   readonly only?: readonly string[];
-  /** Only those that run with every test. */
+  /** Runs only the canaries marked `fast`. */
   readonly fast?: boolean;
-  /** Hunts a canary, each from other seeds. */
+  /** Hunts per canary, each with different seeds. */
   readonly repeat?: number;
-  /** Canaries at a time. */
+  /** Canaries to run in parallel. */
   readonly jobs?: number;
   readonly seedsMax?: number;
   readonly onResult?: (result: CanaryResult, done: number, of: number) => void;
   readonly onSeed?: (canary: Canary, seed: number, kind: string | null, message: string) => void;
 }
 
-/** Seeds between the beginnings of two hunts: more than any hunt takes. */
+/** Distance between the first seeds of two hunts; more than any hunt uses. */
 const huntStride = 10_000;
 
-const isCalled = (id: string, name: string): boolean =>
+const matchesName = (id: string, name: string): boolean =>
   id === name || pitfallOf(id) === name || `${Number.parseInt(id, 10)}` === name;
 
-/** Of these names those that no canary has. */
+/** The names that match no canary. */
 export const unknownCanaries = (names: readonly string[]): readonly string[] =>
-  names.filter((name) => !canaries.some(({ id }) => isCalled(id, name)));
+  names.filter((name) => !canaries.some(({ id }) => matchesName(id, name)));
 
 function wanted({ only, fast }: CanaryOptions): readonly Canary[] {
-  const named = only === undefined ? canaries : canaries.filter(({ id }) => only.some((name) => isCalled(id, name)));
+  const named = only === undefined ? canaries : canaries.filter(({ id }) => only.some((name) => matchesName(id, name)));
   const unknown = unknownCanaries(only ?? []);
   if (unknown.length > 0) throw new Error(`no canary is called ${unknown.join(', ')}`);
   return fast === true ? named.filter((canary) => canary.fast === true) : named;
@@ -76,7 +76,7 @@ function resultOf(canary: Canary, hunts: readonly Hunt[]): CanaryResult {
   };
 }
 
-/** Hunts every canary that is wanted, several at a time, each in processes of its own. */
+/** Hunts the selected canaries in parallel, each in its own processes. */
 export async function runCanaries(options: CanaryOptions = {}): Promise<CanaryReport> {
   const startedMs = performance.now();
   const list = wanted(options);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The checkout this file lies in, whether it runs from source or built. Ends without a slash. */
+/** The root of the checkout, without a trailing slash, whether this file runs from source or from the build. */
 export function repositoryRoot(): string {
   let directory = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(directory, 'pnpm-workspace.yaml'))) {

@@ -1,7 +1,7 @@
 import type { RunOptions } from '@kimberlite/sim';
 import type { World } from './canary.ts';
 
-/** What a seed of this world is run with: the same with the bug and without. */
+/** The options for running a seed in this world, both with and without the bug. */
 export function runOptionsOf(world: Extract<World, { readonly type: 'run' }>): RunOptions {
   const { nodes, faults, seconds, plan, scenario } = world;
   return {

@@ -2,16 +2,16 @@ import type { Stage } from '@kimberlite/sim';
 import { decodeBatch } from '@kimberlite/vsr';
 import { cast, commitOf, isPrimary, leads, settle, type Steps, steady, viewOf } from './scenarios.ts';
 
-// Schedules about sessions and clients. The letters are those of `scenarios.ts`.
+// Scenarios about sessions and clients. `scenarios.ts` defines the roles `a`, `b` and `c`.
 
 const prepareHeaderBytes = 128;
 
 /**
- * A client has just registered, the primary dies, and the next one has the registration and cannot commit it for a
- * while. The client comes with its first request.
+ * The primary crashes just after a client registers. The next primary has the registration but cannot commit it for a
+ * while, and the client's first request arrives meanwhile.
  */
-export function* youngSession(stage: Stage): Steps {
-  // Until all that were there have their sessions.
+export function* uncommittedRegistration(stage: Stage): Steps {
+  // Let the initial clients register.
   yield stage.after(500_000);
   yield steady(stage);
   const { a, b, c } = cast(stage);
@@ -23,7 +23,7 @@ export function* youngSession(stage: Stage): Steps {
     const batch = decodeBatch(bytes.subarray(prepareHeaderBytes));
     const registers = batch.ok && batch.value.some(({ session }) => session === 0);
     if (registers && registration === 0) registration = header.op;
-    // Nothing behind it: the commit number stays with the primary.
+    // Drop later prepares, so that the backups do not learn the commit number.
     return registration === 0 || header.op <= registration ? 'pass' : 'lose';
   });
   stage.workload.crashClient(0, 20_000);
@@ -37,8 +37,8 @@ export function* youngSession(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** A client cannot be reached for so long that its session gives way to those of others. */
-export function* crowdedOut(stage: Stage): Steps {
+/** A client is disconnected until other clients' registrations evict its session. */
+export function* sessionEvicted(stage: Stage): Steps {
   yield steady(stage);
   const { nodes, links } = stage.cluster;
   const lost = 0;
@@ -53,8 +53,8 @@ export function* crowdedOut(stage: Stage): Steps {
 }
 
 /**
- * A client that is connected to nobody but the primary: its request is prepared there and goes no further, since the
- * primary is cut off. Two views later, in which others took its place in the log, that replica leads again.
+ * A client is connected only to the primary, which prepares its request and is then isolated. Other ops take that place
+ * in the log during the next two views, and then the same replica is primary again.
  */
 export function* writeReturns(stage: Stage): Steps {
   const writer = 0;
@@ -86,7 +86,7 @@ export function* writeReturns(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** One of the two that are left has gone on to the next view, the other one has not heard of it, and the primary is dead. */
+/** The primary is down. One backup has entered the next view, and the other has missed its votes. */
 export function* viewsApart(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
@@ -103,8 +103,8 @@ export function* viewsApart(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** A backup hears the votes of the other one and is not heard by it: it may go on by one view, and by no more. */
-export function* votesOfBefore(stage: Stage): Steps {
+/** A backup receives the other backup's votes, but its own messages are lost. It may advance by only one view. */
+export function* oneWayVotes(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   stage.judge((from, to) => (from === c && to === b ? 'lose' : 'pass'));
@@ -113,8 +113,8 @@ export function* votesOfBefore(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** Each of two backups misses the primary for a moment, one long after the other. */
-export function* twoHiccups(stage: Stage): Steps {
+/** Each backup briefly loses the primary's messages, one long after the other. */
+export function* votesFarApart(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   const view = viewOf(stage, a);

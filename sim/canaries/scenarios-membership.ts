@@ -1,14 +1,14 @@
 import type { Stage } from '@kimberlite/sim';
 import { cast, commitOf, headOf, type Steps, steady } from './scenarios.ts';
 
-// Schedules around a change of the group.
+// Scenarios about changing the group. `scenarios.ts` defines the roles `a`, `b` and `c`.
 
 type Host = NonNullable<Stage['cluster']['machines'][number]['host']>;
 type MemberChange = Parameters<Host['changeMembers']>[0];
 type Changed = Parameters<Parameters<Host['changeMembers']>[2]>[0];
 type Membership = Extract<Changed, { readonly ok: true }>['membership'];
 
-/** Asks the primary until it is done; gives the new membership to `then`. */
+/** Retries a change at the primary until it succeeds, then passes the new membership to `then`. */
 function* change(stage: Stage, wanted: MemberChange, then: (membership: Membership) => void = () => {}): Steps {
   for (;;) {
     const answers: Changed[] = [];
@@ -24,7 +24,7 @@ function* change(stage: Stage, wanted: MemberChange, then: (membership: Membersh
 
 const standby = 3;
 
-/** `b` is cut off while a new epoch begins, and then hears everything but that it has begun. */
+/** `b` is isolated while a new epoch begins, and then receives every message except new_epoch. */
 export function* missesTheEpoch(stage: Stage): Steps {
   yield steady(stage);
   const { a, b } = cast(stage);
@@ -35,7 +35,7 @@ export function* missesTheEpoch(stage: Stage): Steps {
   yield () => stage.isPrimary(a) && stage.state(a)?.group.epoch === 1 && commitOf(stage, standby) > 0;
   stage.judge((_from, to, message) => (to === b && message.type === 'new-epoch' ? 'lose' : 'pass'));
   stage.heal();
-  // Whoever misses the primary now asks everybody for the next view.
+  // With the primary down, the other replicas broadcast votes for the next view.
   stage.crash(a);
   yield stage.after(1_500_000);
   stage.judge(null);
@@ -44,11 +44,10 @@ export function* missesTheEpoch(stage: Stage): Steps {
 }
 
 /**
- * Ops that only the primary and a replica that leaves have: the new voter and the other one have none of their bodies.
- * The one that leaves is thrown away as soon as it has stopped, and then the primary is lost. While the new voter could
- * not count, the other one does not leave.
+ * Only the primary `a` and the outgoing voter `c` have some ops; `b` and the new voter lack their bodies. `c` is wiped
+ * as soon as it stops, and then `a` is lost. In a correct build `c` does not stop until the new voter has those ops.
  */
-export function* leavesTooSoon(stage: Stage): Steps {
+export function* voterRemovedEarly(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   yield* change(stage, { type: 'add', replica: standby, address: 'machine-3:7400' }, (membership) =>
@@ -56,7 +55,7 @@ export function* leavesTooSoon(stage: Stage): Steps {
   );
   yield () => commitOf(stage, standby) > 0 && stage.state(standby)?.status === 'normal';
   yield () => (stage.state(standby)?.applied ?? 0) > 0 && stage.state(standby)?.applied === commitOf(stage, standby);
-  // From here on nothing of the log reaches these two, but for what the new epoch prepares.
+  // From here on, `b` and the standby receive only the prepares of the new epoch.
   let last = Number.POSITIVE_INFINITY;
   stage.judge((_from, to, message) => {
     if (to !== b && to !== standby) return 'pass';
@@ -73,7 +72,7 @@ export function* leavesTooSoon(stage: Stage): Steps {
   if (stage.cluster.gone.has(c)) stage.wipe(c);
   stage.powerCut(a);
   stage.wipe(a);
-  // Nobody replaces it.
+  // It is never replaced.
   stage.cluster.gone.add(a);
   stage.judge(null);
   yield () => stage.primary() === b || stage.primary() === standby || stage.cluster.gone.has(c);

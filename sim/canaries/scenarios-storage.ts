@@ -13,11 +13,11 @@ import {
   watchPrepare,
 } from './scenarios.ts';
 
-// Schedules about what is on the disks when somebody goes down. The letters are those of `scenarios.ts`.
+// Scenarios about what is on disk when a replica goes down. `scenarios.ts` defines the roles `a`, `b` and `c`.
 
 const everyone = (stage: Stage): readonly number[] => [...stage.cluster.machines.keys()];
 
-/** All lose their power just when a client has got an answer; again and again. */
+/** All replicas repeatedly lose power just as a client receives a reply. */
 export function* powerCutAfterAnswer(stage: Stage): Steps {
   for (let round = 0; round < 12; round++) {
     yield steady(stage);
@@ -32,7 +32,7 @@ export function* powerCutAfterAnswer(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** All lose their power while at least two are writing one op. */
+/** All replicas lose power while at least two are writing the same op. */
 export function* powerCutInWrite(stage: Stage): Steps {
   const writing = (): boolean => {
     const ops = stage.cluster.states.flatMap(({ wal }) =>
@@ -51,8 +51,8 @@ export function* powerCutInWrite(stage: Stage): Steps {
 }
 
 /**
- * The old primary has a tail of its own in slots that the next view fills anew; there it is the one backup the new
- * primary has. Then all go down and the primary stays down: what the slots hold now has to be the new content.
+ * The old primary has an uncommitted tail in slots that the next view reuses, and becomes the new primary's only
+ * backup. Then both lose power and the new primary stays down. The slots must hold the new prepares.
  */
 export function* slotTakenTwice(stage: Stage): Steps {
   yield steady(stage);
@@ -65,7 +65,7 @@ export function* slotTakenTwice(stage: Stage): Steps {
   const other = q === b ? c : b;
   stage.part(other);
   yield () => viewOf(stage, a) > view && commitOf(stage, q) >= tail;
-  // Whoever knows that it is committed would not let go of it.
+  // Hide the commit number, because a replica never truncates an op that it knows is committed.
   stage.judge((from) => (from === q ? 'lose' : 'pass'));
   yield stage.after(3_000);
   stage.powerCut(q, a);
@@ -78,8 +78,8 @@ export function* slotTakenTwice(stage: Stage): Steps {
 }
 
 /**
- * A backup with a slow disk is writing an op that the next view does not have: only the primary had it otherwise, and
- * has lost it. So that view has another op there, and the backup is told of it while the first write is under way.
+ * A backup with a slow disk is writing an op whose only other copy the primary loses. The next view puts a different
+ * prepare at that op, and the backup receives it while the first write is still in progress.
  */
 export function* newOpWhileWriting(stage: Stage): Steps {
   for (let round = 0; round < 3; round++) {
@@ -102,7 +102,7 @@ export function* newOpWhileWriting(stage: Stage): Steps {
     yield () => stage.state(c)?.wal.slots.get(x.op)?.writing != null;
     stage.powerCut(a);
     stage.slowFiles(a, 'segment', 1);
-    // Restarted at once, it ends its view itself.
+    // A restarted primary enters the next view at once.
     stage.boot(a);
     stage.judge(null);
     yield () => viewOf(stage, c) > x.view && headOf(stage, c) >= x.op;
@@ -112,7 +112,7 @@ export function* newOpWhileWriting(stage: Stage): Steps {
   }
 }
 
-/** While faults strike, everything that this replica reads or writes takes long. */
+/** Slows this replica's disk during the fault phase. */
 export const slowDiskOf = (replica: number): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
@@ -131,7 +131,7 @@ export function* writeOutlivesView(stage: Stage): Steps {
     const writing = (replica: number): boolean =>
       [...(stage.state(replica)?.wal.slots ?? [])].some(([, slot]) => slot.writing !== null);
     yield () => writing(c);
-    // Restarted at once, it ends its view itself.
+    // A restarted primary ends its view at once.
     stage.crash(a);
     stage.boot(a);
     yield stage.after(600_000);
@@ -140,7 +140,7 @@ export function* writeOutlivesView(stage: Stage): Steps {
   }
 }
 
-/** A backup gets a prepare twice while its slow disk is at it; nobody else has the op but the primary, and both go down. */
+/** A backup receives a prepare again while still writing it. Only the primary has another copy, and both lose power. */
 export function* prepareComesTwice(stage: Stage): Steps {
   yield steady(stage);
   const { a, c } = cast(stage);
@@ -151,9 +151,9 @@ export function* prepareComesTwice(stage: Stage): Steps {
     judge(from, to, message, bytes);
     const x = seen();
     if (x === null || from !== a) return 'pass';
-    const isIt = message.type === 'prepare' && message.prepare.header.op === x.op;
-    if (isIt && to === c) frame = bytes;
-    return isIt && to === c ? 'pass' : 'lose';
+    const isWatchedOp = message.type === 'prepare' && message.prepare.header.op === x.op;
+    if (isWatchedOp && to === c) frame = bytes;
+    return isWatchedOp && to === c ? 'pass' : 'lose';
   });
   yield () => frame !== null;
   yield stage.after(2_000);
@@ -168,10 +168,10 @@ export function* prepareComesTwice(stage: Stage): Steps {
 }
 
 /**
- * The old primary has a tail of its own, and goes down when it has just taken over the shorter log of the next view.
- * While it is away others fill those slots; when it is back it must not tell of its tail again.
+ * The old primary has an uncommitted tail, and crashes just after installing the next view's shorter log. The other
+ * replicas fill those ops while it is down. After its restart it must not report its old tail.
  */
-export function* ghostTail(stage: Stage): Steps {
+export function* truncatedTailReturns(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   const view = viewOf(stage, a);
@@ -221,8 +221,8 @@ export function* lateStartView(stage: Stage): Steps {
 }
 
 /**
- * An answer to a repair request arrives when the log no longer has that op: a backup once missed a prepare and asked
- * for it, a view change dropped it, and now another one belongs there, which the backup lacks.
+ * A repair reply arrives too late. A backup requested a prepare that it missed, a view change truncated that prepare,
+ * and the op now has a different prepare that the backup also lacks.
  */
 export function* lateRepair(stage: Stage): Steps {
   yield steady(stage);
@@ -234,7 +234,7 @@ export function* lateRepair(stage: Stage): Steps {
     if (x === null) return 'pass';
     if (from === a && message.type === 'repair-prepare' && message.prepare.header.op === x.op) return 'hold';
     if (from === a && to === b) return 'lose';
-    // The op itself is lost; what comes behind it makes the backup ask for the log.
+    // Drop the op itself. Later prepares make the backup request it.
     return from === a && message.type === 'prepare' && message.prepare.header.op === x.op ? 'lose' : 'pass';
   });
   yield () => stage.heldCount > 0;
@@ -243,7 +243,7 @@ export function* lateRepair(stage: Stage): Steps {
   stage.part(a);
   stage.judge((from, to, message) => {
     const body = message.type === 'prepare' || message.type === 'repair-prepare';
-    // What comes behind it arrives, so the backup learns that there is one.
+    // Later prepares arrive, so the backup learns that it lacks the op.
     return from === b && to === c && body && message.prepare.header.op === x.op ? 'lose' : 'pass';
   });
   yield () => isPrimary(stage, b, x.view) && viewOf(stage, c) === viewOf(stage, b);
@@ -254,8 +254,8 @@ export function* lateRepair(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** The primary goes down when it has just sent a prepare, and is back before anybody misses it. */
-export function* primaryBlinks(stage: Stage): Steps {
+/** The primary crashes just after sending a prepare, and restarts before any backup times out. */
+export function* primaryRestartsQuickly(stage: Stage): Steps {
   for (let round = 0; round < 6; round++) {
     yield steady(stage);
     const { a } = cast(stage);
@@ -269,7 +269,10 @@ export function* primaryBlinks(stage: Stage): Steps {
   }
 }
 
-/** A sync fails at the one backup that gets an op; it stops for that, or believes the next one. Then both go down. */
+/**
+ * A sync fails at the only backup that receives an op. The backup must stop rather than trust a retry. Then it and the
+ * primary crash.
+ */
 export function* syncsFail(stage: Stage): Steps {
   for (let round = 0; round < 6; round++) {
     yield steady(stage);
@@ -279,8 +282,8 @@ export function* syncsFail(stage: Stage): Steps {
       judge(from, to, message, frame);
       const x = seen();
       if (x === null || from !== a) return 'pass';
-      const isIt = message.type === 'prepare' && message.prepare.header.op === x.op;
-      return isIt && to === c ? 'pass' : 'lose';
+      const isWatchedOp = message.type === 'prepare' && message.prepare.header.op === x.op;
+      return isWatchedOp && to === c ? 'pass' : 'lose';
     });
     yield () => seen() !== null;
     stage.failNextSync(c);
@@ -291,10 +294,10 @@ export function* syncsFail(stage: Stage): Steps {
 }
 
 /**
- * A backup has acknowledged an op that a view change without it dropped. It is told of the new log, with another op in
- * that place, and loses its power before its superblock says so.
+ * A backup acknowledged an op that a view change without it truncated. It receives the new log, which has a different
+ * prepare at that op, and loses power before its superblock records the new log.
  */
-export function* toldOfNewLog(stage: Stage): Steps {
+export function* powerCutWhileInstalling(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   const { judge, seen } = watchPrepare(a);
@@ -323,7 +326,7 @@ export function* toldOfNewLog(stage: Stage): Steps {
   stage.powerCut(c);
   stage.slowFiles(c, 'superblock', 1);
   stage.boot(c);
-  // Its log view is still the old one, and it has to say so to another replica, not only to itself.
+  // Its log view is still the old one. Keep it from becoming primary, so that it sends that to another replica.
   stage.judge((_from, to, message) => (to === c && message.type === 'do-view-change' ? 'lose' : 'pass'));
   stage.crash(q);
   stage.boot(q);
@@ -332,8 +335,8 @@ export function* toldOfNewLog(stage: Stage): Steps {
 }
 
 /**
- * The process of a backup ends while its superblock is being written: its next boot reads what no disk has yet. Not the
- * next primary: that one writes its superblock again before it says anything to others.
+ * A backup is killed during a superblock write, so its next boot reads unsynced data. The backup is not the next
+ * primary, which would rewrite its superblock before sending anything.
  */
 export function* killedInFlush(stage: Stage): Steps {
   yield steady(stage);

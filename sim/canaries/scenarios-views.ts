@@ -12,12 +12,12 @@ import {
   watchPrepare,
 } from './scenarios.ts';
 
-// Schedules about what a new view inherits. The letters are those of `scenarios.ts`.
+// Scenarios about what a new view inherits. `scenarios.ts` defines the roles `a`, `b` and `c`.
 
 /**
- * An op that `a` and `b` committed. `b` and `c` leave the view and the next one never gets its log, since `b`, its
- * primary, hears nobody; they leave it too. Then `b` is gone, and `c` makes a view with `a`, which never was in the
- * one without a log: `c` lacks the op and must not outrank `a` for having been there.
+ * `a` and `b` commit an op. `b` and `c` enter the next view, which never installs a log because its primary `b`
+ * receives no do_view_change, and move on again. Then `b` is isolated and `c` forms a view with `a`. `c` lacks the op,
+ * and having been in the view without a log must not make it outrank `a`.
  */
 export function* viewWithoutLog(stage: Stage): Steps {
   yield steady(stage);
@@ -34,11 +34,11 @@ export function* viewWithoutLog(stage: Stage): Steps {
 }
 
 /**
- * An op that `a` and `b` committed and whose client has its answer. `b` leads the next view and cannot commit it there
- * for a while, since the acks of `c` are under way; confirmations of reads arrive.
+ * `a` and `b` commit an op, and its client gets the reply. `b` is the next primary. It cannot commit the op in its view
+ * for a while because the acks of `c` are delayed, but read confirmations do arrive.
  */
 export function* readBeforeInherited(stage: Stage): Steps {
-  // Until all have their sessions.
+  // Let the clients register.
   yield stage.after(500_000);
   yield steady(stage);
   const { a, b, c } = cast(stage);
@@ -52,10 +52,10 @@ export function* readBeforeInherited(stage: Stage): Steps {
 }
 
 /**
- * An op that `b` has from `a`, and its client has no answer. `b` leads the next view and cannot commit it there for so
- * long that the client asks again.
+ * `b` has an op from `a` whose client has no reply. `b` is the next primary, and cannot commit the op until after the
+ * client has resent its request.
  */
-export function* askedAgain(stage: Stage): Steps {
+export function* requestResent(stage: Stage): Steps {
   yield stage.after(500_000);
   yield steady(stage);
   const { a, b, c } = cast(stage);
@@ -81,8 +81,7 @@ export function* askedAgain(stage: Stage): Steps {
 }
 
 /**
- * An op that `b` has from `a`, and that `c` gets from `b` in the next view: not as an answer to a request for it, but
- * as a prepare that is sent again.
+ * `b` has an op from `a`. In the next view, `c` receives it from `b` as a resent prepare rather than through repair.
  */
 export function* sentAgainInNextView(stage: Stage): Steps {
   yield steady(stage);
@@ -98,8 +97,9 @@ export function* sentAgainInNextView(stage: Stage): Steps {
 }
 
 /**
- * The clock of `a` is ahead and that of `c` behind. `a` is cut off and prepares what nobody else
- * gets; `b` leads a view without that, and is cut off once `c` has its log; then `c` leads one with `a`, and undoes it.
+ * The clock of `a` is ahead and that of `c` is behind. `a` is isolated and prepares ops that no other replica receives.
+ * `b` starts a view without them, and is isolated once `c` has its log. Then `c` starts a view with `a` and truncates
+ * them.
  */
 export function* slowClockLeads(stage: Stage): Steps {
   const skew = (replica: number, skewUs: number): void =>
@@ -125,7 +125,7 @@ export function* slowClockLeads(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** A backup was away, and one of the two that could bring what it lacks does not: first one, then the other. */
+/** A restarted backup needs repair, and one of its two peers does not answer: first one, then the other. */
 export function* slowPeer(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);

@@ -1,7 +1,7 @@
 import type { Judge, Scenario, Stage } from '@kimberlite/sim';
 
-// Schedules that lead to where a bug hurts. `a` is the primary they begin with, `b` and `c` follow it in the order of
-// views: of three replicas, `b` leads the next view and `c` the one after that.
+// Scripted scenarios that trigger bugs, and their shared steps. `a` is the initial primary. Of three replicas, `b` is
+// the primary of the next view and `c` of the one after that.
 
 export type Steps = ReturnType<Scenario>;
 
@@ -10,7 +10,7 @@ interface Prepared {
   readonly view: number;
 }
 
-/** Everybody is in one view, and everything is committed everywhere but for what is on its way. */
+/** All replicas, except `without` that are down, are normal in one view and have few uncommitted ops. */
 export const steady =
   (stage: Stage, without = 0) =>
   (): boolean => {
@@ -28,7 +28,7 @@ export const isPrimary = (stage: Stage, replica: number, above: number): boolean
   return state !== undefined && state.view > above && stage.isPrimary(replica);
 };
 
-/** The normal primary of a view above that one, among these. */
+/** The replica in `among` that is the normal primary of a view higher than `above`. */
 export const leads = (stage: Stage, above: number, ...among: readonly number[]): number | undefined =>
   among.find((replica) => isPrimary(stage, replica, above));
 
@@ -42,7 +42,7 @@ export function cast(stage: Stage): { readonly a: number; readonly b: number; re
   return { a, b, c };
 }
 
-/** Gives the cluster some time to be itself again. */
+/** Ends all faults and waits for the cluster to recover. */
 export function* settle(stage: Stage, without = 0): Steps {
   stage.judge(null);
   stage.heal();
@@ -51,8 +51,8 @@ export function* settle(stage: Stage, without = 0): Steps {
 }
 
 /**
- * The primary is cut off with a tail that only it has; the others commit something else in a new view. Then the new
- * primary is cut off and the old one is back, so that the next view is made from an old long log and a new short one.
+ * The primary is isolated with an uncommitted tail, and the others commit different ops in a new view. Then the new
+ * primary is isolated and the old one returns, so the next view chooses between an old long log and a new short one.
  */
 export function* oldTailReturns(stage: Stage): Steps {
   for (let round = 0; round < 3; round++) {
@@ -73,10 +73,10 @@ export function* oldTailReturns(stage: Stage): Steps {
 }
 
 /**
- * A primary that was made by a view change is cut off while the others go through two more views; it is back when the
- * next view is its own again.
+ * A primary that took over in a view change is isolated while the others go through two more views. It returns just
+ * when it is due to be primary again.
  */
-export function* backInTurn(stage: Stage): Steps {
+export function* formerPrimaryReturns(stage: Stage): Steps {
   yield steady(stage);
   const first = cast(stage);
   stage.crash(first.a);
@@ -110,14 +110,14 @@ export function watchPrepare(a: number): { readonly judge: Judge; readonly seen:
 }
 
 /**
- * An op that only `b` has; `c` opens a view without it and nobody hears of that; then `a` and `b` make a view in which
- * the op lives on. `b` acknowledged it in the first view, and that ack arrives in the last one.
+ * Only `b` receives an op from `a`. `c` starts a view without the op, and no other replica learns that log. Then `a`
+ * and `b` form a view that keeps the op, and the ack that `b` sent in the first view arrives in this last one.
  *
- * unheard: `b` never hears of the last view. So if `a` commits the op there, on the old ack or on none, `c` and `b`
- * go on without it. heard: `b` is in the last view, the op is committed, and `c` comes back with another op in its
- * place that was made in a higher view.
+ * - `b-misses-view`: `b` never learns that the last view started. If `a` commits the op there, on the old ack or on
+ *   none, `b` and `c` continue without it.
+ * - `b-joins-view`: the op commits in the last view, and `c` returns with a different prepare from a higher view.
  */
-export const loneLogView = (how: 'unheard' | 'heard'): Scenario =>
+export const loneLogView = (how: 'b-misses-view' | 'b-joins-view'): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const { a, b, c } = cast(stage);
@@ -143,20 +143,20 @@ export const loneLogView = (how: 'unheard' | 'heard'): Scenario =>
     });
     yield () => isPrimary(stage, c, x.view);
     const lone = viewOf(stage, c);
-    if (how === 'heard') yield () => headOf(stage, c) >= x.op;
+    if (how === 'b-joins-view') yield () => headOf(stage, c) >= x.op;
     stage.part(c);
     stage.judge((from, to, message) => {
       const news = message.type === 'start-view' || message.type === 'heartbeat' || message.type === 'prepare';
-      return how === 'unheard' && from === a && to === b && news ? 'lose' : 'pass';
+      return how === 'b-misses-view' && from === a && to === b && news ? 'lose' : 'pass';
     });
     yield () => leads(stage, lone, a, b) !== undefined;
     stage.note(`view ${viewOf(stage, a)} of ${a} and ${b} has op ${x.op}`);
     stage.release();
-    if (how === 'unheard') yield stage.after(600_000);
-    // At once, or so much follows that nobody speaks of this op any more.
+    if (how === 'b-misses-view') yield stage.after(600_000);
+    // Continue at once, or later ops would push this one out of the suffix.
     else yield () => Math.max(commitOf(stage, a), commitOf(stage, b)) >= x.op;
     const next = Math.max(viewOf(stage, a), viewOf(stage, b));
-    if (how === 'unheard') stage.crash(a);
+    if (how === 'b-misses-view') stage.crash(a);
     stage.judge(null);
     stage.part(a);
     yield () => leads(stage, next, b, c) !== undefined;
@@ -164,7 +164,9 @@ export const loneLogView = (how: 'unheard' | 'heard'): Scenario =>
     yield* settle(stage);
   };
 
-/** An op that `a` commits with the acknowledgements of these alone; the others hear nothing of it, and these nothing more. */
+/**
+ * Lets `a` commit its next op with acks from `holders` alone. They receive nothing after it, and the others nothing.
+ */
 export function* committedBy(
   stage: Stage,
   a: number,
@@ -175,9 +177,9 @@ export function* committedBy(
     judge(from, to, message, frame);
     const x = seen();
     if (x === null || from !== a) return 'pass';
-    // Nothing behind it: the commit number stays with `a`.
-    const isIt = message.type === 'prepare' && message.prepare.header.op === x.op;
-    return isIt && holders.includes(to) ? 'pass' : 'lose';
+    // Drop everything else, so that only `a` knows the commit number.
+    const isWatchedOp = message.type === 'prepare' && message.prepare.header.op === x.op;
+    return isWatchedOp && holders.includes(to) ? 'pass' : 'lose';
   });
   yield () => seen() !== null && commitOf(stage, a) >= (seen()?.op ?? 0);
   // Time for the answer to reach its client.
@@ -188,20 +190,19 @@ export function* committedBy(
 }
 
 /**
- * What the new primary has in memory only. Of five replicas `a`, `c` and `d` committed an op. `b` leads the next view,
- * with the op from `d`, and goes down before it is on its disk; so do `a` and `d`. Only `c` can tell that the op must
- * not be dropped.
+ * A new primary has an op in memory only. Of five replicas, `a`, `c` and `d` commit an op. `b` is the next primary,
+ * fetches the op from `d`, and crashes before it is on disk; so do `a` and `d`. Only `c` can prevent its truncation.
  *
- * rot: it cannot read it any more, and has the log of the new view. young: it has heard of the new view and has not
- * got its log.
+ * - `corrupt`: the copy on `c` is corrupt, and `c` has installed the new view's log.
+ * - `not-installed`: `c` knows of the new view but has not received its log.
  */
-export const inMemoryOnly = (how: 'rot' | 'young'): Scenario =>
+export const inMemoryOnly = (how: 'corrupt' | 'not-installed'): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const a = stage.primary() ?? 0;
     const [b = 1, c = 2, d = 3, e = 4] = stage.othersBehind(a);
     const x = yield* committedBy(stage, a, [c, d]);
-    if (how === 'rot') {
+    if (how === 'corrupt') {
       if (!stage.rot(c, x.op)) return;
       stage.crash(c);
       stage.boot(c);
@@ -211,9 +212,13 @@ export const inMemoryOnly = (how: 'rot' | 'young'): Scenario =>
       if (from === a || to === a) return 'lose';
       const body = message.type === 'repair-prepare' || message.type === 'prepare';
       if (body && (to === c || to === e)) return 'lose';
-      if (how === 'young' && to === c && (message.type === 'start-view' || message.type === 'start-view-change'))
+      if (
+        how === 'not-installed' &&
+        to === c &&
+        (message.type === 'start-view' || message.type === 'start-view-change')
+      )
         return 'lose';
-      if (how === 'young' && from === c && message.type === 'start-view-change') return 'lose';
+      if (how === 'not-installed' && from === c && message.type === 'start-view-change') return 'lose';
       if (from === b && message.type === 'request-prepare') fetching = true;
       return 'pass';
     });
@@ -222,7 +227,7 @@ export const inMemoryOnly = (how: 'rot' | 'young'): Scenario =>
     yield () => isPrimary(stage, b, x.view);
     const view = viewOf(stage, b);
     yield () =>
-      how === 'rot'
+      how === 'corrupt'
         ? stage.state(c)?.status === 'normal' && viewOf(stage, c) === view
         : stage.state(c)?.viewChange.askingView === view;
     stage.crash(a, b, d);
@@ -234,37 +239,39 @@ export const inMemoryOnly = (how: 'rot' | 'young'): Scenario =>
   };
 
 /**
- * A committed op that only `a` and `c` have; `a` is down, and something happens to the copy of `c`. It may not be
- * taken for an op that was never there.
+ * Only `a` and `c` have a committed op. `a` goes down and `damage` hits the copy on `c`. The op must not be treated as
+ * one that never existed.
  */
-export const lastCopy = (happens: (stage: Stage, c: number, op: number) => boolean, without = 0): Scenario =>
+export const lastCopy = (damage: (stage: Stage, c: number, op: number) => boolean, without = 0): Scenario =>
   function* (stage: Stage): Steps {
     yield steady(stage);
     const { a, c } = cast(stage);
     const x = yield* committedBy(stage, a, [c]);
     stage.crash(a, c);
-    if (!happens(stage, c, x.op)) return;
+    if (!damage(stage, c, x.op)) return;
     stage.judge(null);
     stage.boot(c);
     yield stage.after(2_000_000);
     yield* settle(stage, without);
   };
 
-export const rots = (stage: Stage, c: number, op: number): boolean => stage.rot(c, op);
+export const corrupted = (stage: Stage, c: number, op: number): boolean => stage.rot(c, op);
 
-/** Its header record is that of another op, and it rots. */
+/** Corrupts the prepare and replaces its header record with that of another op. */
 export const misplaced = (stage: Stage, c: number, op: number): boolean =>
   stage.rot(c, op) && stage.misplaceHeader(c, op - 1, op);
 
-/** The machine has a new disk. */
+/** Replaces the disk with an empty one. */
 export const wiped = (stage: Stage, c: number): boolean => {
   stage.wipe(c);
   return true;
 };
 
 /**
- * Two ops of which a backup has the second and not the first. split: the other backup has the first, so both are
- * committed; then all three go down, and the primary stays down. above: nobody but the primary has the first.
+ * A backup has the second of two ops but not the first.
+ *
+ * - `split`: the other backup has the first, so both commit. Then all three crash, and the primary stays down.
+ * - `above`: only the primary has the first.
  */
 export const hole = (how: 'split' | 'above'): Scenario =>
   function* (stage: Stage): Steps {
@@ -285,7 +292,7 @@ export const hole = (how: 'split' | 'above'): Scenario =>
     const x = seen();
     if (x === null) return;
     yield () => stage.state(c)?.wal.slots.get(x.op + 1)?.durable != null;
-    // Whoever knows that it is committed would not let go of it.
+    // Hide the commit number: a replica never truncates an op that it knows is committed.
     stage.judge((from) => (from === a ? 'lose' : 'pass'));
     if (how === 'split') yield () => commitOf(stage, a) > x.op;
     yield stage.after(5_000);
@@ -300,7 +307,7 @@ export const hole = (how: 'split' | 'above'): Scenario =>
     yield* settle(stage);
   };
 
-/** The primary can send and not receive, for as long as it takes: the others must go on without it. */
+/** The primary can send but not receive. The backups must replace it. */
 export function* deafPrimary(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
@@ -328,7 +335,7 @@ export function* partlyIsolatedPrimary(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** A backup can send and not receive: the others must go on as if nothing was. */
+/** A backup can send but not receive. The primary must keep its view. */
 export function* deafBackup(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
@@ -342,8 +349,8 @@ export function* deafBackup(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** The primary is gone and the network says its last heartbeat again and again. */
-export function* echoes(stage: Stage): Steps {
+/** The primary is down, and the network keeps replaying its last heartbeat. */
+export function* replayedHeartbeats(stage: Stage): Steps {
   yield steady(stage);
   const { a, b, c } = cast(stage);
   let last: Uint8Array | null = null;
@@ -396,7 +403,7 @@ export function* readReturns(stage: Stage): Steps {
   yield* settle(stage);
 }
 
-/** The primary is cut off with a tail of its own while others commit something else there; then it hears of them. */
+/** The primary is isolated with an uncommitted tail while the others commit different ops there. Then it reconnects. */
 export function* oldTailHeals(stage: Stage): Steps {
   for (let round = 0; round < 3; round++) {
     yield steady(stage);
@@ -413,8 +420,8 @@ export function* oldTailHeals(stage: Stage): Steps {
 }
 
 /**
- * A query arrives at a primary that is cut off and does not know that others have gone on without it. The answers to
- * a confirmation round of before that are on their way for as long as it takes. Whoever asked is connected to nobody else.
+ * A query arrives at an isolated primary that does not know it was replaced. The replies to an earlier confirmation
+ * round are delayed until then. The reader is connected only to that primary.
  */
 export function* readAtOldPrimary(stage: Stage): Steps {
   const reader = 2;
@@ -438,7 +445,7 @@ export function* readAtOldPrimary(stage: Stage): Steps {
   yield () => commitOf(stage, q) > commitOf(stage, a) + 2;
   const { nowUs } = stage.cluster.scheduler;
   const { calls } = stage.workload.history;
-  // It has to be asked after that, or an old answer is a true one.
+  // The query must start after the new commits, or the old value would be a valid answer.
   yield () => calls.some(({ client, end, invokedUs }) => client === reader && end === null && invokedUs > nowUs);
   yield stage.after(5_000);
   stage.release();

@@ -5,11 +5,11 @@ import type * as Sim from '@kimberlite/sim';
 import type { World } from './canary.ts';
 import { platformHasher } from '@kimberlite/sim/platform-hasher';
 import { canaryOf } from './canaries.ts';
-import { tooDear } from './degraded.ts';
+import { costOverLimit } from './degraded.ts';
 import { runOptionsOf } from './run-options.ts';
 
-// A process of its own for one build: `node seed-process.js ROOT CANARY`. A line with a seed comes in, a line with
-// what became of its run goes out.
+// Entry point of the worker process for one build: `node seed-process.js ROOT CANARY`. It reads one seed per line and
+// writes one `SeedVerdict` per line.
 
 export interface SeedVerdict {
   readonly seed: number;
@@ -31,7 +31,7 @@ function runWorld(sim: typeof Sim, world: World, seed: number): Verdict {
       const { nodes, fault } = world;
       const report = sim.compareDegraded({ seed, nodes, fault, delays: 'fixed', hasher: platformHasher });
       const failure = sim.degradedFailure(report);
-      const message = failure?.message ?? tooDear(report);
+      const message = failure?.message ?? costOverLimit(report);
       return { kind: failure?.kind ?? (message === null ? null : 'performance'), message: message ?? '' };
     }
   }
@@ -41,7 +41,7 @@ const [, , root, id] = process.argv;
 if (root === undefined || id === undefined)
   throw new Error('expected two arguments: the build directory and the canary id');
 const { world } = canaryOf(id);
-// Of that build, whatever it is: this very import is what makes the process run the planted code.
+// Importing from ROOT makes this process run the patched code.
 const sim = (await import(pathToFileURL(join(root, 'sim/dist/index.js')).href)) as typeof Sim;
 for await (const line of createInterface({ input: process.stdin })) {
   const seed = Number(line);

@@ -4,10 +4,10 @@ import { createInterface } from 'node:readline';
 import { repositoryRoot } from './repository.ts';
 import type { SeedVerdict } from './seed-process.ts';
 
-/** A planted bug may also make a seed run for ever. */
+/** An injected bug may make a seed run forever. */
 const seedMsMax = 180_000;
 
-/** Seeds of one canary's world on one build, one after the other, in a process of their own. */
+/** Runs seeds of one canary's world on one build, one at a time, in a worker process. */
 export class Seeds {
   private readonly process: ChildProcessWithoutNullStreams;
   private readonly lines: AsyncIterator<string>;

@@ -1,5 +1,5 @@
-import { type Canary, faults, host, importing, log, lostForGood, plain, scenario, vsr } from './canary.ts';
-import { lastCopy, misplaced, rots, wiped } from './scenarios.ts';
+import { type Canary, faults, host, importing, log, scenarioWithLostReplica, plain, scenario, vsr } from './canary.ts';
+import { lastCopy, misplaced, corrupted, wiped } from './scenarios.ts';
 import {
   killedInFlush,
   newOpWhileWriting,
@@ -7,10 +7,10 @@ import {
   powerCutInWrite,
   slotTakenTwice,
   syncsFail,
-  toldOfNewLog,
+  powerCutWhileInstalling,
 } from './scenarios-storage.ts';
 
-// Storage (pitfalls 20 to 27), and what a restart makes of it.
+// Storage and recovery (pitfalls 20 to 27).
 
 /** How the log writes prepares. */
 const bodyWrite = 'disk.writeDurable(file, first.place.offset, bytes, (written) => {';
@@ -30,8 +30,7 @@ export const storage: readonly Canary[] = [
         ),
       ),
     ],
-    // Witness: an ack is out and its prepare is not synced: that is the bug in its own words. Only a crash makes it a
-    // loss.
+    // The checker fails on the ack of an unsynced prepare. Data would be lost only after a crash.
     caughtBy: { kind: 'persistence' },
     world: scenario(powerCutAfterAnswer),
   },
@@ -52,11 +51,11 @@ export const storage: readonly Canary[] = [
         bodyWrite,
         `((done) => {
             let early = null;
-            let tell = null;
-            disk.sync(file, (result) => { early = result; tell?.(); });
+            let finish = null;
+            disk.sync(file, (result) => { early = result; finish?.(); });
             disk.write(file, first.place.offset, bytes, (result) => {
-                tell = () => done(result.ok ? early : result);
-                if (early !== null) tell();
+                finish = () => done(result.ok ? early : result);
+                if (early !== null) finish();
             });
         })((written) => {`,
       ),
@@ -105,16 +104,16 @@ export const storage: readonly Canary[] = [
         "if (verdict === 'faulty' || verdict === 'undecidable')\n            break;\n        if (verdict === 'durable')",
       ),
     ],
-    // Witness: the log that was cut disowns what was acknowledged from it; only a view made of that truncates it.
+    // The truncated log denies ops that the replica acknowledged, before any view change acts on it.
     caughtBy: { kind: 'nacks' },
-    world: scenario(lastCopy(rots)),
+    world: scenario(lastCopy(corrupted)),
   },
   {
     ...plain,
     id: '23',
     name: 'a write is skipped if its slot holds any prepare of the same op',
     patches: [log('index.holds(op, id) ? index.place(op) : null', 'index.place(op)', 'class GroupCommit ')],
-    // Witness: the ack is for a prepare that is not on the disk, since another one lies in that slot.
+    // The acknowledged prepare is not on disk, because its slot holds a different one.
     caughtBy: { kind: 'persistence' },
     world: scenario(slotTakenTwice),
   },
@@ -142,7 +141,7 @@ export const storage: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'never-back' },
-    world: lostForGood(lastCopy(wiped, 1)),
+    world: scenarioWithLostReplica(lastCopy(wiped, 1)),
   },
   {
     ...plain,
@@ -154,8 +153,7 @@ export const storage: readonly Canary[] = [
         'if (reader.u64() !== op || reader.failed)\n        return none;',
       ),
     ],
-    // Witness: what the misdirected record hides was acknowledged, and its replica says in a do_view_change that it was
-    // not.
+    // The misdirected record hides an acknowledged op, which the replica then nacks in a do_view_change.
     caughtBy: { kind: 'nacks' },
     world: scenario(lastCopy(misplaced)),
   },
@@ -190,8 +188,8 @@ export const storage: readonly Canary[] = [
       vsr('if (slot.writing !== null || !slotsOpen(r))', 'if (!slotsOpen(r))'),
       log('if (ops.has(prepare.header.op))', 'if (false)'),
     ],
-    // Witness: the rule itself, one write to a slot at a time. Which of the two lands last is chance, and the log finds
-    // the newer prepare by itself unless that is damaged too.
+    // The checker tests the rule of one write per slot at a time. Which write lands last is random, and recovery finds
+    // the newer prepare anyway unless it is damaged too.
     caughtBy: { kind: 'persistence' },
     world: scenario(newOpWhileWriting),
   },
@@ -200,7 +198,7 @@ export const storage: readonly Canary[] = [
     id: '50a',
     name: 'the superblock has the new log view before it has its suffix',
     patches: [vsr('suffix: r.viewChange.suffix,', 'suffix: r.durable.suffix,')],
-    // Witness: the superblock of the new log view has not the suffix that its owner tells of in that log view.
+    // The suffix in the superblock differs from the one that the replica sends for that log view.
     caughtBy: { kind: 'persistence' },
     world: faults('isolate', 'crash', 'crash-all'),
   },
@@ -214,7 +212,7 @@ export const storage: readonly Canary[] = [
       vsr("    r.viewChange.phase = 'installing';", "    r.viewChange.phase = 'installing';\n    startRepair(r);"),
     ],
     caughtBy: { kind: 'nacks' },
-    world: scenario(toldOfNewLog),
+    world: scenario(powerCutWhileInstalling),
   },
   {
     ...plain,
@@ -231,7 +229,7 @@ export const storage: readonly Canary[] = [
       ),
     ],
     caughtBy: { kind: 'persistence' },
-    // Each checkpoint writes all copies again.
+    // Avoid checkpoints, because each one rewrites all superblock copies.
     world: { ...scenario(killedInFlush), plan: { checkpointInterval: 16_384 } },
   },
   {

@@ -1,6 +1,6 @@
 import { base, busy, type Canary, faults, importing, plain, scenario, vsr } from './canary.ts';
-import { backInTurn, loneLogView, oldTailReturns, lastCopy, rots } from './scenarios.ts';
-import { lateRepair, primaryBlinks, writeOutlivesView } from './scenarios-storage.ts';
+import { formerPrimaryReturns, loneLogView, oldTailReturns, lastCopy, corrupted } from './scenarios.ts';
+import { lateRepair, primaryRestartsQuickly, writeOutlivesView } from './scenarios-storage.ts';
 import { slowClockLeads } from './scenarios-views.ts';
 
 // View changes (pitfalls 8 to 19).
@@ -29,7 +29,7 @@ export const viewChange: readonly Canary[] = [
       vsr('header ??= mark.header', 'header = mark.header'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: scenario(loneLogView('heard')),
+    world: scenario(loneLogView('b-joins-view')),
   },
   {
     ...plain,
@@ -37,7 +37,7 @@ export const viewChange: readonly Canary[] = [
     name: 'an op that no reporting replica has intact is truncated without a nack quorum',
     patches: [vsr('nacks >= quorums.nack', '!dvcs.some((d) => heldBy(d, entry))')],
     caughtBy: { kind: 'agreement' },
-    world: scenario(lastCopy(rots)),
+    world: scenario(lastCopy(corrupted)),
   },
   {
     ...plain,
@@ -55,8 +55,7 @@ export const viewChange: readonly Canary[] = [
       base('const id = hasher(bytes.subarray(idBytes, prepareHeaderBytes));', "const id = '0'.repeat(32);"),
       base('hasher(bytes.subarray(idBytes, prepareHeaderBytes)) !== id', "id !== '0'.repeat(32)"),
     ],
-    // Witness: the rule that is broken: an id is the checksum of what it names. What follows from equal ids comes
-    // later.
+    // An id must be the checksum of its prepare. That check fails before equal ids do any harm.
     caughtBy: { kind: 'identity' },
     world: faults('isolate', 'partition', 'crash'),
   },
@@ -79,10 +78,9 @@ export const viewChange: readonly Canary[] = [
         'if (!isNormalPrimary(r))\n        return;\n    if (idAt',
       ),
     ],
-    // Witness: commits are judged by the acks of one view at a time, so one that only acks of two views bear out is no
-    // commit.
+    // The checker counts acks per view, so an op whose quorum spans two views is not committed.
     caughtBy: { kind: 'commit-quorum' },
-    world: scenario(loneLogView('unheard')),
+    world: scenario(loneLogView('b-misses-view')),
   },
   {
     ...plain,
@@ -93,7 +91,7 @@ export const viewChange: readonly Canary[] = [
       vsr('    r.viewChange.attempts = 0;\n    r.viewChange.dvcs.clear();', '    r.viewChange.attempts = 0;'),
     ],
     caughtBy: { kind: 'agreement' },
-    world: scenario(backInTurn),
+    world: scenario(formerPrimaryReturns),
   },
   {
     ...plain,
@@ -114,8 +112,7 @@ export const viewChange: readonly Canary[] = [
         'view: toView(r.wal.entries.get(op)?.header?.view ?? r.view),\n        op: toOp(op)',
       ),
     ],
-    // Witness: the ack that lets an old primary commit speaks for a view its sender has left, so its view goes back in
-    // what it says; that comes before anything is committed twice.
+    // The ack names a view that its sender has left, so its view decreases before any op is committed twice.
     caughtBy: { kind: 'never-back' },
     world: faults('isolate', 'partition', 'crash'),
   },
@@ -126,9 +123,9 @@ export const viewChange: readonly Canary[] = [
     patches: [
       vsr('    r.replication.inherited = r.head;', '    r.replication.inherited = r.head;\n    r.commit = r.head;'),
     ],
-    // Witness: the new primary claims a commit that no acks and disks of its view bear out.
+    // The new primary claims a commit that the acks and disks of its view do not support.
     caughtBy: { kind: 'commit-quorum' },
-    world: scenario(loneLogView('unheard')),
+    world: scenario(loneLogView('b-misses-view')),
   },
   {
     ...plain,
@@ -147,9 +144,9 @@ export const viewChange: readonly Canary[] = [
         'if (prepare === undefined)\n            return;',
       ),
     ],
-    // Witness: after its boot it answers as the primary without having begun a view, which is to go on in the old one.
+    // After its boot it replies as primary without having started a new view.
     caughtBy: { kind: 'effects' },
-    world: scenario(primaryBlinks),
+    world: scenario(primaryRestartsQuickly),
   },
   {
     ...plain,

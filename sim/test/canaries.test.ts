@@ -8,7 +8,7 @@ import { failureKinds } from '@kimberlite/sim';
 import {
   applyPatch,
   canaries,
-  groundOf,
+  controlPatchesOf,
   notNamed,
   notPlanted,
   patchesOf,
@@ -52,7 +52,7 @@ describe('the list', () => {
     const failures = canaries.flatMap((canary) => {
       try {
         patchTexts(patchesOf(canary));
-        patchTexts(groundOf(canary));
+        patchTexts(controlPatchesOf(canary));
         return [];
       } catch (error) {
         return [`${canary.id}: ${error instanceof Error ? error.message : String(error)}`];
