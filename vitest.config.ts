@@ -1,65 +1,37 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
-/** These replace modules, which works only on source that Vitest loads itself. */
-const mocking = [
-  'packages/kernel/test/revocation.test.ts',
-  'packages/kernel/test/small-limits.test.ts',
-  'packages/node/test/format-node.test.ts',
-  'packages/wire/test/stored-reply.test.ts',
-  'sim/test/performance-phase.test.ts',
-];
+// A test's file name says how it runs; CONTRIBUTING.md has the table.
+const named = (kind: 'slow' | 'mock' | 'alone' | 'long'): string => `{packages,sim,test}/**/*.${kind}.test.ts`;
 
-/** These observe memory, CPU time or pauses, so they run alone. */
-const measuring = ['test/e2e/bad-input/overload.alone.test.ts', 'test/e2e/cluster/idle-work.alone.test.ts'];
-
-/** The longest end-to-end tests. They start first, so that no worker idles while the last one finishes. */
-const longest = [
-  'test/e2e/install/tarballs.test.ts',
-  'test/e2e/drills/failover.test.ts',
-  'test/e2e/drills/scenarios.test.ts',
-  'test/e2e/cli/dev-stop.test.ts',
-  'test/e2e/sim/short-campaign.test.ts',
-];
+/** Tests of these subjects start first, so that no worker idles while the last one finishes. */
+const longest = /\/test\/e2e\/(install|drills)\//;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isLong = ({ moduleId }: TestSpecification): number => Number(longest.some((path) => moduleId.endsWith(path)));
+    const isLong = ({ moduleId }: TestSpecification): number => Number(longest.test(moduleId));
     const group = ({ project }: TestSpecification): number => project.config.sequence.groupOrder;
     return (await super.sort(files)).sort((a, b) => group(a) - group(b) || isLong(b) - isLong(a));
   }
 }
 
-/** Slow package tests, which `npm run test:unit` leaves out. */
-const slow = [
-  'sim/test/**/*.test.ts',
-  'packages/log/test/{*crash,checkpoint,damage,erasure,power-loss,single-faults,scrub*,trim,very-many}.test.ts',
-  'packages/kernel/test/{big-work,bounds,checkpoint,flipped-state,histories/*,large-queries,memory,properties,sqlite/*}.test.ts',
-  'packages/client/test/{lost-answers,session-chaos}.test.ts',
-  'packages/cli/test/{import-rows,lines,members,output,rejected-work,sim-failure}.test.ts',
-  'packages/host/test/{health,heap-guard,watches}.test.ts',
-  'packages/node/test/{client-network,peer-network,start-node}.test.ts',
-  'packages/wire/test/{bodies,frames,kernel-state-machine}.test.ts',
-  'packages/vsr/test/{walk,conflicting-states,damaged-restarts,random-corruption,member-mishaps,failover}.test.ts',
-];
-
 /** The source file that an import of workspace code names, or null for any other import. */
 function sourceOf(specifier: string, importer: string): string | null {
-  if (specifier === '@kimberlite/wire/client') return `${root}/packages/wire/src/client/index.ts`;
-  if (specifier === '@kimberlite/client/embedded') return `${root}/packages/client/src/embedded.ts`;
-  if (specifier === '@kimberlite/client/machine') return `${root}/packages/client/src/machine/index.ts`;
-  if (specifier === '@kimberlite/sim/front-end') return `${root}/sim/src/front-end/index.ts`;
-  if (specifier === '@kimberlite/drill/front-end') return `${root}/packages/drill/src/front-end/index.ts`;
-  if (specifier === '@kimberlite/machine/runtime') return `${root}/packages/machine/src/runtime/index.ts`;
-  const name = /^@kimberlite\/([\w-]+)$/.exec(specifier)?.[1];
-  if (name !== undefined) return `${root}/${name === 'sim' ? 'sim' : `packages/${name}`}/src/index.ts`;
-  const path = specifier.startsWith('.') ? resolve(dirname(importer), specifier) : '';
-  return /^\/(sim|packages\/[\w-]+)\/src\/.*\.ts$/.test(path.slice(root.length)) ? path : null;
+  const [, name, entry = ''] = /^@kimberlite\/([\w-]+)(\/.+)?$/.exec(specifier) ?? [];
+  if (name === undefined) {
+    const path = specifier.startsWith('.') ? resolve(dirname(importer), specifier) : '';
+    return /^\/(sim|packages\/[\w-]+)\/src\/.*\.ts$/.test(path.slice(root.length)) ? path : null;
+  }
+  const directory = join(root, name === 'sim' ? 'sim' : `packages/${name}`);
+  const manifest = join(directory, 'package.json');
+  const built = existsSync(manifest) && JSON.parse(readFileSync(manifest, 'utf8')).exports[`.${entry}`]?.default;
+  return typeof built === 'string' ? join(directory, built.replace('dist/', 'src/').replace(/\.js$/, '.ts')) : null;
 }
 
 /**
@@ -76,9 +48,10 @@ const workspace = (fromBuild: boolean) => ({
   },
 });
 
-function project(name: string, test: object, fromBuild = process.env['TEST_FROM_BUILD'] === '1') {
+function project(name: string, test: { exclude?: string[] } & Record<string, unknown>, fromSource = false) {
+  const skipped = process.env['TEST_ALL_CASES'] === '1' ? [] : [named('long')];
   return {
-    plugins: [workspace(fromBuild)],
+    plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1')],
     test: {
       name,
       setupFiles: [`${root}/test/support/property-seed.ts`],
@@ -87,11 +60,10 @@ function project(name: string, test: object, fromBuild = process.env['TEST_FROM_
       maxWorkers: availableParallelism(),
       server: { deps: { external: [/\/dist\/.*\.js$/] } },
       ...test,
+      exclude: [...configDefaults.exclude, ...skipped, ...(test.exclude ?? [])],
     },
   };
 }
-
-const without = (...files: string[]): string[] => [...configDefaults.exclude, ...files];
 
 export default defineConfig({
   test: {
@@ -99,18 +71,22 @@ export default defineConfig({
     projects: [
       project('unit', {
         include: ['packages/*/test/**/*.test.ts'],
-        exclude: without(...mocking, ...slow),
+        exclude: [named('slow'), named('long'), named('mock'), named('alone')],
       }),
-      project('mocking', { include: mocking }, false),
-      project('slow', { include: slow, exclude: without(...mocking) }),
+      // Replacing a module works only on source that Vitest loads itself.
+      project('mocking', { include: [named('mock')] }, true),
+      project('slow', {
+        include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
+        exclude: [named('mock')],
+      }),
       // Clusters of real processes.
       project('end-to-end', {
         include: ['test/**/*.test.ts'],
-        exclude: without(...measuring),
+        exclude: [named('alone')],
         maxWorkers: 2,
         sequence: { groupOrder: 1 },
       }),
-      project('measuring', { include: measuring, maxWorkers: 1, sequence: { groupOrder: 2 } }),
+      project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 2 } }),
     ],
   },
 });

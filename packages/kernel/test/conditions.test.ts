@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { decode, encode, validateInVersion } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 
-// sqlite/sqlite.test.ts covers the semantics that SQLite shares.
+// sqlite/sqlite.slow.test.ts covers the semantics that SQLite shares.
 
 const at = { tenantId: 1, table: 't' } as const;
 

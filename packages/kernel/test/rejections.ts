@@ -12,7 +12,7 @@ import {
 } from '../src/index.ts';
 
 // Which command can be rejected for what reason, each with what provokes it: the last of a list is rejected. The types hold
-// it complete in commands; `properties.test.ts` fails on a rejection that is not here.
+// it complete in commands; `properties.slow.test.ts` fails on a rejection that is not here.
 
 const at = { tenantId: 1, table: 't' } as const;
 const key = { id: 1 };

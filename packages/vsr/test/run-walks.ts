@@ -1,6 +1,6 @@
 import { optionsFor, Walk } from './walk.ts';
 
-// By hand: npx tsx is not needed; vitest runs it with WALK_FROM and WALK_COUNT (see walk.test.ts).
+// By hand: npx tsx is not needed; vitest runs it with WALK_FROM and WALK_COUNT (see walk.slow.test.ts).
 export function runWalks(
   from: number,
   count: number,

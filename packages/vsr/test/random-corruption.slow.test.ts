@@ -2,7 +2,7 @@ import { type RandomState, randomInt, randomPick, seedRandom } from '@kimberlite
 import { expect, test } from 'vitest';
 import { optionsFor, Walk } from './walk.ts';
 
-// As in walk.test.ts, and prepares rot on running replicas, whichever they are: each while another voter has it, or while
+// As in walk.slow.test.ts, and prepares rot on running replicas, whichever they are: each while another voter has it, or while
 // most voters have a checkpoint behind it; and of a checkpoint another has one as new. That is all the protocol needs to come right again.
 
 const from = Number(process.env['WALK_FROM'] ?? 1040);
