@@ -428,7 +428,7 @@ const twoUnderOneId = (scene: Scene, second = 'a'): void => {
 const idempotency: Record<string, Rejected> = {
   'the same id and command executed twice': {
     kinds: ['idempotency'],
-    says: /idempotency id id at position 4, op 5, is executed again after position 3/,
+    says: /idempotency key id at position 4, op 5, is executed again after position 3/,
     make: after((scene) => twoUnderOneId(scene), { twist: outcomes(({ position, op }) => [done(position, op)]) }),
   },
   'a replay with another outcome than the first': {

@@ -81,7 +81,7 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
         fail('idempotency', `the outcome at position ${position}, op ${op}, reports a different place in the log`);
       return;
     }
-    const what = (): string => `idempotency id ${id} at position ${position}, op ${op},`;
+    const what = (): string => `idempotency key ${id} at position ${position}, op ${op},`;
     const window = windowOf(command);
     const text = textOf(command, 'idempotencyId');
     const first = windows.get(window)?.get(id);

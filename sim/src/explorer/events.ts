@@ -3,7 +3,7 @@ import type { Message } from '@kimberlite/vsr';
 import type { CanonicalText } from './canonical-text.ts';
 import type { CrashOutcome, LocalEvent } from './local.ts';
 
-/** Digits of a message's digest in a schedule: enough to tell the messages of one world apart. */
+/** Digits of a message's digest in a schedule: enough to distinguish the messages of one world. */
 const nameDigits = 10;
 
 const crashName = ({ superblockKept, writes, torn, rotted }: CrashOutcome): string =>
