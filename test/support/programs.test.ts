@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { temporaryDirectory } from './dev-cluster.ts';
+import { temporaryDirectory } from './files.ts';
 import { findProgram } from './programs.ts';
 
 const directory = temporaryDirectory();

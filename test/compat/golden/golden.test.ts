@@ -4,15 +4,17 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { concatBytes, ownVersions, protocolVersion } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
-import { ProcessCluster, waitFor } from '@kimberlite/drill';
+import { waitFor } from '@kimberlite/drill';
 import { decodeDurableState, encodeDurableState } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ContentDecoder, encodeContent } from '../../../packages/vsr/src/checkpoint/content.ts';
 import { clientMessage, peerMessage, serverMessage } from '../../../packages/wire/test/arbitraries.ts';
+import { cli } from '../../support/cli.ts';
+import { createCluster } from '../../support/cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
 import { releases } from '../release/releases.ts';
-import { bin, cli, temporaryDirectory } from '../../support/dev-cluster.ts';
 import { type Entry, readEntries, readFiles, show } from './golden-text.ts';
 import { kindOfServer, makeGolden, sayContent } from './make-golden.ts';
 
@@ -112,7 +114,7 @@ describe.each(spoken)('version %i', (version) => {
     const says = JSON.parse(readFileSync(join(folderOf(version), 'directory-says.json'), 'utf8')) as Directory;
     const temporary = temporaryDirectory();
     const settings = { clusterId: says.cluster, checkpointInterval: 16, logLevel: 'warn' };
-    const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: temporary.path, settings });
+    const cluster = await createCluster({ nodes: 1, directory: temporary.path, settings });
     try {
       const data = join(temporary.path, 'node-0');
       restore(version, data);

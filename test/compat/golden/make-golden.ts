@@ -13,7 +13,6 @@ import {
   view,
 } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import {
   type DurableState,
   encodeDurableState,
@@ -28,8 +27,11 @@ import { seal, sealedOutcome } from '../../../packages/vsr/src/sessions/seals.ts
 import type { SessionEntry } from '../../../packages/vsr/src/sessions/state.ts';
 import { sizeOfOutcome } from '../../../packages/vsr/src/sessions/table.ts';
 import { clientMessage, peerHello, peerMessage, serverMessage } from '../../../packages/wire/test/arbitraries.ts';
+import { cli } from '../../support/cli.ts';
+import { createCluster } from '../../support/cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 import { releases } from '../release/releases.ts';
-import { bin, cli, temporaryDirectory, until } from '../../support/dev-cluster.ts';
 import { type Entry, show, sparseFile, writeEntries, writeFiles } from './golden-text.ts';
 
 // Makes the golden bytes of a version: once, when that version is new. What an earlier release wrote can not be made
@@ -197,7 +199,7 @@ function contents(): readonly Entry[] {
 async function directory(): Promise<{ readonly files: string; readonly says: string }> {
   const temporary = temporaryDirectory();
   const settings = { checkpointInterval: 16, logLevel: 'warn' };
-  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: temporary.path, settings });
+  const cluster = await createCluster({ nodes: 1, directory: temporary.path, settings });
   try {
     cluster.startAll();
     await cluster.converged();

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { inject } from 'vitest';
-import { repository } from '../../support/dev-cluster.ts';
+import { repository } from '../../support/files.ts';
 import type { Release } from './releases.ts';
 
 /** The modules that these tests load from a build, typed as they are in the working tree. */

@@ -3,13 +3,15 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import { createCodec, createKernelStateMachine, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
 import { isCompact } from '@kimberlite/wire/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { cli } from '../../support/cli.ts';
+import { createCluster, type TestCluster } from '../../support/cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 import { readEntries } from '../golden/golden-text.ts';
-import { bin, cli, temporaryDirectory, until } from '../../support/dev-cluster.ts';
 import { currentBuild } from './build.ts';
 import { Fixtures, unpackDirectory } from './fixtures.ts';
 import { expectSameFrames, unwrap } from './frames.ts';
@@ -29,7 +31,7 @@ const outcomesIn = (messages: readonly ServerMessage[]) =>
 const statusFieldsIn = (messages: readonly ServerMessage[]) =>
   messages.flatMap((message) => (message.type === 'status' ? [Object.keys(message.row).sort()] : [])).at(0);
 
-async function start(node: ProcessCluster): Promise<void> {
+async function start(node: TestCluster): Promise<void> {
   node.startAll();
   await until(
     'the newest version is in force',
@@ -65,8 +67,8 @@ describe.each(releases)('release $name', (release) => {
     name === 'server' ? unwrap(codec.decodeServerFrame(bytes)) : [],
   );
 
-  const createNode = (name: string, settings: Record<string, string> = {}): Promise<ProcessCluster> =>
-    ProcessCluster.create({ bin, nodes: 1, directory: path(name), settings });
+  const createNode = (name: string, settings: Record<string, string> = {}): Promise<TestCluster> =>
+    createCluster({ nodes: 1, directory: path(name), settings });
 
   test('the fixtures hold every command and rejection code of the release', () => {
     const distinct = (pattern: RegExp) =>
@@ -108,7 +110,7 @@ describe.each(releases)('release $name', (release) => {
   });
 
   describe('a node on the released data directory', () => {
-    let node: ProcessCluster;
+    let node: TestCluster;
     beforeAll(async () => {
       node = await createNode('opened', { clusterId });
       unpackDirectory(fixtures.text('directory.txt'), path('opened', 'node-0'));

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { API, type Checker, ModifierFlags, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/async';
-import { temporaryDirectory } from '../../support/dev-cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
 import type { Build } from './build.ts';
 
 /** Packages whose interfaces are options, results and JSON documents. Elsewhere only classes have their members listed. */

@@ -1,8 +1,10 @@
 import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
-import { ProcessCluster } from '@kimberlite/drill';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { bin, cli, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { createCluster } from '../../support/cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 import { currentBuild } from './build.ts';
 import { Fixtures, unpackDirectory } from './fixtures.ts';
 import { expectSameFrames } from './frames.ts';
@@ -21,7 +23,7 @@ describe.each(releases.filter(({ protocol }) => protocol >= 2))('a machine of re
     onTestFinished(scratch.remove);
     const machine = writeShop(join(scratch.path, 'shop.mjs'), currentBuild, 2);
     const settings = { clusterId: fixtures.clusterId, machine };
-    const node = await ProcessCluster.create({ bin, nodes: 1, directory: scratch.path, settings });
+    const node = await createCluster({ nodes: 1, directory: scratch.path, settings });
     onTestFinished(() => node.close());
     const data = join(scratch.path, 'node-0');
     const verify = async () => JSON.parse((await cli(['verify', data, '--machine', machine, '--json'])).out);

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished, test } from 'vitest';
+import { temporaryDirectory } from '../../support/files.ts';
 import { writeEntries } from '../golden/golden-text.ts';
-import { temporaryDirectory } from '../../support/dev-cluster.ts';
 import { buildRelease } from './build.ts';
 import { listExports } from './exports.ts';
 import { Fixtures } from './fixtures.ts';

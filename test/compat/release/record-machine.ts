@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { ProcessCluster } from '@kimberlite/drill';
 import { onTestFinished } from 'vitest';
+import { until } from '../../support/wait.ts';
 import { writeEntries } from '../golden/golden-text.ts';
-import { until } from '../../support/dev-cluster.ts';
 import { packDirectory } from './fixtures.ts';
 import { recordFrames } from './frames.ts';
 import { connectShop, runShopWorkload, take, writeShop } from './machine.ts';

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { ProcessCluster } from '@kimberlite/drill';
 import { onTestFinished } from 'vitest';
+import { spawnCli } from '../../support/cli.ts';
+import { until } from '../../support/wait.ts';
 import { writeEntries } from '../golden/golden-text.ts';
-import { Spoken, until } from '../../support/dev-cluster.ts';
 import { packDirectory } from './fixtures.ts';
 import { recordFrames } from './frames.ts';
 import type { Recorder } from './recorder.ts';
@@ -23,9 +24,9 @@ async function recordClient(recorder: Recorder, node: ProcessCluster): Promise<v
 
 /** Follows the log until one more write is archived. */
 async function recordArchive(recorder: Recorder, node: ProcessCluster, path: string): Promise<void> {
-  const follower = new Spoken(process.execPath, [recorder.build.bin, 'backup', '--follow', path, ...node.flags]);
+  const follower = spawnCli(['backup', '--follow', path, ...node.flags], { bin: recorder.build.bin });
   onTestFinished(() => void follower.child.kill('SIGKILL'));
-  await follower.says('base');
+  await follower.prints('base');
   const archived = '{"type":"CreateTenant","tenantId":9,"name":"archived"}';
   const [{ position }] = JSON.parse(recorder.cli('exec', archived, '--json', ...node.flags));
   await until('the write is archived', () => JSON.parse(recorder.cli('verify', path, '--json')).position >= position);

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import type { ProcessCluster } from '@kimberlite/drill';
-import { until } from '../../support/dev-cluster.ts';
+import { until } from '../../support/wait.ts';
 import type { Build } from './build.ts';
 import { Fixtures } from './fixtures.ts';
 import type { Release } from './releases.ts';

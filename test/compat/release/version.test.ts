@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { protocolVersion, releaseOfVersion } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { repository } from '../../support/dev-cluster.ts';
+import { repository } from '../../support/files.ts';
 
 const read = (...path: string[]): string => readFileSync(join(repository, ...path), 'utf8');
 

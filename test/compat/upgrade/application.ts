@@ -1,7 +1,7 @@
 import type { Database, Lock, Table, Tenant, Watch } from '@kimberlite/client';
 import { expect } from 'vitest';
+import { until } from '../../support/wait.ts';
 import type { Build } from '../release/build.ts';
-import { until } from '../../support/dev-cluster.ts';
 
 const timeoutMs = 120_000;
 const writers = 4;

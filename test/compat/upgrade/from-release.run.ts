@@ -2,9 +2,10 @@ import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
 import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 import { type Build, buildRelease, currentBuild } from '../release/build.ts';
 import { releases } from '../release/releases.ts';
-import { temporaryDirectory, until } from '../../support/dev-cluster.ts';
 import { Application } from './application.ts';
 import {
   expectNeverDiverged,

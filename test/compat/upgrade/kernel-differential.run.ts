@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import * as current from '../../../packages/kernel/src/index.ts';
 import { Draw } from '../../../packages/kernel/test/histories/draw.ts';
 import { emptyStart, History, largeStart, type Way } from '../../../packages/kernel/test/histories/history.ts';
+import { someAggregates, someWhere } from '../../../packages/kernel/test/histories/questions.ts';
+import { columnsOf, namesOf, withOrder } from '../../../packages/kernel/test/histories/tables.ts';
 import { plainEffect } from '../../../packages/kernel/test/plain-effects.ts';
 import { buildRelease } from '../release/build.ts';
 import { releases } from '../release/releases.ts';
-import { someAggregates, someWhere } from '../../../packages/kernel/test/histories/questions.ts';
-import { columnsOf, namesOf, withOrder } from '../../../packages/kernel/test/histories/tables.ts';
 
 // Applies random histories to a released kernel and to this one, under the release's protocol version. Everything that replicas store,
 // compare or send must be equal. DIFFERENTIAL_HISTORIES sets how many are drawn.

@@ -3,10 +3,11 @@ import { protocolVersion } from '@kimberlite/base';
 import type { MachineClient } from '@kimberlite/client/machine';
 import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 import { type Build, buildRelease, currentBuild } from '../release/build.ts';
 import { connectShop, type Shop, take, writeShop } from '../release/machine.ts';
 import { releases } from '../release/releases.ts';
-import { temporaryDirectory, until } from '../../support/dev-cluster.ts';
 import { expectNeverDiverged, install, makePrimary, replicas, run, stepsOn, timeoutMs, untilInForce } from './steps.ts';
 
 // Upgrades three nodes that run an application's machine, while the clients of both releases stay connected.

@@ -3,10 +3,11 @@ import type { CommandInput, Database, QueryInput } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { newerWrites } from '../../../packages/wire/test/newer-writes.ts';
+import { cli } from '../../support/cli.ts';
+import { temporaryDirectory } from '../../support/files.ts';
 import { type Build, buildRelease, currentBuild } from '../release/build.ts';
 import { connectShop } from '../release/machine.ts';
 import { releases } from '../release/releases.ts';
-import { cli, temporaryDirectory } from '../../support/dev-cluster.ts';
 import { install, makePrimary, replicas, stepsOn, timeoutMs, untilInForce } from './steps.ts';
 
 // The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one with a node of each release.

@@ -1,10 +1,13 @@
-import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ownVersions } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
-import { type NodeStatus, ProcessCluster, waitFor } from '@kimberlite/drill';
+import { type NodeStatus, waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { bin, Spoken, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { bin, cli } from '../../support/cli.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 import { otherRelease } from './other-release.ts';
 
 // A cluster of real processes goes from this release to one that speaks a newer version, node by node, under load; and
@@ -18,7 +21,7 @@ const newerRange = `${oldest} to ${next}`;
 const skippingRange = `${next + 1} to ${next + 2}`;
 
 const directory = temporaryDirectory();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let newer: string;
 /** Shares no version with the others: the operator skipped a release. */
 let skipping: string;
@@ -27,15 +30,13 @@ beforeAll(async () => {
   newer = otherRelease(join(directory.path, 'newer'), { oldest, newest: next });
   skipping = otherRelease(join(directory.path, 'skipping'), { oldest: next + 1, newest: next + 2 });
   const settings = { checkpointInterval: 64, logLevel: 'info' };
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: join(directory.path, 'cluster'), settings });
-  cluster.startAll();
-  await cluster.converged();
+  cluster = await startCluster({ settings });
   await using db = await connect({ endpoints: cluster.endpoints });
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });
 }, 240_000);
 afterAll(async () => {
-  await cluster?.close();
+  await cluster?.destroy();
   directory.remove();
 });
 
@@ -47,15 +48,13 @@ const untilInForce = (version: number) =>
     async () => inForce(await cluster.statuses()).every((each) => each === version),
     60_000,
   );
-const logOf = (replica: number): string => readFileSync(join(directory.path, 'cluster', `node-${replica}.log`), 'utf8');
-const dataDir = (replica: number): string => join(directory.path, 'cluster', `node-${replica}`);
-const configOf = (replica: number): string => join(directory.path, 'cluster', `node-${replica}.json`);
+const dataDir = (replica: number): string => cluster.member(replica).dataDir;
+const configOf = (replica: number): string => cluster.member(replica).config;
 
 /** A command of a release's CLI, on this cluster. */
 async function run(release: string, ...args: string[]): Promise<{ code: number | null; text: string }> {
-  const child = new Spoken(process.execPath, [release, ...args]);
-  const { code } = await child.ended;
-  return { code, text: child.out + child.err };
+  const { code, out, err } = await cli(args, { bin: release });
+  return { code, text: out + err };
 }
 const query = (release: string) =>
   run(release, 'query', '{"tenantId":1,"table":"t","where":{"id":0}}', '--endpoints', cluster.endpoints.join(','));
@@ -107,7 +106,7 @@ const ended = (replica: number) =>
     timeoutMs: 60_000,
   });
 const says = (replica: number, text: RegExp) =>
-  waitFor(`node ${replica} says ${text}`, async () => (text.test(logOf(replica)) ? true : undefined), {
+  waitFor(`node ${replica} says ${text}`, async () => (text.test(cluster.log(replica)) ? true : undefined), {
     timeoutMs: 60_000,
   });
 

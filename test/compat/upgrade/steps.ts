@@ -1,7 +1,8 @@
 import type { ProcessCluster } from '@kimberlite/drill';
 import { expect, test, vi } from 'vitest';
+import { spawnCli } from '../../support/cli.ts';
+import { until } from '../../support/wait.ts';
 import { type Build, currentBuild } from '../release/build.ts';
-import { Spoken, until } from '../../support/dev-cluster.ts';
 
 // What the upgrades of real releases have in common.
 
@@ -23,7 +24,7 @@ export function stepsOn(cluster: () => ProcessCluster): (name: string, work: () 
 }
 
 export async function run(build: Build, ...args: string[]): Promise<unknown> {
-  const child = new Spoken(process.execPath, [build.bin, ...args, '--json']);
+  const child = spawnCli([...args, '--json'], { bin: build.bin });
   expect((await child.ended).code, child.out + child.err).toBe(0);
   return JSON.parse(child.out);
 }

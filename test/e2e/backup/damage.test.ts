@@ -21,8 +21,8 @@ test('verify finds damage in every file, and no restore yields another state', a
   await node.checkpoint();
   await node.insert(2);
   const follower = startFollower(space, [node], '--base-every', '1s');
-  await follower.spoken.says('verified the base');
-  await follower.spoken.says(`verified the base at op ${await node.checkpoint()}:`);
+  await follower.command.prints('verified the base');
+  await follower.command.prints(`verified the base at op ${await node.checkpoint()}:`);
   const position = await node.insert(2);
   const { op, stateHash } = await statusOf(node);
   await follower.reaches(op);

@@ -1,22 +1,21 @@
-import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect } from '@kimberlite/client';
-import { checkConfig, explainProblems, formatNode, startNode } from '@kimberlite/node';
-import { expect, onTestFinished } from 'vitest';
+import { formatNode } from '@kimberlite/node';
+import { expect } from 'vitest';
 import { follow } from '../../../packages/cli/src/backup/follow.ts';
-import { run } from '../../../packages/cli/test/harness.ts';
-import { spawnForTest } from '../network/nodes.ts';
-import { bin, freeBasePort, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { cliInProcess, startCli } from '../../support/cli.ts';
+import { directoryForTest } from '../../support/files.ts';
+import { clientOf, type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
 
 // Everything here is cleaned up when the calling test ends.
 
 /** A directory in which to run the CLI. */
 export function workspace() {
-  const { path: directory, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const directory = directoryForTest();
   const path = (...names: string[]): string => join(directory, ...names);
-  const cli = (...argv: string[]) => run(argv, { directory });
+  const cli = (...argv: string[]) => cliInProcess(argv, { directory });
   const json = async (...argv: string[]) => JSON.parse((await cli(...argv, '--json')).out);
   /** The names of the files in a directory that contain the text. */
   const filesWith = (name: string, text: string): string[] =>
@@ -26,48 +25,9 @@ export function workspace() {
 
 export type Workspace = ReturnType<typeof workspace>;
 
-/** Writes the configuration files of a cluster. */
-export async function configure({ path }: Workspace, count: number, settings: Record<string, string> = {}) {
-  const base = await freeBasePort(count);
-  const clusterId = settings['clusterId'] ?? randomBytes(16).toString('hex');
-  const ids = Array.from({ length: count }, (_, id) => id);
-  return ids.map((id) => {
-    const values = {
-      clusterId,
-      replica: String(id),
-      dataDir: path(`node-${randomBytes(4).toString('hex')}`),
-      replicas: ids.map((other) => `127.0.0.1:${base + 10 + other}`),
-      client: `127.0.0.1:${base + id}`,
-      admin: `127.0.0.1:${base + 20 + id}`,
-      ...settings,
-    };
-    const checked = checkConfig(values);
-    if (!checked.ok) throw new Error(explainProblems(checked.error));
-    const file = `${values.dataDir}.json`;
-    writeFileSync(file, JSON.stringify(values));
-    return { config: checked.value.config, file, endpoint: `ws://${values.client}`, admin: `http://${values.admin}` };
-  });
-}
+export const statusOf = async ({ admin }: PlannedNode) => JSON.parse(await (await fetch(`${admin}/status`)).text());
 
-export type Configured = Awaited<ReturnType<typeof configure>>[number];
-
-/** Runs a node with a prepared data directory in this process. */
-export async function serve({ config }: Configured) {
-  const node = await startNode({ config, journal: { write: () => {} }, processMetrics: false });
-  onTestFinished(node.stop);
-  await node.opened;
-  return node;
-}
-
-export async function clientOf(nodes: readonly Configured[]) {
-  const db = await connect({ endpoints: nodes.map(({ endpoint }) => endpoint), connectTimeoutMs: 30_000 });
-  onTestFinished(() => db.close());
-  return db;
-}
-
-export const statusOf = async ({ admin }: Configured) => JSON.parse(await (await fetch(`${admin}/status`)).text());
-
-export async function metricOf({ admin }: Configured, name: string): Promise<number | undefined> {
+export async function metricOf({ admin }: PlannedNode, name: string): Promise<number | undefined> {
   const text = await (await fetch(`${admin}/metrics`)).text();
   const value = new RegExp(`^kimberlite_${name} (.+)$`, 'm').exec(text)?.[1];
   return value === undefined ? undefined : Number(value);
@@ -75,7 +35,7 @@ export async function metricOf({ admin }: Configured, name: string): Promise<num
 
 /** A single node with the table `t` in tenant 1. */
 export async function singleNode(space: Workspace, settings: Record<string, string> = {}) {
-  const [node] = (await configure(space, 1, settings)) as [Configured];
+  const [node] = (await planNodes(space.path(), 1, settings)) as [PlannedNode];
   await formatNode(node.config);
   const running = await serve(node);
   const db = await clientOf([node]);
@@ -96,25 +56,25 @@ export async function singleNode(space: Workspace, settings: Record<string, stri
 }
 
 /** Starts `backup --follow` in a process of its own. */
-export function startFollower(space: Workspace, nodes: readonly Configured[], ...flags: string[]) {
+export function startFollower(space: Workspace, nodes: readonly PlannedNode[], ...flags: string[]) {
   const endpoints = nodes.map(({ endpoint }) => endpoint).join(',');
   const argv = ['backup', space.path('archive'), '--follow', '--endpoints', endpoints, ...flags];
-  const spoken = spawnForTest(process.execPath, [bin, ...argv]);
+  const command = startCli([...argv]);
   const reaches = (op: number): Promise<void> =>
     until(`the archive reaches op ${op}`, async () => {
-      if (spoken.child.exitCode !== null) throw new Error(spoken.err);
+      if (command.child.exitCode !== null) throw new Error(command.err);
       const { ranges = [] } = await space.json('inspect', 'archive', 'archive');
       return ranges.at(-1)?.lastOp >= op;
     });
   const stop = async (): Promise<void> => {
-    spoken.child.kill('SIGTERM');
-    expect((await spoken.ended).code, spoken.err).toBe(0);
+    command.child.kill('SIGTERM');
+    expect((await command.ended).code, command.err).toBe(0);
   };
-  return { spoken, reaches, stop };
+  return { command, reaches, stop };
 }
 
 /** Follows an archive in this process, which allows periods below a second. */
-export function followHere(space: Workspace, { endpoint }: Configured, periods: object = {}) {
+export function followHere(space: Workspace, { endpoint }: PlannedNode, periods: object = {}) {
   const path = space.path('archive');
   mkdirSync(path, { recursive: true });
   const interrupt = new AbortController();
@@ -126,13 +86,13 @@ export function followHere(space: Workspace, { endpoint }: Configured, periods: 
     interrupt.abort();
     await ended;
   };
-  onTestFinished(stop);
+  cleanUp(stop);
   return { events, stop, error: () => error, saw: (name: string) => events.some(({ event }) => event === name) };
 }
 
 /** Makes a node trim its whole log. */
 export async function eraseLog(
-  node: Configured & { db: Awaited<ReturnType<typeof clientOf>> },
+  node: PlannedNode & { db: Awaited<ReturnType<typeof clientOf>> },
   beforeTrim = async () => {},
 ): Promise<void> {
   await node.db.createTenant({ tenantId: 99, name: 'erased' });
@@ -154,6 +114,6 @@ export async function eraseLog(
 
 /** Runs `restore` for a new single node. */
 export async function restoreOne(space: Workspace, from: string, ...flags: string[]) {
-  const [node] = (await configure(space, 1)) as [Configured];
+  const [node] = (await planNodes(space.path(), 1)) as [PlannedNode];
   return { node, answer: await space.json('restore', from, '--config', node.file, ...flags) };
 }

@@ -1,24 +1,18 @@
 import { appendFileSync, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { connectMachine } from '@kimberlite/client/machine';
 import { formatNode } from '@kimberlite/node';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.ts';
 import { prune } from '../../../packages/cli/src/backup/retention.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { bin, startCli } from '../../support/cli.ts';
+import { upLine } from '../../support/dev.ts';
+import { clientOf, planNodes, serve } from '../../support/nodes.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { startProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
 import { writeModules } from '../machine/modules.ts';
-import { kill, spawnForTest } from '../network/nodes.ts';
-import { bin, freeBasePort, until, upLine } from '../../support/dev-cluster.ts';
-import {
-  clientOf,
-  configure,
-  metricOf,
-  restoreOne,
-  serve,
-  singleNode,
-  startFollower,
-  statusOf,
-  type Workspace,
-  workspace,
-} from './fixture.ts';
+import { metricOf, restoreOne, singleNode, startFollower, statusOf, workspace, type Workspace } from './fixture.ts';
 
 const lastLogOf = ({ path }: Workspace): string =>
   path('archive', readdirSync(path('archive')).findLast((name) => name.startsWith('log-')) ?? '');
@@ -34,7 +28,7 @@ test('a follower resumes after a torn write, a failed write and a shortened file
   const resume = async () => {
     await node.insert(5);
     const follower = startFollower(space, [node]);
-    await follower.spoken.says('following');
+    await follower.command.prints('following');
     await follower.reaches((await statusOf(node)).op);
     await expectLiveState(space, node, { gaps: [], tornBytes: 0 });
     return follower;
@@ -42,14 +36,14 @@ test('a follower resumes after a torn write, a failed write and a shortened file
   const first = await resume();
   const second = await space.json('backup', 'archive', '--follow', '--endpoints', node.endpoint);
   expect(second.error.code).toBe('DirectoryInUse');
-  await kill(first.spoken);
+  await first.command.kill();
   appendFileSync(lastLogOf(space), readFileSync(lastLogOf(space)).subarray(0, 150));
   await expectLiveState(space, node, { tornBytes: 150 });
 
   // A file size limit cuts a write short, as a full disk does.
   await node.insert(3, 'x'.repeat(30_000));
   const argv = [process.execPath, bin, 'backup', space.path('archive'), '--follow', '--endpoints', node.endpoint];
-  const limited = spawnForTest('sh', ['-c', 'ulimit -f 80 && exec "$@"', 'sh', ...argv]);
+  const limited = startProcess('sh', ['-c', 'ulimit -f 80 && exec "$@"', 'sh', ...argv]);
   expect((await limited.ended).code).toBe(1);
   expect(limited.err).toContain('There is no space left');
   expect((await space.json('verify', 'archive')).ok).toBe(true);
@@ -57,7 +51,7 @@ test('a follower resumes after a torn write, a failed write and a shortened file
 
   truncateSync(lastLogOf(space), statSync(lastLogOf(space)).size - 1000);
   expect((await space.json('verify', 'archive')).ok).toBe(false);
-  expect((await resume()).spoken.err).toContain('has lost data');
+  expect((await resume()).command.err).toContain('has lost data');
 });
 
 test('a gap is reported, and only the states around it can be restored', async () => {
@@ -78,7 +72,7 @@ test('a gap is reported, and only the states around it can be restored', async (
   await follower.reaches((await statusOf(node)).op);
   await until('the gap is counted', async () => (await metricOf(node, 'archive_gaps_total')) === 1);
   await follower.stop();
-  expect(follower.spoken.err).toMatch(/error: Gap in the archive: the cluster trimmed ops \d+ to \d+/);
+  expect(follower.command.err).toMatch(/error: Gap in the archive: the cluster trimmed ops \d+ to \d+/);
   await expectLiveState(space, node, { gaps: [{}], ranges: [{ lastPosition: before }, { lastPosition: after }] });
   expect((await space.cli('verify', 'archive')).out).toContain('! gap after op');
 
@@ -97,7 +91,7 @@ test('pruning keeps every state since the cutoff, and removes an erased tenant',
   const follower = startFollower(space, [node], '--base-every', '1s', '--retain', '30d');
   await node.db.createTenant({ tenantId: 2, name: 'name-to-erase' });
   const start = await node.insert(2);
-  await follower.spoken.says(`verified the base at op ${await node.checkpoint()}:`);
+  await follower.command.prints(`verified the base at op ${await node.checkpoint()}:`);
   const middle = await node.db.tenant(1).table('t').insert({ id: 0, text: '' });
   await node.db.exec({ type: 'DeleteTenant', tenantId: 2 });
   const erasedAt = await node.checkpoint();
@@ -122,7 +116,7 @@ test('pruning keeps every state since the cutoff, and removes an erased tenant',
   await expectLiveState(space, node);
 
   const shorter = startFollower(space, [node], '--retain', '1s');
-  await until('the tenant is pruned', () => shorter.spoken.out.includes('pruned to'));
+  await until('the tenant is pruned', () => shorter.command.out.includes('pruned to'));
   await shorter.stop();
   expect(space.filesWith('archive', 'name-to-erase')).toEqual([]);
   await expectLiveState(space, node);
@@ -168,12 +162,12 @@ test('a restore ends inside an op or at a time, and its cluster can be backed up
 test("a machine's archive needs its module, and forks at a position", async () => {
   const space = workspace();
   const modules = writeModules(space.path());
-  const [node] = await configure(space, 1, { machine: modules.v1 });
+  const [node] = await planNodes(space.path(), 1, { machine: modules.v1 });
   await formatNode(node.config);
   await serve(node);
   const counterAt = async (endpoint: string) => {
     const counter = await connectMachine({ endpoints: [endpoint], machine: 'counter' });
-    onTestFinished(() => counter.close());
+    cleanUp(() => counter.close());
     return counter;
   };
   const counter = await counterAt(node.endpoint);
@@ -188,8 +182,8 @@ test("a machine's archive needs its module, and forks at a position", async () =
   const port = await freeBasePort();
   const target = ['--before', String(rows[2].position), '--machine', modules.v1];
   const place = ['--base-port', String(port), '--data-dir', space.path('fork')];
-  const fork = spawnForTest(process.execPath, [bin, 'fork', space.path('archive'), ...target, ...place]);
-  onTestFinished(async () => void (fork.child.kill('SIGTERM') && (await fork.ended)));
-  await fork.says(upLine);
+  const fork = startCli(['fork', space.path('archive'), ...target, ...place]);
+  cleanUp(() => fork.kill('SIGTERM'));
+  await fork.prints(upLine);
   expect(await (await counterAt(`ws://127.0.0.1:${port}`)).query('state')).toMatchObject({ value: { count: 11 } });
 });

@@ -1,18 +1,9 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from '../../support/dev-cluster.ts';
-import {
-  clientOf,
-  type Configured,
-  eraseLog,
-  followHere,
-  serve,
-  singleNode,
-  statusOf,
-  type Workspace,
-  workspace,
-} from './fixture.ts';
+import { clientOf, type PlannedNode, serve } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
+import { eraseLog, followHere, singleNode, statusOf, workspace, type Workspace } from './fixture.ts';
 
 const dataOf = ({ path }: Workspace) =>
   readdirSync(path('archive'))
@@ -20,7 +11,7 @@ const dataOf = ({ path }: Workspace) =>
     .map((name) => [name, readFileSync(path('archive', name), 'base64')]);
 
 /** Runs a follower that would prune all it can, and expects it to change no data. */
-async function expectRefusal(space: Workspace, node: Configured, reason: string): Promise<void> {
+async function expectRefusal(space: Workspace, node: PlannedNode, reason: string): Promise<void> {
   const before = dataOf(space);
   const follower = followHere(space, node, { retainMs: 1, baseEveryMs: 60_000 });
   await until('the follower ends or goes on', () => follower.error() !== null || follower.saw('gap'));
@@ -84,7 +75,7 @@ test('a follower remembers a rolled-back cluster, and the true one still continu
 });
 
 /** Commits more ops than the archive holds, with a new client. */
-async function rewritten(node: Configured) {
+async function rewritten(node: PlannedNode) {
   const db = await clientOf([node]);
   for (let i = 0; i < 8; i++) await db.createTenant({ tenantId: 10 + i, name: `tenant-${i}` });
   return { ...node, db };

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { backupProtocol } from '@kimberlite/node';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { readPrepares } from '../../../packages/cli/src/backup/archive-files.ts';
 import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.ts';
 import { coveredTo, openArchive } from '../../../packages/cli/src/backup/archive.ts';
-import { readPrepares } from '../../../packages/cli/src/backup/archive-files.ts';
 import { logFileName, readCatalog, writeCatalog } from '../../../packages/cli/src/backup/catalog.ts';
 import { requestFrames } from '../../../packages/cli/src/backup/node-requests.ts';
-import { until } from '../../support/dev-cluster.ts';
+import { until } from '../../support/wait.ts';
 import { eraseLog, followHere, metricOf, restoreOne, singleNode, statusOf, workspace } from './fixture.ts';
 
 const hourUs = 3_600_000_000;

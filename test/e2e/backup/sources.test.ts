@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer, request as httpRequest, type ServerResponse } from 'node:http';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { accessProblem } from '../../../packages/node/src/backup/access.ts';
-import { createNotes, SecureCluster } from '../security/secure-cluster.ts';
-import { freeBasePort, until } from '../../support/dev-cluster.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { freePort } from '../../support/ports.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 import { metricOf, singleNode, statusOf, workspace } from './fixture.ts';
 
 const routes = ['offer', 'log?after=0', 'checkpoint?from=0', 'report?gaps=1'].map((name) => `/backup/${name}`);
@@ -12,7 +14,7 @@ const routes = ['offer', 'log?after=0', 'checkpoint?from=0', 'report?gaps=1'].ma
 test('a backup needs an admin token for all tenants, works over TLS, and refuses a node without a quorum', async () => {
   const space = workspace();
   const cluster = await SecureCluster.start(3);
-  onTestFinished(() => cluster.close());
+  cleanUp(() => cluster.close());
   const { position } = await (await createNotes(await cluster.connect(), 1)).insert({ id: 1 });
   const backup = (token?: string) => {
     cluster.write('token', token ?? '');
@@ -63,7 +65,7 @@ test('without tokens, web pages and callers beyond loopback get nothing', async 
 /** A node whose advertised admin port is a proxy. `alter` may answer in its place, or return a changed body. */
 async function behindProxy(alter: (url: string, body: Buffer, response: ServerResponse) => Buffer | null) {
   const space = workspace();
-  const port = await freeBasePort(1);
+  const port = await freePort();
   const node = await singleNode(space, { advertisedAdmin: `http://127.0.0.1:${port}` });
   const proxy = createServer(({ url = '', method, headers }, response) => {
     const upstream = httpRequest(`${node.admin}${url}`, { method, headers, agent: false }, (answer) => {
@@ -77,7 +79,7 @@ async function behindProxy(alter: (url: string, body: Buffer, response: ServerRe
     upstream.on('error', () => response.destroy()).end();
     response.on('close', () => upstream.destroy());
   });
-  onTestFinished(() => void proxy.close().closeAllConnections());
+  cleanUp(() => void proxy.close().closeAllConnections());
   await once(proxy.listen(port, '127.0.0.1'), 'listening');
   return { space, node, backup: () => space.json('backup', 'copy', '--endpoints', node.endpoint) };
 }

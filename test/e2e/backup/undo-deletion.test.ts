@@ -1,17 +1,18 @@
 import { rmSync } from 'node:fs';
 import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
-import { createTable, kill, spawnForTest } from '../network/nodes.ts';
-import { bin, until } from '../../support/dev-cluster.ts';
-import { clientOf, configure, metricOf, serve, startFollower, statusOf, workspace } from './fixture.ts';
+import { startCli } from '../../support/cli.ts';
+import { clientOf, createTable, planNodes, serve } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
+import { metricOf, startFollower, statusOf, workspace } from './fixture.ts';
 
 const writers = 8;
 
 test('an archive taken under load and failover restores every row of a deleted tenant', async () => {
   const space = workspace();
-  const nodes = await configure(space, 3);
+  const nodes = await planNodes(space.path(), 3);
   for (const { config } of nodes) await formatNode(config);
-  const processes = nodes.map(({ file }) => spawnForTest(process.execPath, [bin, 'start', '--config', file]));
+  const processes = nodes.map(({ file }) => startCli(['start', '--config', file]));
   const db = await clientOf(nodes);
   const [doomed, other] = [await createTable(db, 7), await createTable(db, 8)];
   let follower = startFollower(space, nodes, '--base-every', '1s');
@@ -35,11 +36,11 @@ test('an archive taken under load and failover restores every row of a deleted t
   };
   await moreRows();
   const { op: checkpointOp } = await db.exec({ type: 'Checkpoint' });
-  await kill(follower.spoken);
+  await follower.command.kill();
   follower = startFollower(space, nodes, '--base-every', '1s');
-  await follower.spoken.says(`verified the base at op ${checkpointOp}:`);
+  await follower.command.prints(`verified the base at op ${checkpointOp}:`);
   const { primary } = await statusOf(nodes[0]);
-  await kill(processes[primary]);
+  await processes[primary].kill();
   await moreRows();
   const deletion = await db.exec({ type: 'DeleteTenant', tenantId: 7 });
   await Promise.all(load);
@@ -53,7 +54,7 @@ test('an archive taken under load and failover restores every row of a deleted t
       async () => (await metricOf(node, 'archive_last_success_timestamp_seconds')) > 0,
     );
   }
-  await Promise.all(processes.map(kill));
+  await Promise.all(processes.map((node) => node.kill()));
   for (const { config } of nodes) rmSync(config.dataDir, { recursive: true });
   await follower.stop();
 
@@ -62,14 +63,14 @@ test('an archive taken under load and failover restores every row of a deleted t
   const { rows: found } = await space.json('inspect', 'commands', 'archive', '--type', 'DeleteTenant');
   expect(found).toMatchObject([{ position: deletion.position, outcome: 'ok', command: { tenantId: 7 } }]);
 
-  const fresh = await configure(space, 3);
+  const fresh = await planNodes(space.path(), 3);
   const restored = [];
   for (const { file } of fresh) {
     restored.push(await space.json('restore', 'archive', '--before', String(found[0].position), '--config', file));
   }
   const { op, stateHash } = restored[0];
   expect(restored).toMatchObject(fresh.map(() => ({ ok: true, op, stateHash, position: deletion.position - 1 })));
-  await Promise.all(fresh.map(serve));
+  await Promise.all(fresh.map((node) => serve(node)));
   const again = await clientOf(fresh);
   const ids = [];
   for await (const { id } of again.tenant(7).table('t').scan()) ids.push(id);

@@ -1,33 +1,25 @@
-import { request as httpRequest } from 'node:http';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { request as httpRequest } from 'node:http';
 import { clientId, clusterId } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
-import { ProcessCluster, waitFor } from '@kimberlite/drill';
+import { waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bin, kimberlite, scratch } from './kimberlite.ts';
-import { codec, RawClient } from './raw-client.ts';
+import { cli } from '../../support/cli.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { freePorts } from '../../support/ports.ts';
+import { codec, RawClient } from '../../support/raw-client.ts';
 
 // Who may come in: web pages of strangers, clients and replicas of other clusters, of other versions.
 
-const { path: root, remove } = scratch();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: `${root}/cluster` });
-  cluster.startAll();
-  await cluster.primary(60_000);
+  cluster = await startCluster();
 }, 120_000);
-afterAll(async () => {
-  await cluster?.close();
-  remove();
-});
+afterAll(() => cluster?.destroy());
 
-const ports = (replica = 0): { client: number; peer: number; admin: number } => {
-  const member = cluster.members[replica];
-  if (member === undefined) throw new Error('there are three nodes');
-  return member;
-};
+const ports = (replica = 0) => cluster.member(replica);
 
 function get(
   port: number,
@@ -140,21 +132,15 @@ describe('clients', () => {
 });
 
 describe('replicas', () => {
-  const member = (replica: number): { config: string } => {
-    const found = cluster.members[replica];
-    if (found === undefined) throw new Error('there are three nodes');
-    return found;
-  };
-
   /** Starts replica 2 with a changed configuration and a new directory; gives what it, or the others, say to it. */
   async function impostor(changes: Record<string, unknown>, text: RegExp): Promise<void> {
-    const original = readFileSync(member(2).config, 'utf8');
+    const original = readFileSync(cluster.member(2).config, 'utf8');
     const values: Record<string, unknown> = JSON.parse(original);
     await cluster.signal(2, 'SIGTERM');
     try {
-      const dataDir = `${root}/impostor-${randomBytes(4).toString('hex')}`;
-      writeFileSync(member(2).config, JSON.stringify({ ...values, dataDir, ...changes }));
-      expect(await kimberlite(['format', '--config', member(2).config])).toMatchObject({ code: 0 });
+      const dataDir = `${cluster.directory}/impostor-${randomBytes(4).toString('hex')}`;
+      writeFileSync(cluster.member(2).config, JSON.stringify({ ...values, dataDir, ...changes }));
+      expect(await cli(['format', '--config', cluster.member(2).config])).toMatchObject({ code: 0 });
       cluster.start(2);
       const said = async (): Promise<true | undefined> => (text.test(cluster.logTail(2, 400)) ? true : undefined);
       await waitFor('words about the mistake', said, { timeoutMs: 30_000 }).catch((error: unknown) => {
@@ -169,7 +155,7 @@ describe('replicas', () => {
         if (cluster.pid(2) !== undefined) throw error;
       });
     } finally {
-      writeFileSync(member(2).config, original);
+      writeFileSync(cluster.member(2).config, original);
       if (cluster.pid(2) === undefined) cluster.start(2);
     }
     await cluster.converged();
@@ -183,8 +169,9 @@ describe('replicas', () => {
   }, 120_000);
 
   test('that counts the replicas differently', async () => {
-    const values: { replicas: string[] } = JSON.parse(readFileSync(member(2).config, 'utf8'));
-    await impostor({ replicas: [...values.replicas, '127.0.0.1:9', '127.0.0.1:10'] }, /vote.*give all nodes the same/s);
+    const values: { replicas: string[] } = JSON.parse(readFileSync(cluster.member(2).config, 'utf8'));
+    const absent = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    await impostor({ replicas: [...values.replicas, ...absent] }, /vote.*give all nodes the same/s);
   }, 120_000);
 
   test('with a secret the others do not have', async () => {
@@ -192,7 +179,7 @@ describe('replicas', () => {
   }, 120_000);
 
   test('that takes another one for itself', async () => {
-    const values: { replicas: string[] } = JSON.parse(readFileSync(member(2).config, 'utf8'));
+    const values: { replicas: string[] } = JSON.parse(readFileSync(cluster.member(2).config, 'utf8'));
     const [zero = '', one = '', two = ''] = values.replicas;
     // Its list has the first two the wrong way round.
     await impostor({ replicas: [one, zero, two] }, /check the order of `replicas`/);

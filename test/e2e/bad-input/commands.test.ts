@@ -1,23 +1,21 @@
-import { connect, type Database, KimberliteError } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
+import { type Database, KimberliteError } from '@kimberlite/client';
 import { encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bin, kimberlite, scratch } from './kimberlite.ts';
-import { RawClient, request } from './raw-client.ts';
+import { cli } from '../../support/cli.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { freePort } from '../../support/ports.ts';
+import { RawClient, request } from '../../support/raw-client.ts';
 
 // What a caller can get wrong: through the SDK, the command line, and frames made by hand. Each is answered with a code
 // and a sentence that says where; nothing of it changes the state, and the cluster goes on.
 
-const { path: root, remove } = scratch();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 const tenantId = 1;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: root });
-  cluster.startAll();
-  await cluster.primary(60_000);
-  db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: 30_000 });
+  cluster = await startCluster();
+  db = await cluster.connect();
   await db.createTenant({ tenantId, name: 'clinic' });
   const columns = {
     id: 'int',
@@ -31,11 +29,7 @@ beforeAll(async () => {
   await db.tenant(tenantId).table('patients').insert({ id: 1, name: 'Ada' });
 }, 120_000);
 
-afterAll(async () => {
-  await db?.close();
-  await cluster?.close();
-  remove();
-});
+afterAll(() => cluster?.destroy());
 
 const insert = (row: unknown): unknown => ({ type: 'Insert', tenantId, table: 'patients', row });
 
@@ -160,11 +154,11 @@ describe('through the command line', () => {
       insert({ id: 11, name: 'last' }),
     ];
     const endpoints = cluster.endpoints.join(',');
-    const { code, stdout } = await kimberlite(['exec', '-', '--json', '--endpoints', endpoints], {
-      input: JSON.stringify(commands),
+    const { code, out } = await cli(['exec', '-', '--json', '--endpoints', endpoints], {
+      stdin: JSON.stringify(commands),
     });
     expect(code).toBe(1);
-    const rows: readonly unknown[] = JSON.parse(stdout);
+    const rows: readonly unknown[] = JSON.parse(out);
     expect(rows).toHaveLength(commands.length);
     expect(rows[0]).toMatchObject({ ok: true });
     expect(rows.at(-1)).toMatchObject({ ok: true });
@@ -181,23 +175,24 @@ describe('through the command line', () => {
   test('what is no JSON, or no command, is wrong usage', async () => {
     const endpoints = cluster.endpoints.join(',');
     for (const argument of ['{"type": }', '42', 'null', '"Insert"']) {
-      const { code, stderr, stdout } = await kimberlite(['exec', argument, '--endpoints', endpoints]);
-      expect(code, argument + stdout + stderr).toBe(2);
+      const { code, err, out } = await cli(['exec', argument, '--endpoints', endpoints]);
+      expect(code, argument + out + err).toBe(2);
     }
     const proto =
       '{"type":"Insert","tenantId":1,"table":"patients","row":{"id":12,"name":"x","__proto__":{"admin":true}}}';
-    const refused = await kimberlite(['exec', proto, '--json', '--endpoints', endpoints]);
+    const refused = await cli(['exec', proto, '--json', '--endpoints', endpoints]);
     expect(refused.code).not.toBe(0);
-    expect(refused.stdout + refused.stderr).toMatch(/__proto__/);
+    expect(refused.out + refused.err).toMatch(/__proto__/);
   });
 
   test('nobody there, and no endpoint at all', async () => {
-    const nobody = await kimberlite(['query', '{"tenantId":1,"table":"patients"}', '--endpoints', 'ws://127.0.0.1:9']);
+    const closed = `127.0.0.1:${await freePort()}`;
+    const nobody = await cli(['query', '{"tenantId":1,"table":"patients"}', '--endpoints', `ws://${closed}`]);
     expect(nobody.code).toBe(1);
-    expect(nobody.stderr).toMatch(/127\.0\.0\.1:9.*npm start.*--endpoints/s);
-    const none = await kimberlite(['status', '--endpoints', 'http://127.0.0.1:9']);
+    expect(nobody.err).toMatch(new RegExp(`${closed}.*npm start.*--endpoints`, 's'));
+    const none = await cli(['status', '--endpoints', `http://${closed}`]);
     expect(none.code).toBe(2);
-    expect(none.stderr).toMatch(/ws:\/\//);
+    expect(none.err).toMatch(/ws:\/\//);
   });
 });
 

@@ -1,14 +1,20 @@
+import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bin, freePorts, kimberlite, scratch } from './kimberlite.ts';
+import { cli, type CliOptions, startCli } from '../../support/cli.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort, freePort, freePorts } from '../../support/ports.ts';
+import { until } from '../../support/wait.ts';
 
 // What an operator can get wrong before a node runs. Each mistake is refused, in words that name what to change, and
 // nothing that was there is touched.
 
-const { path: root, remove } = scratch();
+const { path: root, remove } = temporaryDirectory();
+/** A command that should be refused may start a node instead, which never ends by itself. */
+const run = (args: readonly string[], options?: CliOptions) => cli(args, { timeoutMs: 40_000, ...options });
 const clusterId = 'a'.repeat(32);
 let ports: number[] = [];
 
@@ -37,13 +43,13 @@ function configFile(changes: Keys = {}): string {
   return file;
 }
 
-/** Everything in a directory, to see afterwards that it is untouched. */
+/** A hash of each file, to check that a directory is unchanged. */
 const contents = (directory: string): Record<string, string> =>
-  Object.fromEntries(readdirSync(directory).map((name) => [name, readFileSync(join(directory, name)).toString('hex')]));
+  Object.fromEntries(readdirSync(directory).map((name) => [name, hash('sha1', readFileSync(join(directory, name)))]));
 
 beforeAll(async () => {
   ports = await freePorts(5);
-  const formatted = await kimberlite(['format', '--config', configFile()]);
+  const formatted = await run(['format', '--config', configFile()]);
   expect(formatted).toMatchObject({ code: 0 });
 });
 afterAll(remove);
@@ -76,52 +82,52 @@ describe('configuration', () => {
     ],
   ];
   test.each(cases)('%s', async (_name, changes, text) => {
-    const started = await kimberlite(['start', '--config', configFile(changes())]);
+    const started = await run(['start', '--config', configFile(changes())]);
     expect(started.code).not.toBe(0);
-    expect(started.stderr).toMatch(text);
+    expect(started.err).toMatch(text);
   });
 
   test('config check names all of several mistakes at once', async () => {
     const file = configFile({ clusterId: 'my cluster', datadir: 'x', client: 'nowhere' });
-    const { code, stdout, stderr } = await kimberlite(['config', 'check', file]);
+    const { code, out, err } = await run(['config', 'check', file]);
     expect(code).not.toBe(0);
-    for (const text of [/clusterId/, /Did you mean "dataDir"/, /client/]) expect(stdout + stderr).toMatch(text);
+    for (const text of [/clusterId/, /Did you mean "dataDir"/, /client/]) expect(out + err).toMatch(text);
   });
 
   test('a file that is missing, and one that is no YAML', async () => {
-    const missing = await kimberlite(['start', '--config', join(root, 'nowhere.yaml')]);
+    const missing = await run(['start', '--config', join(root, 'nowhere.yaml')]);
     expect(missing.code).not.toBe(0);
-    expect(missing.stderr).toMatch(/nowhere\.yaml/);
+    expect(missing.err).toMatch(/nowhere\.yaml/);
     const file = join(root, 'broken.yaml');
     writeFileSync(file, 'replicas: [a, b\n  : c');
-    const broken = await kimberlite(['start', '--config', file]);
+    const broken = await run(['start', '--config', file]);
     expect(broken.code).not.toBe(0);
-    expect(broken.stderr).toMatch(/broken\.yaml/);
+    expect(broken.err).toMatch(/broken\.yaml/);
   });
 });
 
 describe('data directory', () => {
   test('missing', async () => {
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ dataDir: join(root, 'nothing') })]);
+    const { code, err } = await run(['start', '--config', configFile({ dataDir: join(root, 'nothing') })]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/nothing does not exist.*kimberlite format/s);
+    expect(err).toMatch(/nothing does not exist.*kimberlite format/s);
     expect(existsSync(join(root, 'nothing'))).toBe(false);
   });
 
   test('there, but not formatted', async () => {
     const dataDir = join(root, 'empty');
     mkdirSync(dataDir);
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ dataDir })]);
+    const { code, err } = await run(['start', '--config', configFile({ dataDir })]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/kimberlite format/);
+    expect(err).toMatch(/kimberlite format/);
     expect(readdirSync(dataDir)).toEqual([]);
   });
 
   test('of another cluster', async () => {
     const before = contents(join(root, 'node-0'));
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ clusterId: 'b'.repeat(32) })]);
+    const { code, err } = await run(['start', '--config', configFile({ clusterId: 'b'.repeat(32) })]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(new RegExp(`belongs to cluster ${clusterId}.*Check clusterId and dataDir`, 's'));
+    expect(err).toMatch(new RegExp(`belongs to cluster ${clusterId}.*Check clusterId and dataDir`, 's'));
     expect(contents(join(root, 'node-0'))).toEqual(before);
   });
 
@@ -129,17 +135,17 @@ describe('data directory', () => {
     const [, peer, , second, third] = ports;
     const replicas = [second, peer, third].map((port) => `127.0.0.1:${port}`);
     const before = contents(join(root, 'node-0'));
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ replica: 1, replicas })]);
+    const { code, err } = await run(['start', '--config', configFile({ replica: 1, replicas })]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/belongs to replica 0.*Check replica and dataDir/s);
+    expect(err).toMatch(/belongs to replica 0.*Check replica and dataDir/s);
     expect(contents(join(root, 'node-0'))).toEqual(before);
   });
 
   test('formatted twice', async () => {
     const before = contents(join(root, 'node-0'));
-    const { code, stderr } = await kimberlite(['format', '--config', configFile()]);
+    const { code, err } = await run(['format', '--config', configFile()]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/already formatted/);
+    expect(err).toMatch(/already formatted/);
     expect(contents(join(root, 'node-0'))).toEqual(before);
   });
 
@@ -147,9 +153,9 @@ describe('data directory', () => {
     const dataDir = join(root, 'headless');
     cpSync(join(root, 'node-0'), dataDir, { recursive: true });
     rmSync(join(dataDir, 'superblock'));
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ dataDir })]);
+    const { code, err } = await run(['start', '--config', configFile({ dataDir })]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(/superblock/);
+    expect(err).toMatch(/superblock/);
   });
 
   test('one file shorter than it was', async () => {
@@ -157,23 +163,23 @@ describe('data directory', () => {
     cpSync(join(root, 'node-0'), dataDir, { recursive: true });
     const name = readdirSync(dataDir).find((file) => file.startsWith('segment')) ?? '';
     writeFileSync(join(dataDir, name), readFileSync(join(dataDir, name)).subarray(0, 8192));
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ dataDir })]);
+    const { code, err } = await run(['start', '--config', configFile({ dataDir })]);
     expect(code).toBe(1);
-    expect(stderr).toMatch(new RegExp(`${name} has 8192 bytes and should have \\d+`));
+    expect(err).toMatch(new RegExp(`${name} has 8192 bytes and should have \\d+`));
   });
 
   test('a file in its place, or in the way', async () => {
     const file = join(root, 'a-file');
     writeFileSync(file, 'not a directory');
     for (const command of ['start', 'format']) {
-      const instead = await kimberlite([command, '--config', configFile({ dataDir: file })]);
+      const instead = await run([command, '--config', configFile({ dataDir: file })]);
       expect(instead.code).toBe(1);
-      expect(instead.stderr).toMatch(/a-file/);
-      expect(instead.stderr).not.toMatch(/\n\s+at /);
-      const below = await kimberlite([command, '--config', configFile({ dataDir: join(file, 'node') })]);
+      expect(instead.err).toMatch(/a-file/);
+      expect(instead.err).not.toMatch(/\n\s+at /);
+      const below = await run([command, '--config', configFile({ dataDir: join(file, 'node') })]);
       expect(below.code).toBe(1);
-      expect(below.stderr).toMatch(/a-file/);
-      expect(below.stderr).not.toMatch(/\n\s+at /);
+      expect(below.err).toMatch(/a-file/);
+      expect(below.err).not.toMatch(/\n\s+at /);
     }
     expect(readFileSync(file, 'utf8')).toBe('not a directory');
   });
@@ -190,18 +196,20 @@ describe('data directory', () => {
       '-c',
       `mount --bind "${dataDir}" "${dataDir}" && mount -o remount,ro,bind "${dataDir}" && exec "$@"`,
       '_',
-    ];
+    ] as const;
     const before = contents(dataDir);
-    const { code, stderr } = await kimberlite(['start', '--config', configFile({ dataDir })], { via: readOnly });
+    const { code, err } = await run(['start', '--config', configFile({ dataDir })], {
+      launcher: [...readOnly, process.execPath],
+    });
     expect(code).toBe(1);
-    expect(stderr).toMatch(/read-only|EROFS|cannot be written/i);
+    expect(err).toMatch(/read-only|EROFS|cannot be written/i);
     expect(contents(dataDir)).toEqual(before);
   });
 });
 
 describe('ports', () => {
   test.each(['client', 'peer', 'admin'] as const)('a busy %s port', async (key) => {
-    const [busy] = await freePorts(1);
+    const busy = await freePort();
     const blocker = createServer();
     await new Promise<void>((resolve) => blocker.listen(busy, '127.0.0.1', resolve));
     const address = `127.0.0.1:${busy}`;
@@ -210,23 +218,23 @@ describe('ports', () => {
       key === 'peer'
         ? { peer: address, replicas: [address, `127.0.0.1:${second}`, `127.0.0.1:${third}`] }
         : { [key]: address };
-    const { code, stderr } = await kimberlite(['start', '--config', configFile(changes)]);
+    const { code, err } = await run(['start', '--config', configFile(changes)]);
     await new Promise((resolve) => blocker.close(resolve));
     expect(code).toBe(1);
-    expect(stderr).toMatch(new RegExp(`the ${key} port ${address} is in use.*change \`${key}\``));
+    expect(err).toMatch(new RegExp(`the ${key} port ${address} is in use.*change \`${key}\``));
   });
 });
 
 describe('dev', () => {
   test('a busy port, before anything is formatted', async () => {
-    const [busy] = await freePorts(1);
+    const busy = await freeBasePort();
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(busy, '127.0.0.1', resolve));
     const dataDir = join(root, 'dev-busy');
-    const ended = await kimberlite(['dev', '--data-dir', dataDir, '--base-port', String(busy)]);
+    const ended = await run(['dev', '--data-dir', dataDir, '--base-port', String(busy)]);
     await new Promise((resolve) => server.close(resolve));
     expect(ended.code).toBe(1);
-    expect(ended.stderr).toMatch(new RegExp(`Port ${busy}.*in use.*--base-port`, 's'));
+    expect(ended.err).toMatch(new RegExp(`Port ${busy}.*in use.*--base-port`, 's'));
     expect(existsSync(join(dataDir, 'node-0'))).toBe(false);
   });
 
@@ -240,10 +248,10 @@ describe('dev', () => {
       join(dataDir, 'cluster.json'),
       JSON.stringify({ clusterId, nodes: 3, basePort: 7001, formatted: true }),
     );
-    const [basePort] = await freePorts(1);
-    const ended = await kimberlite(['dev', '--data-dir', dataDir, '--base-port', String(basePort)]);
+    const basePort = await freeBasePort();
+    const ended = await run(['dev', '--data-dir', dataDir, '--base-port', String(basePort)]);
     expect(ended.code).toBe(1);
-    expect(ended.stderr).toMatch(/node 1 is missing.*recover/s);
+    expect(ended.err).toMatch(/node 1 is missing.*recover/s);
     expect(readdirSync(dataDir).sort()).toEqual(['cluster.json', 'node-0', 'node-2']);
   });
 
@@ -252,9 +260,9 @@ describe('dev', () => {
     mkdirSync(dataDir);
     writeFileSync(join(dataDir, 'cat.jpg'), 'meow');
     for (const flags of [[], ['--fresh']]) {
-      const ended = await kimberlite(['dev', '--data-dir', dataDir, ...flags]);
+      const ended = await run(['dev', '--data-dir', dataDir, '--base-port', String(await freeBasePort()), ...flags]);
       expect(ended.code).toBe(1);
-      expect(ended.stderr).toMatch(/cat\.jpg.*--data-dir/s);
+      expect(ended.err).toMatch(/cat\.jpg.*--data-dir/s);
     }
     expect(readdirSync(dataDir)).toEqual(['cat.jpg']);
   });
@@ -262,21 +270,13 @@ describe('dev', () => {
 
 describe('a second process on one directory', () => {
   test('is refused, and the first one lives', async () => {
-    const first = spawn(process.execPath, [bin, 'start', '--config', configFile()], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    try {
-      await new Promise<void>((resolve) => first.stderr?.once('data', () => resolve()));
-      const [client, admin] = await freePorts(2);
-      const file = configFile({ client: `127.0.0.1:${client}`, admin: `127.0.0.1:${admin}` });
-      const second = await kimberlite(['start', '--config', file]);
-      expect(second.code).toBe(1);
-      expect(second.stderr).toMatch(new RegExp(`node-0 is in use by process ${first.pid}.*data directory of its own`));
-      expect(first.exitCode).toBe(null);
-    } finally {
-      const gone = new Promise((resolve) => first.once('exit', resolve));
-      first.kill('SIGKILL');
-      await gone;
-    }
+    const first = startCli(['start', '--config', configFile()]);
+    await until('the first node logs', () => first.err !== '');
+    const [client, admin] = await freePorts(2);
+    const file = configFile({ client: `127.0.0.1:${client}`, admin: `127.0.0.1:${admin}` });
+    const second = await run(['start', '--config', file]);
+    expect(second.code).toBe(1);
+    expect(second.err).toMatch(new RegExp(`node-0 is in use by process ${first.pid}.*data directory of its own`));
+    expect(first.child.exitCode).toBe(null);
   });
 });

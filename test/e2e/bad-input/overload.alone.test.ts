@@ -1,37 +1,30 @@
 import { readFileSync } from 'node:fs';
-import { budgetBytesDefault } from '@kimberlite/kernel';
 import { connect, type Database, KimberliteError } from '@kimberlite/client';
-import { ProcessCluster, waitFor } from '@kimberlite/drill';
+import { waitFor } from '@kimberlite/drill';
+import { budgetBytesDefault } from '@kimberlite/kernel';
 import { encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bin, scratch } from './kimberlite.ts';
-import { question, RawClient, request } from './raw-client.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { question, RawClient, request } from '../../support/raw-client.ts';
 
 // More than the cluster can take: answers nobody reads, requests nobody waits for, rows beyond the budget. Each is
 // refused with words, memory stays bounded, and whoever behaves is served.
 
-const { path: root, remove } = scratch();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 const tenantId = 1;
 /** What a node may take beyond what it had: queues at their bounds, and garbage not yet collected. */
 const growthMaxMiB = 768;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: root });
-  cluster.startAll();
-  await cluster.primary(60_000);
-  db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: 30_000 });
+  cluster = await startCluster();
+  db = await cluster.connect();
   await db.createTenant({ tenantId, name: 'pressure' });
   await db.tenant(tenantId).createTable('blobs', { columns: { id: 'int', value: 'text' }, primaryKey: ['id'] });
   await db.tenant(tenantId).createTable('beside', { columns: { id: 'int', value: 'int' }, primaryKey: ['id'] });
 }, 120_000);
 
-afterAll(async () => {
-  await db?.close();
-  await cluster?.close();
-  remove();
-});
+afterAll(() => cluster?.destroy());
 
 const blobs = () => db.tenant(tenantId).table('blobs');
 /** A megabyte of rows: the answer to a question for all of them. */

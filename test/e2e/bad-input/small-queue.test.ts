@@ -1,23 +1,11 @@
-import { connect } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
-import { afterEach, expect, test } from 'vitest';
-import { bin, scratch } from './kimberlite.ts';
-
-const { path: directory, remove } = scratch();
-const closing: (() => unknown)[] = [remove];
-afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) await close();
-});
+import { expect, test } from 'vitest';
+import { clusterForTest } from '../../support/cluster.ts';
 
 // More answers than the queue holds were made for it at once, and it was closed for them, again and again.
 test('a client may ask for much at once where little may wait for it', async () => {
   const settings = { clientQueueBytes: 8_388_608 };
-  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory, settings });
-  closing.push(() => cluster.close());
-  cluster.startAll();
-  await cluster.primary(60_000);
-  const db = await connect({ endpoints: cluster.endpoints });
-  closing.push(() => db.close());
+  const cluster = await clusterForTest({ nodes: 1, settings });
+  const db = await cluster.connect();
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('blobs', { columns: { id: 'int', value: 'text' }, primaryKey: ['id'] });
   const blobs = db.tenant(1).table('blobs');

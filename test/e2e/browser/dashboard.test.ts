@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { connect, type Database } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
+import type { Database } from '@kimberlite/client';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { writeModules } from '../machine/modules.ts';
 import { Browser, pixelsOf, requireBrowser } from '../../support/browser.ts';
-import { bin, cli, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { clusterForTest, startCluster, type TestCluster } from '../../support/cluster.ts';
+import { writeModules } from '../machine/modules.ts';
 
 // The dashboard of real nodes in a real browser. The last test stops the cluster.
 
@@ -13,9 +13,8 @@ vi.setConfig({ testTimeout: 120_000 });
 
 const markup = '<img src=x onerror=alert(1)></script>';
 const patiently = { timeout: 30_000 };
-const directory = temporaryDirectory();
 const browser = new Browser();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 
 async function createData(): Promise<void> {
@@ -39,21 +38,18 @@ async function createData(): Promise<void> {
 }
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path, settings: { logLevel: 'warn' } });
-  cluster.startAll();
-  await Promise.all([cluster.converged(), browser.start()]);
-  db = await connect({ endpoints: cluster.endpoints });
+  cluster = await startCluster({ settings: { logLevel: 'warn' } });
+  await browser.start();
+  db = await cluster.connect();
   await createData();
 }, 90_000);
 beforeEach(requireBrowser);
 afterAll(async () => {
   await browser.stop();
-  await db?.close();
-  await cluster?.close();
-  directory.remove();
+  await cluster?.destroy();
 });
 
-const adminUrl = (replica: number): string => `http://127.0.0.1:${cluster.members[replica]?.admin}`;
+const adminUrl = (replica: number): string => cluster.adminUrl(replica);
 
 /** Fails the test if the page throws, breaks its content security policy or asks anything but a node. */
 async function visit(fragment: string, ready: string, replica = 0): Promise<Page> {
@@ -108,7 +104,7 @@ test('shows the verdict, links, load, capacity and past events, also on a dark p
   await page.locator('#events', { hasText: 'Replica 2 started' }).waitFor();
 
   await page.getByText('No network backup reported').waitFor();
-  await cli(['backup', '--endpoints', cluster.endpoints.join(), join(directory.path, 'backup')]);
+  await cli(['backup', '--endpoints', cluster.endpoints.join(), join(cluster.directory, 'backup')]);
   await page.getByText('Last backup: ').waitFor();
 
   await page.locator('#replicas th span').first().selectText();
@@ -225,12 +221,9 @@ test('says when history is no longer retained, and what is wrong with a link', a
 });
 
 test('says that a custom state machine has no tables', async () => {
-  const settings = { machine: writeModules(directory.path).v1, logLevel: 'warn' };
-  const single = await ProcessCluster.create({ bin, nodes: 1, directory: join(directory.path, 'machine'), settings });
-  onTestFinished(() => single.close());
-  single.startAll();
-  await single.converged();
-  const { page } = await browser.visit(`http://127.0.0.1:${single.members[0]?.admin}/`, '#summary.good');
+  const settings = { machine: writeModules(cluster.directory).v1, logLevel: 'warn' };
+  const single = await clusterForTest({ nodes: 1, settings });
+  const { page } = await browser.visit(`${single.adminUrl(0)}/`, '#summary.good');
   onTestFinished(() => page.close());
   await page.getByRole('link', { name: 'Data' }).click();
   await page.getByText('runs a custom state machine').waitFor();

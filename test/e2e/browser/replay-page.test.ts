@@ -1,31 +1,27 @@
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
-import { ProcessCluster, waitFor } from '@kimberlite/drill';
+import { waitFor } from '@kimberlite/drill';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { bin, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
 
 // The kernel that a node runs, unchanged, in a browser's tab: from the node's files it comes to the node's state.
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const directory = temporaryDirectory();
 const browser = new Browser();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   const settings = { checkpointInterval: 16, logLevel: 'warn' };
-  cluster = await ProcessCluster.create({ bin, nodes: 1, directory: directory.path, settings });
-  cluster.startAll();
-  await cluster.converged();
+  cluster = await startCluster({ nodes: 1, settings });
   await browser.start();
 }, 90_000);
 beforeEach(requireBrowser);
 afterAll(async () => {
   await browser.stop();
-  await cluster?.close();
-  directory.remove();
+  await cluster?.destroy();
 });
 
 async function verdict(page: Page): Promise<{ readonly kind: string | null; readonly text: string | null }> {
@@ -54,7 +50,7 @@ test('replays the directory of a node to the state hash of that node', async () 
   });
   const { page, complaints } = await browser.visit(`${status.adminUrl}/replay`, '#directory');
   await page.locator('#expected').fill(status.stateHash);
-  await page.locator('#directory').setInputFiles(join(directory.path, 'node-0'));
+  await page.locator('#directory').setInputFiles(join(cluster.directory, 'node-0'));
   expect(await verdict(page)).toEqual({ kind: 'good', text: 'The state hashes match.' });
   await expect(page.locator('#facts').textContent()).resolves.toContain(status.stateHash);
 
@@ -65,12 +61,12 @@ test('replays the directory of a node to the state hash of that node', async () 
   expect((await verdict(page)).kind).toBe('good');
 
   // The directory above holds those of all nodes.
-  await page.locator('#directory').setInputFiles(directory.path);
+  await page.locator('#directory').setInputFiles(cluster.directory);
   await page.locator('#verdict.bad', { hasText: 'The directory has no superblock' }).waitFor();
 
   await page.reload();
   await page.locator('#expected').fill('0'.repeat(32));
-  await page.locator('#directory').setInputFiles(join(directory.path, 'node-0'));
+  await page.locator('#directory').setInputFiles(join(cluster.directory, 'node-0'));
   expect((await verdict(page)).kind).toBe('bad');
   expect(complaints).toEqual([]);
   if (process.env['SCREENSHOT'] !== undefined) await page.screenshot({ path: process.env['SCREENSHOT'] });

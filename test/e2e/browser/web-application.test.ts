@@ -7,14 +7,14 @@ import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { type DevCluster, freeBasePort, repository, startDev, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { repository } from '../../support/files.ts';
 
 // The SDK as a web application has it: bundled with a bundler's defaults, on a page of its own, at a cluster that knows the page.
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const directory = temporaryDirectory();
 const browser = new Browser();
-let dev: DevCluster;
+let cluster: TestCluster;
 let known: Server;
 let strange: Server;
 
@@ -43,19 +43,17 @@ async function bundle(): Promise<string> {
 
 beforeAll(async () => {
   [known, strange] = await Promise.all([servePage(), servePage()]);
-  const variables = { KIMBERLITE_ALLOWED_ORIGINS: addressOf(known) };
-  dev = await startDev(join(directory.path, 'data'), await freeBasePort(), [], variables);
+  cluster = await startCluster({ nodes: 1, environment: () => ({ KIMBERLITE_ALLOWED_ORIGINS: addressOf(known) }) });
   await browser.start();
 }, 90_000);
 afterAll(async () => {
   await browser.stop();
-  await dev?.stop();
+  await cluster?.destroy();
   for (const server of [known, strange]) server?.close();
-  directory.remove();
 });
 
 const roundTrip = (page: Page): Promise<unknown> =>
-  page.evaluate(`roundTrip(${JSON.stringify(`ws://127.0.0.1:${dev.basePort}`)}).catch((error) => error.message)`);
+  page.evaluate(`roundTrip(${JSON.stringify(cluster.endpoints[0])}).catch((error) => error.message)`);
 
 test('an application in a browser reads, writes and watches, and hears why a node may turn its page away', async ({
   skip,

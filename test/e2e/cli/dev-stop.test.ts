@@ -3,22 +3,12 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import {
-  bin,
-  cli,
-  type DevCluster,
-  freeBasePort,
-  isAlive,
-  kimberlite,
-  portIsFree,
-  portsOf,
-  repository,
-  Spoken,
-  startDev,
-  temporaryDirectory,
-  until,
-  upLine,
-} from '../../support/dev-cluster.ts';
+import { bin, cli } from '../../support/cli.ts';
+import { type DevCluster, startDev, upLine } from '../../support/dev.ts';
+import { repository, temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort, portIsFree, portsOf } from '../../support/ports.ts';
+import { isAlive, TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
 
 // Real processes, several a test: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
@@ -106,8 +96,8 @@ describe('stopping', () => {
 
   it('by TERM to npm, which stands between', async () => {
     const flags = `--data-dir ${data()} --base-port ${basePort}`;
-    const npm = new Spoken('npm', ['start', '--', ...flags.split(' ')]);
-    await npm.says(upLine);
+    const npm = new TestProcess('npm', ['start', '--', ...flags.split(' ')]);
+    await npm.prints(upLine);
     const endpoints = `ws://127.0.0.1:${basePort}`;
     const pids = await nodePids(endpoints);
     npm.child.kill('SIGTERM');
@@ -117,8 +107,8 @@ describe('stopping', () => {
   });
 
   it('by Ctrl-C at npm, without a complaint of npm about a clean stop', async () => {
-    const npm = new Spoken('npm', ['start', '--', '--data-dir', data(), '--base-port', String(basePort)]);
-    await npm.says(upLine);
+    const npm = new TestProcess('npm', ['start', '--', '--data-dir', data(), '--base-port', String(basePort)]);
+    await npm.prints(upLine);
     const pids = await nodePids(`ws://127.0.0.1:${basePort}`);
     npm.signalGroup('SIGINT');
     const { code } = await npm.ended;
@@ -207,5 +197,4 @@ it('a node whose parent went while it was still loading its code stops as well',
 it('the package is found by its name, from the built output', () => {
   expect(existsSync(join(repository, 'node_modules/@kimberlite/client/dist/index.js'))).toBe(true);
   expect(existsSync(join(repository, 'node_modules/.bin/kimberlite'))).toBe(true);
-  expect(typeof kimberlite).toBe('function');
 });

@@ -1,7 +1,11 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { bin, freeBasePort, repository, Spoken, temporaryDirectory, upLine } from '../../support/dev-cluster.ts';
+import { bin } from '../../support/cli.ts';
+import { upLine } from '../../support/dev.ts';
+import { directoryForTest, repository } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { TestProcess } from '../../support/process.ts';
 
 const defaultBasePort = 7001;
 
@@ -13,8 +17,7 @@ function extract(text: string, pattern: RegExp): string {
 
 /** Creates a project that links to this checkout. The tests in install/ cover real installations. */
 function createProject(): string {
-  const { path, remove } = temporaryDirectory();
-  onTestFinished(remove);
+  const path = directoryForTest();
   mkdirSync(join(path, 'node_modules/.bin'), { recursive: true });
   symlinkSync(repository, join(path, 'node_modules/kimberlite'));
   symlinkSync(bin, join(path, 'node_modules/.bin/kimberlite'));
@@ -23,10 +26,10 @@ function createProject(): string {
 }
 
 /** Runs a shell command, and presses Ctrl-C if it outlives the test. npx must not download anything. */
-function run(command: string, cwd: string): Spoken {
-  const inherited = Object.entries(process.env).filter(([name]) => !/^(npm_|KIMBERLITE_|FORCE_COLOR)/i.test(name));
-  const env = { ...Object.fromEntries(inherited), npm_config_offline: 'true', npm_config_yes: 'false' };
-  const shell = new Spoken('sh', ['-c', command], { cwd, env });
+function run(command: string, cwd: string): TestProcess {
+  const unset = Object.keys(process.env).flatMap((name) => (/^(npm_|FORCE_COLOR)/i.test(name) ? [[name]] : []));
+  const env = { ...Object.fromEntries(unset), npm_config_offline: 'true', npm_config_yes: 'false' };
+  const shell = new TestProcess('sh', ['-c', command], { cwd, env });
   onTestFinished(async () => {
     if (shell.child.exitCode === null && shell.child.signalCode === null) shell.signalGroup('SIGINT');
     await shell.ended;
@@ -63,7 +66,7 @@ it('runs the getting-started guide and the tutorial, and gets the output that th
 
   const start = extract(guide, /## Start a cluster\s+```sh\n([^#\n]+)/);
   const dev = run(`${start} --base-port ${basePort}`, project);
-  await dev.says(upLine);
+  await dev.prints(upLine);
   expect(dev.out).toContain(extract(guide, /nodes at (ws:\S+)/));
 
   const dashboard = await fetch(extract(guide, /dashboard is at <(.+?)>/));

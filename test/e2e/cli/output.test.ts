@@ -1,12 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { bin, Spoken, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { bin } from '../../support/cli.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { TestProcess } from '../../support/process.ts';
 
 const kimberlite = `'${process.execPath}' '${bin}'`;
 const help = `${kimberlite} --help`;
 const shell = async (script: string) => {
-  const process = new Spoken('sh', ['-c', script]);
+  const process = new TestProcess('sh', ['-c', script]);
   return { code: (await process.ended).code, err: process.err };
 };
 

@@ -1,17 +1,12 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import {
-  bin,
-  cli,
-  type DevCluster,
-  freeBasePort,
-  repository,
-  Spoken,
-  startDev,
-  temporaryDirectory,
-  until,
-} from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { type DevCluster, startDev } from '../../support/dev.ts';
+import { repository, temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
 
 // Real processes, several a test: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
@@ -214,7 +209,7 @@ describe('through the CLI', () => {
     const lines = ['use 1', 'insert patients {"id": 7, "name": "Eva"}', 'get patients {"id": 7}', 'what?', ''];
     const { code, out, err } = await cli(['repl', '--endpoints', dev.endpoints], {
       stdin: lines.join('\n'),
-      env: { ...process.env, XDG_STATE_HOME: directory.path },
+      env: { XDG_STATE_HOME: directory.path },
     });
     expect(out).toMatch(/7 +Eva/);
     expect(err).toContain('Type help to list the commands');
@@ -266,7 +261,7 @@ try {
 `,
   );
   try {
-    const program = new Spoken(process.execPath, [script]);
+    const program = new TestProcess(process.execPath, [script]);
     const { code } = await program.ended;
     expect(program.err).toBe('');
     expect(code).toBe(0);
@@ -303,7 +298,7 @@ it('says what is wrong with a second cluster in the same place', async () => {
   expect(busy.code).toBe(1);
   expect(busy.err).toContain(`Port ${dev.basePort} `);
   expect(busy.err).toContain('--base-port');
-  const twice = new Spoken(process.execPath, [bin, 'start', '--config', join(dev.directory, 'node-0.json')]);
-  expect((await twice.ended).code).toBe(1);
+  const twice = await cli(['start', '--config', join(dev.directory, 'node-0.json')]);
+  expect(twice.code).toBe(1);
   expect(twice.err).toMatch(/in use/);
 });

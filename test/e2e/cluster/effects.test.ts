@@ -1,30 +1,24 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Notice } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { bin, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { until } from '../../support/wait.ts';
 
 // Each effect of the kernel, seen to happen in running nodes, and not to happen again when they replay their logs.
 
 vi.setConfig({ testTimeout: 240_000 });
 
-const directory = temporaryDirectory();
 const replicas = [0, 1, 2];
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path });
-  cluster.startAll();
-  await cluster.converged(200_000);
+  cluster = await startCluster();
 }, 240_000);
-afterAll(async () => {
-  await cluster?.close();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 const checkpointsOf = (replica: number): readonly string[] =>
-  readdirSync(join(directory.path, `node-${replica}`)).filter((file) => /^checkpoint-\d+\.ckp$/.test(file));
+  readdirSync(join(cluster.directory, `node-${replica}`)).filter((file) => /^checkpoint-\d+\.ckp$/.test(file));
 
 /** Alerts that were raised by each node since it started. */
 const alerts = (): Promise<number[]> =>

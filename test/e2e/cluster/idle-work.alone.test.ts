@@ -1,24 +1,20 @@
-import { connect, type Database } from '@kimberlite/client';
+import type { Database } from '@kimberlite/client';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { type DevCluster, freeBasePort, startDev, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { until } from '../../support/wait.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
 // What is too much for one command is finished by the cluster itself, while nobody asks for anything.
 
-const directory = temporaryDirectory();
-let dev: DevCluster;
+let cluster: TestCluster;
 let db: Database;
 
 beforeAll(async () => {
-  dev = await startDev(directory.path, await freeBasePort());
-  db = await connect({ endpoints: dev.endpoints.split(',') });
+  cluster = await startCluster();
+  db = await cluster.connect();
 }, 90_000);
-afterAll(async () => {
-  await db?.close();
-  await dev?.stop();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 test('an index on a table of many rows becomes ready in an idle cluster', async () => {
   await db.createTenant({ tenantId: 1, name: 'clinic' });

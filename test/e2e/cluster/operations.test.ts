@@ -11,32 +11,29 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
-import { ProcessCluster, waitFor } from '@kimberlite/drill';
+import { waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { bin, cli, freeBasePort, kimberlite, temporaryDirectory, upLine } from '../../support/dev-cluster.ts';
+import { cli, startCli } from '../../support/cli.ts';
+import { createCluster, startCluster, type TestCluster } from '../../support/cluster.ts';
+import { upLine } from '../../support/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 
 // What operators do to a cluster of real processes, and that nothing acknowledged is lost by it.
 
 vi.setConfig({ testTimeout: 180_000 });
 
-const directory = temporaryDirectory();
 const interval = 16;
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 
 beforeAll(async () => {
   const settings = { checkpointInterval: interval, logLevel: 'warn' };
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path, settings });
-  cluster.startAll();
-  await cluster.converged();
+  cluster = await startCluster({ settings });
 }, 90_000);
-afterAll(async () => {
-  await cluster?.close();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 const on = (...args: string[]) => cli([...args, '--endpoints', cluster.endpoints.join(','), '--json']);
-const dataDir = (replica: number): string => join(directory.path, `node-${replica}`);
-const configOf = (replica: number): string => join(directory.path, `node-${replica}.json`);
+const dataDir = (replica: number): string => cluster.member(replica).dataDir;
+const configOf = (replica: number): string => cluster.member(replica).config;
 
 const columns = { id: 'int', text: 'text' } as const;
 
@@ -139,14 +136,14 @@ test('transfer moves the primary where it is wanted, and back', async () => {
 });
 
 test('a backup of a running node begins another cluster, which has all of it and goes on', async () => {
-  const backup = join(directory.path, 'backup');
+  const backup = join(cluster.directory, 'backup');
   const made = await cli(['backup', dataDir(1), backup, '--json']);
   expect(JSON.parse(made.out)).toMatchObject({ ok: true });
   expect(JSON.parse((await cli(['verify', backup, '--json'])).out)).toMatchObject({ ok: true });
   expect((await cli(['backup', dataDir(1), backup, '--json'])).code).toBe(1);
 
   // The same of a node that lost its power, and was not started since.
-  const stopped = join(directory.path, 'stopped');
+  const stopped = join(cluster.directory, 'stopped');
   cpSync(backup, stopped, { recursive: true });
   cutOffWrite(stopped);
   const looked = await cli(['verify', stopped, '--json']);
@@ -156,17 +153,12 @@ test('a backup of a running node begins another cluster, which has all of it and
   expect(JSON.parse((await cli(['backup', stopped, backup, '--json'])).out)).toMatchObject({ ok: true });
 
   // What is left of one that was cut off: its checkpoints are there, and nothing behind them.
-  const part = join(directory.path, 'part-of-a-backup');
+  const part = join(cluster.directory, 'part-of-a-backup');
   cpSync(backup, part, { recursive: true });
   for (const file of readdirSync(part)) if (!/^(superblock|checkpoint)/.test(file)) rmSync(join(part, file));
 
-  const elsewhere = join(directory.path, 'elsewhere');
-  const other = await ProcessCluster.create({
-    bin,
-    nodes: 3,
-    directory: elsewhere,
-    settings: { checkpointInterval: interval },
-  });
+  const elsewhere = join(cluster.directory, 'elsewhere');
+  const other = await createCluster({ directory: elsewhere, settings: { checkpointInterval: interval } });
   try {
     // Two that are empty would outvote the one that has the data.
     rmSync(join(elsewhere, 'node-0'), { recursive: true });
@@ -197,8 +189,8 @@ test('a backup of a running node begins another cluster, which has all of it and
 
     // Under the old identity it would be a fork.
     const config = JSON.parse(readFileSync(configOf(0), 'utf8')) as Record<string, unknown>;
-    const forged = join(directory.path, 'forged.json');
-    writeFileSync(forged, JSON.stringify({ ...config, dataDir: join(directory.path, 'forged') }));
+    const forged = join(cluster.directory, 'forged.json');
+    writeFileSync(forged, JSON.stringify({ ...config, dataDir: join(cluster.directory, 'forged') }));
     const refused = await cli(['restore', backup, '--config', forged, '--json']);
     expect(JSON.parse(refused.out)).toMatchObject({ ok: false, error: { code: 'SameCluster' } });
   } finally {
@@ -213,8 +205,8 @@ test('a fork shows the data as it was behind one command, and leaves nothing', a
   expect(new Set(written.map(({ op }) => op)).size).toBe(1);
   const basePort = await freeBasePort();
   const at = ['--at', String(written[1]?.position), '--base-port', String(basePort)];
-  const fork = kimberlite(['fork', dataDir(1), ...at], { env: { ...process.env, TMPDIR: directory.path } });
-  await fork.says(upLine);
+  const fork = startCli(['fork', dataDir(1), ...at], { env: { TMPDIR: cluster.directory } });
+  await fork.prints(upLine);
   const endpoints = [`ws://127.0.0.1:${basePort}`];
   const found = await ids(endpoints);
   expect(found.slice(-2)).toEqual([40, 41]);
@@ -222,15 +214,17 @@ test('a fork shows the data as it was behind one command, and leaves nothing', a
   expect(await ids(cluster.endpoints)).toEqual([...found, 42]);
   fork.child.kill('SIGINT');
   expect((await fork.ended).code).toBe(0);
-  const copies = (): string[] => readdirSync(directory.path).filter((name) => name.startsWith('kimberlite-fork'));
+  const copies = (): string[] => readdirSync(cluster.directory).filter((name) => name.startsWith('kimberlite-fork'));
   expect(copies()).toEqual([]);
   // Ctrl-C while the copy is being made.
-  const cut = kimberlite(['fork', dataDir(1), ...at], { env: { ...process.env, TMPDIR: directory.path } });
+  const cut = startCli(['fork', dataDir(1), ...at], { env: { TMPDIR: cluster.directory } });
   await waitFor('the copy to begin', async () => copies().length > 0 || undefined, { everyMs: 1 });
   cut.child.kill('SIGINT');
   await cut.ended;
   expect(copies()).toEqual([]);
-  const ahead = await cli(['fork', dataDir(1), '--at', '999999']);
+  const ahead = await cli(['fork', dataDir(1), '--at', '999999', '--base-port', String(basePort)]);
   expect(ahead.err).toContain('The log ends at position');
-  expect((await cli(['fork', dataDir(1), '--at', '1'])).err).toContain('does not reach back that far');
+  expect((await cli(['fork', dataDir(1), '--at', '1', '--base-port', String(basePort)])).err).toContain(
+    'does not reach back that far',
+  );
 });

@@ -1,5 +1,4 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Prepare, replicaId } from '@kimberlite/base';
 import { checkpointFile, fileName, type Location, type LogReader, openLog } from '@kimberlite/log';
@@ -7,16 +6,18 @@ import { nodeCrc32, nodeHasher } from '@kimberlite/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withDirectory } from '../../../packages/cli/src/offline/directory.ts';
 import { openWholeLog } from '../../../packages/cli/src/offline/whole-log.ts';
-import { run } from '../../../packages/cli/test/harness.ts';
 import { CrashDisk, type Image, keyOf } from '../../../packages/log/test/crash-images.ts';
 import { present, unwrap } from '../../../packages/log/test/harness.ts';
-import { startTrouble, until, write } from '../disk/trouble-cluster.ts';
+import { cliInProcess } from '../../support/cli.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
+import { startTableCluster, write } from '../disk/table-cluster.ts';
 
 // Backups of a real node's directory with harmless damage, and with what a power cut leaves.
 
 type Files = ReadonlyMap<string, Buffer>;
 
-const root = mkdtempSync(join(tmpdir(), 'kimberlite-backup-'));
+const { path: root, remove } = temporaryDirectory();
 const data = join(root, 'node-0');
 const [segment, headers, checkpoint] = [fileName('segment', 1), fileName('headers', 1), checkpointFile(16)];
 let reader: LogReader;
@@ -24,7 +25,7 @@ let head: number;
 const lastPrepares: Prepare[] = [];
 
 beforeAll(async () => {
-  const node = await startTrouble({ nodes: 1, directory: root, settings: { checkpointInterval: 16 } });
+  const node = await startTableCluster({ nodes: 1, directory: root, settings: { checkpointInterval: 16 } });
   try {
     for (let id = 0; id < 16; id++) expect(await write(node, id, id, { bytes: 10 })).toBe(null);
     await until('a checkpoint', async () => (await node.cluster.status(0))?.checkpoint === 16);
@@ -33,7 +34,7 @@ beforeAll(async () => {
     await until('the last header record', async () => readFileSync(join(data, headers))[slotOf(commit) + 4] !== 0);
     await node.cluster.signal(0, 'SIGKILL');
   } finally {
-    await node.close();
+    await node.cluster.destroy();
   }
   await withDirectory(data, async (inspect) => {
     ({ reader, head } = await openWholeLog(inspect));
@@ -42,7 +43,7 @@ beforeAll(async () => {
     }
   });
 }, 120_000);
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+afterAll(remove);
 
 const load = (): Files => new Map(readdirSync(data).map((file) => [file, readFileSync(join(data, file))]));
 const slotOf = (op: number): number => 4096 + (op - 1) * 256;
@@ -64,7 +65,7 @@ async function backUp(files: Files) {
   mkdirSync(join(directory, 'data'));
   for (const [file, bytes] of files) writeFileSync(join(directory, 'data', file), bytes);
   const cli = async (...args: string[]): Promise<Record<string, unknown>> =>
-    JSON.parse((await run([...args, '--json'], { directory })).out);
+    JSON.parse((await cliInProcess([...args, '--json'], { directory })).out);
   const made = await cli('backup', 'data', 'copy');
   for (const [file, bytes] of files) expect(readFileSync(join(directory, 'data', file)).equals(bytes)).toBe(true);
   return { directory, cli, made };

@@ -1,25 +1,21 @@
 import { readdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { checkpointPartBytes } from '@kimberlite/base';
-import { afterEach, expect, test } from 'vitest';
-import { logOf, missing, problemsOf, startTrouble, type Trouble, until, write } from '../disk/trouble-cluster.ts';
+import { expect, test } from 'vitest';
 import { rot } from '../../../packages/drill/src/rig/rot.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { until } from '../../support/wait.ts';
+import { missing, problemsOf, startTableCluster, write } from '../disk/table-cluster.ts';
 
 // The only checkpoint of every node is damaged, each in another place, and the log does not go back to the first op.
-
-let trouble: Trouble | undefined;
-afterEach(async () => {
-  await trouble?.close();
-  trouble = undefined;
-});
 
 const replicas = [0, 1, 2];
 
 test('nodes that all start with a damaged checkpoint put it together from what each of them has', async () => {
-  const nodes = await startTrouble();
-  trouble = nodes;
+  const nodes = await startTableCluster();
+  cleanUp(nodes.cluster.destroy);
   const { cluster, db } = nodes;
-  const directoryOf = (replica: number): string => join(dirname(cluster.members[0]?.config ?? ''), `node-${replica}`);
+  const directoryOf = (replica: number): string => cluster.member(replica).dataDir;
   const checkpointsOf = (replica: number): readonly string[] =>
     readdirSync(directoryOf(replica)).filter((file) => /^checkpoint-\d+\.ckp$/.test(file));
   for (let id = 0; id < 120; id++) expect(await write(nodes, id, id)).toBe(null);
@@ -42,7 +38,7 @@ test('nodes that all start with a damaged checkpoint put it together from what e
   cluster.startAll();
   await cluster.converged(60_000);
   expect(await missing(nodes)).toEqual([]);
-  for (const replica of replicas) expect(logOf(nodes, replica)).toMatch(/a damaged checkpoint was repaired/);
+  for (const replica of replicas) expect(nodes.cluster.log(replica)).toMatch(/a damaged checkpoint was repaired/);
   for (const replica of replicas) await cluster.signal(replica, 'SIGTERM');
   for (const replica of replicas) expect(await problemsOf(directoryOf(replica))).toEqual([]);
 });

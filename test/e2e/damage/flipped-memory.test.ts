@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { logOf, missing, rows, startTrouble, type Trouble, until, write } from '../disk/trouble-cluster.ts';
+import { until } from '../../support/wait.ts';
+import { missing, rows, startTableCluster, type TableCluster, write } from '../disk/table-cluster.ts';
 import { asIdempotencyId, asLastCell, asString, countText, flipText, whyNoMemory } from './process-memory.ts';
 
 // One value of one running node changes behind its back.
@@ -12,23 +13,23 @@ const title = skipped === null ? 'values that change in memory' : `values that c
 const unique = (): string => randomBytes(24).toString('hex');
 
 describe.skipIf(skipped !== null)(title, () => {
-  let trouble: Trouble;
+  let fixture: TableCluster;
 
   beforeAll(async () => {
-    trouble = await startTrouble({ settings: { checkpointInterval: 16 } });
-    for (let id = 0; id < 40; id++) expect(await write(trouble, id, 0, { bytes: 100 })).toBe(null);
+    fixture = await startTableCluster({ settings: { checkpointInterval: 16 } });
+    for (let id = 0; id < 40; id++) expect(await write(fixture, id, 0, { bytes: 100 })).toBe(null);
   }, 120_000);
-  afterAll(async () => trouble?.close());
+  afterAll(async () => fixture?.cluster.destroy());
 
-  const primary = () => trouble.cluster.primary();
+  const primary = () => fixture.cluster.primary();
   const backup = async (): Promise<number> => ((await primary()) + 1) % 3;
   const quarantines = (replica: number): number =>
-    logOf(trouble, replica).split('this replica is quarantined').length - 1;
+    fixture.cluster.log(replica).split('this replica is quarantined').length - 1;
 
-  const keepText = async (text: string) => void (await rows(trouble).upsert({ id: 1000, value: 0, text }));
+  const keepText = async (text: string) => void (await rows(fixture).upsert({ id: 1000, value: 0, text }));
   const keepOutcome = async (idempotencyKey: string) =>
-    void (await rows(trouble).upsert({ id: 1001, value: 0, text: '' }, { idempotencyKey }));
-  const keepName = async (name: string) => void (await trouble.db.createTenant({ tenantId: 2, name }));
+    void (await rows(fixture).upsert({ id: 1001, value: 0, text: '' }, { idempotencyKey }));
+  const keepName = async (name: string) => void (await fixture.db.createTenant({ tenantId: 2, name }));
 
   /** Clients that write and read while `act` runs: what they were told that they should not have been. */
   async function problemsDuring(act: () => Promise<void>): Promise<readonly unknown[]> {
@@ -36,8 +37,8 @@ describe.skipIf(skipped !== null)(title, () => {
     let stopped = false;
     const client = async (id: number): Promise<void> => {
       for (let value = 1; !stopped; value++) {
-        const error = await write(trouble, id, value, { bytes: 100 });
-        const row = await rows(trouble).get({ id });
+        const error = await write(fixture, id, value, { bytes: 100 });
+        const row = await rows(fixture).get({ id });
         if (error !== null || row?.['value'] !== value) problems.push({ id, value, error, row });
       }
     };
@@ -61,9 +62,9 @@ describe.skipIf(skipped !== null)(title, () => {
     async ({ keep, form, pick }) => {
       const text = unique();
       await keep(text);
-      await trouble.cluster.converged();
+      await fixture.cluster.converged();
       const replica = await pick();
-      const pid = trouble.cluster.pid(replica) ?? 0;
+      const pid = fixture.cluster.pid(replica) ?? 0;
       const before = [0, 1, 2].map(quarantines);
 
       const problems = await problemsDuring(async () => {
@@ -72,11 +73,11 @@ describe.skipIf(skipped !== null)(title, () => {
         await until('its state to be right again', async () => countText(pid, text, form) > 0);
       });
       expect(problems).toEqual([]);
-      await trouble.cluster.converged();
+      await fixture.cluster.converged();
       const isTold = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
       expect(isTold).toEqual([0, 1, 2].map((other) => other === replica));
-      expect(trouble.cluster.pid(replica)).toBe(pid);
-      expect(await missing(trouble)).toEqual([]);
+      expect(fixture.cluster.pid(replica)).toBe(pid);
+      expect(await missing(fixture)).toEqual([]);
     },
   );
 });

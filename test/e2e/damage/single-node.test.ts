@@ -1,28 +1,24 @@
 import { readdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
-import { logOf, missing, problemsOf, startTrouble, type Trouble, until, write } from '../disk/trouble-cluster.ts';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
 import { rot } from '../../../packages/drill/src/rig/rot.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { until } from '../../support/wait.ts';
+import { missing, problemsOf, startTableCluster, type TableCluster, write } from '../disk/table-cluster.ts';
 
 // One node alone, whose state cannot be read: nobody else has it.
 
 const interval = 64;
 
-let trouble: Trouble | undefined;
-afterEach(async () => {
-  await trouble?.close();
-  trouble = undefined;
-});
-
-const directoryOf = ({ cluster }: Trouble): string => join(dirname(cluster.members[0]?.config ?? ''), 'node-0');
+const directoryOf = ({ cluster }: TableCluster): string => cluster.member(0).dataDir;
 
 const checkpointsIn = (directory: string): readonly string[] =>
   readdirSync(directory).filter((file) => /^checkpoint-\d+\.ckp$/.test(file));
 
 /** A node that has taken so many checkpoints, down, and those that it kept damaged. */
-async function damaged(checkpoints: number): Promise<Trouble> {
-  const grown = await startTrouble({ nodes: 1, settings: { checkpointInterval: interval } });
-  trouble = grown;
+async function damaged(checkpoints: number): Promise<TableCluster> {
+  const grown = await startTableCluster({ nodes: 1, settings: { checkpointInterval: interval } });
+  cleanUp(grown.cluster.destroy);
   for (let id = 0; id < checkpoints * interval; id++) expect(await write(grown, id, id, { bytes: 10 })).toBe(null);
   const directory = directoryOf(grown);
   await until('the checkpoints', async () => (await grown.cluster.status(0))?.checkpoint === checkpoints * interval);
@@ -38,8 +34,8 @@ test('its log is whole: it makes the state again of it, says so, and writes the 
   node.cluster.start(0);
   await until('it serves', async () => (await node.cluster.status(0))?.status === 'normal');
   expect(await missing(node)).toEqual([]);
-  expect(logOf(node, 0)).toMatch(/rebuilding the state from the start of the log/);
-  await until('the checkpoint is whole', async () => /a damaged checkpoint was repaired/.test(logOf(node, 0)));
+  expect(node.cluster.log(0)).toMatch(/rebuilding the state from the start of the log/);
+  await until('the checkpoint is whole', async () => /a damaged checkpoint was repaired/.test(node.cluster.log(0)));
   await node.cluster.signal(0, 'SIGTERM');
   expect(await problemsOf(directoryOf(node))).toEqual([]);
 });
@@ -48,7 +44,7 @@ test('the log begins behind the older checkpoint: it stops, and says what is dam
   const node = await damaged(3);
   node.cluster.start(0);
   await until('it ends', async () => node.cluster.pid(0) === undefined);
-  expect(logOf(node, 0)).toMatch(
+  expect(node.cluster.log(0)).toMatch(
     new RegExp(
       `checkpoint at op ${3 * interval} and at op ${2 * interval}\\) .*is missing or damaged.*kimberlite restore`,
     ),

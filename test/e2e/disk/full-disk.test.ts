@@ -1,17 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { until } from '../../support/wait.ts';
 import { empty, fill, freeBytes, Mounts, whyNoMounts } from './mounts.ts';
-import {
-  diskRoom,
-  logOf,
-  missing,
-  problemsOf,
-  rows,
-  startTrouble,
-  type Trouble,
-  until,
-  write,
-} from './trouble-cluster.ts';
+import { diskRoom, missing, problemsOf, rows, startTableCluster, type TableCluster, write } from './table-cluster.ts';
 
 // Real nodes on small file systems, filled from outside by somebody else's file.
 
@@ -22,7 +13,7 @@ const leftBytes = 300_000;
 
 describe.skipIf(skipped !== null)(title, () => {
   let mounts: Mounts;
-  let trouble: Trouble;
+  let fixture: TableCluster;
   const disks: string[] = [];
   let next = 1;
 
@@ -30,15 +21,15 @@ describe.skipIf(skipped !== null)(title, () => {
     mounts = new Mounts();
     for (const replica of [0, 1, 2]) disks.push(mounts.small(`node-${replica}`, 96));
     // No checkpoint comes while a disk is full: it would make room.
-    trouble = await startTrouble({ directory: mounts.directory, settings: { checkpointInterval: 2000 } });
+    fixture = await startTableCluster({ directory: mounts.directory, settings: { checkpointInterval: 2000 } });
   }, 120_000);
 
-  beforeEach(() => expect([0, 1, 2].every((replica) => trouble.cluster.pid(replica) !== undefined)).toBe(true));
+  beforeEach(() => expect([0, 1, 2].every((replica) => fixture.cluster.pid(replica) !== undefined)).toBe(true));
   afterEach(() => disks.forEach((disk) => empty(disk)));
 
   afterAll(async () => {
     try {
-      await trouble?.close();
+      await fixture?.cluster.destroy();
     } finally {
       mounts?.remove();
     }
@@ -53,9 +44,9 @@ describe.skipIf(skipped !== null)(title, () => {
     await until(what, async () => {
       for (let i = 0; i < 20; i++) {
         const id = next++ % 50;
-        const error = await write(trouble, id, next, { timeoutMs: 20_000 });
+        const error = await write(fixture, id, next, { timeoutMs: 20_000 });
         // What was not acknowledged may be there or not.
-        if (error !== null) trouble.acknowledged.delete(id);
+        if (error !== null) fixture.acknowledged.delete(id);
         if (error !== null) onError(error);
         if (await holds()) return true;
       }
@@ -68,27 +59,27 @@ describe.skipIf(skipped !== null)(title, () => {
   };
 
   test('one full disk: the cluster goes on without it, whoever is primary, and it catches up when there is room', async () => {
-    const primary = await trouble.cluster.primary();
+    const primary = await fixture.cluster.primary();
     fill(disks[primary] ?? '', leftBytes);
     await writeUntil(
       'the primary finds its disk full',
-      async () => (await diskRoom(trouble, primary)) === 'none',
+      async () => (await diskRoom(fixture, primary)) === 'none',
       unexpected,
     );
     // Further writes go on at once or after somebody else took over.
-    for (let i = 0; i < 200; i++) expect(await write(trouble, next++ % 50, next)).toBeNull();
-    expect(await trouble.cluster.primary()).not.toBe(primary);
-    expect(logOf(trouble, primary)).toContain('the disk is full');
+    for (let i = 0; i < 200; i++) expect(await write(fixture, next++ % 50, next)).toBeNull();
+    expect(await fixture.cluster.primary()).not.toBe(primary);
+    expect(fixture.cluster.log(primary)).toContain('the disk is full');
     empty(disks[primary] ?? '');
-    await until('it has room', async () => (await diskRoom(trouble, primary)) === 'enough');
-    await trouble.cluster.converged();
-    expect(logOf(trouble, primary)).toContain('disk space is available again');
-    expect(await missing(trouble)).toEqual([]);
+    await until('it has room', async () => (await diskRoom(fixture, primary)) === 'enough');
+    await fixture.cluster.converged();
+    expect(fixture.cluster.log(primary)).toContain('disk space is available again');
+    expect(await missing(fixture)).toEqual([]);
   }, 180_000);
 
   test('all disks full: writes are refused retryably, reads go on, nobody stops; with room it goes on by itself', async () => {
-    const pids = [0, 1, 2].map((replica) => trouble.cluster.pid(replica));
-    await trouble.cluster.converged();
+    const pids = [0, 1, 2].map((replica) => fixture.cluster.pid(replica));
+    await fixture.cluster.converged();
     for (const disk of disks) fill(disk, leftBytes);
     const errors: { code?: string; retryable?: boolean; outcome?: string }[] = [];
     await writeUntil(
@@ -98,42 +89,42 @@ describe.skipIf(skipped !== null)(title, () => {
         errors.push(error as object);
       },
     );
-    const refused = await write(trouble, 1000, 1);
+    const refused = await write(fixture, 1000, 1);
     expect(refused).toMatchObject({ code: 'DiskFull', retryable: true, outcome: 'not-applied' });
     // What was in flight when the room ended has an unknown outcome; all else certainly came to nothing.
     for (const { code, outcome } of errors) expect(['DiskFull', 'Timeout']).toContain(code ?? outcome);
     // Reads, linearizable ones, while writes are refused.
-    expect(await missing(trouble)).toEqual([]);
-    expect(await rows(trouble).get({ id: 1000 })).toBeNull();
+    expect(await missing(fixture)).toEqual([]);
+    expect(await rows(fixture).get({ id: 1000 })).toBeNull();
     expect(disks.every((disk) => freeBytes(disk) >= 0)).toBe(true);
     for (const disk of disks) empty(disk);
-    await until('writes go on', async () => (await write(trouble, 1000, 2)) === null);
-    await trouble.cluster.converged();
-    expect([0, 1, 2].map((replica) => trouble.cluster.pid(replica))).toEqual(pids);
-    expect(await missing(trouble)).toEqual([]);
-    for (const replica of [0, 1, 2]) expect(logOf(trouble, replica)).not.toContain('cannot continue');
+    await until('writes go on', async () => (await write(fixture, 1000, 2)) === null);
+    await fixture.cluster.converged();
+    expect([0, 1, 2].map((replica) => fixture.cluster.pid(replica))).toEqual(pids);
+    expect(await missing(fixture)).toEqual([]);
+    for (const replica of [0, 1, 2]) expect(fixture.cluster.log(replica)).not.toContain('cannot continue');
   }, 180_000);
 
   test('a node that was full is restarted, full or not, and every log is intact', async () => {
     fill(disks[0] ?? '', 0);
-    await trouble.cluster.signal(0, 'SIGKILL');
-    trouble.cluster.start(0);
+    await fixture.cluster.signal(0, 'SIGKILL');
+    fixture.cluster.start(0);
     let last: unknown;
     await until('it is back', async () => {
-      last = await trouble.cluster.status(0);
-      return (await trouble.cluster.status(0))?.status === 'normal';
+      last = await fixture.cluster.status(0);
+      return (await fixture.cluster.status(0))?.status === 'normal';
     }).catch((error: unknown) => {
-      throw new Error(`${String(error)}; last seen: ${JSON.stringify(last)}; ${logOf(trouble, 0).slice(-2000)}`);
+      throw new Error(`${String(error)}; last seen: ${JSON.stringify(last)}; ${fixture.cluster.log(0).slice(-2000)}`);
     });
     empty(disks[0] ?? '');
-    for (let i = 0; i < 100; i++) expect(await write(trouble, next++ % 50, next)).toBeNull();
-    await trouble.cluster.converged();
+    for (let i = 0; i < 100; i++) expect(await write(fixture, next++ % 50, next)).toBeNull();
+    await fixture.cluster.converged();
     for (const replica of [0, 1, 2]) {
-      await trouble.cluster.signal(replica, 'SIGTERM');
+      await fixture.cluster.signal(replica, 'SIGTERM');
       expect(await problemsOf(join(mounts.directory, `node-${replica}`))).toEqual([]);
     }
-    trouble.cluster.startAll();
-    await trouble.cluster.converged();
-    expect(await missing(trouble)).toEqual([]);
+    fixture.cluster.startAll();
+    await fixture.cluster.converged();
+    expect(await missing(fixture)).toEqual([]);
   }, 180_000);
 });

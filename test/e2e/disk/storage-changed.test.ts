@@ -2,21 +2,22 @@ import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { checkpointFile, fileName } from '@kimberlite/log';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '../../support/wait.ts';
 import { Mounts, whyNoMounts } from './mounts.ts';
-import { logOf, missing, problemsOf, startTrouble, until, write } from './trouble-cluster.ts';
+import { missing, problemsOf, startTableCluster, write } from './table-cluster.ts';
 
 async function start(nodes: number) {
   const mounts = new Mounts();
   onTestFinished(() => mounts.remove());
-  const trouble = await startTrouble({ nodes, directory: mounts.directory, settings: { checkpointInterval: 16 } });
-  onTestFinished(trouble.close);
+  const fixture = await startTableCluster({ nodes, directory: mounts.directory, settings: { checkpointInterval: 16 } });
+  onTestFinished(fixture.cluster.destroy);
   const pathOf = (replica: number, file = ''): string => join(mounts.directory, `node-${replica}`, file);
-  return { mounts, trouble, cluster: trouble.cluster, pathOf };
+  return { mounts, fixture, cluster: fixture.cluster, pathOf };
 }
 
 test('a node repairs files that were modified, and a busy primary whose files are removed stops', async () => {
-  const { trouble, cluster, pathOf } = await start(3);
-  for (let id = 0; id < 16; id++) expect(await write(trouble, id, id, { bytes: 10 })).toBe(null);
+  const { fixture, cluster, pathOf } = await start(3);
+  for (let id = 0; id < 16; id++) expect(await write(fixture, id, id, { bytes: 10 })).toBe(null);
   await until('a checkpoint', async () => (await cluster.status(2))?.checkpoint === 16);
   await cluster.converged();
 
@@ -34,23 +35,23 @@ test('a node repairs files that were modified, and a busy primary whose files ar
   for (const path of truncated) truncateSync(path, 0);
   await until('the files are back', async () => truncated.every((path) => statSync(path).size > 0));
   await expect.poll(() => problemsOf(pathOf(2)), { timeout: 60_000 }).toEqual([]);
-  expect(logOf(trouble, 2)).toContain('another process modified a data file');
-  expect(logOf(trouble, 1)).not.toContain('another process');
+  expect(fixture.cluster.log(2)).toContain('another process modified a data file');
+  expect(fixture.cluster.log(1)).not.toContain('another process');
 
   const primary = await cluster.primary();
   rmSync(pathOf(primary, fileName('headers', 1)));
   let id = 100;
   await until('the primary ends', async () => {
-    expect(await write(trouble, id++, 1, { bytes: 10 })).toBe(null);
+    expect(await write(fixture, id++, 1, { bytes: 10 })).toBe(null);
     return cluster.pid(primary) === undefined;
   });
-  expect(logOf(trouble, primary)).toMatch(/headers-00000001.wal was removed.*kimberlite recover/);
-  expect(await missing(trouble)).toEqual([]);
+  expect(fixture.cluster.log(primary)).toMatch(/headers-00000001.wal was removed.*kimberlite recover/);
+  expect(await missing(fixture)).toEqual([]);
 }, 240_000);
 
 test.runIf(whyNoMounts() === null)('an idle node whose directory is mounted over stops', async () => {
-  const { mounts, trouble, cluster } = await start(1);
+  const { mounts, fixture, cluster } = await start(1);
   mounts.small('node-0', 4);
   await until('the node ends', async () => cluster.pid(0) === undefined);
-  expect(logOf(trouble, 0)).toMatch(/(mounted over|removed).*kimberlite recover/);
+  expect(fixture.cluster.log(0)).toMatch(/(mounted over|removed).*kimberlite recover/);
 });

@@ -4,17 +4,12 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { type DrillReport, scenarios } from '@kimberlite/drill';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { run as runInProcess } from '../../../packages/cli/test/harness.ts';
-import {
-  cli,
-  freeBasePort,
-  kimberlite,
-  repository,
-  Spoken,
-  startDev,
-  temporaryDirectory,
-  until,
-} from '../../support/dev-cluster.ts';
+import { cli, cliInProcess, startCli } from '../../support/cli.ts';
+import { startDev } from '../../support/dev.ts';
+import { repository, temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
 
 // Real processes, several a test: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
@@ -32,8 +27,7 @@ beforeEach(() => {
 afterEach(() => directory.remove());
 
 /** Whatever it puts into a temporary directory can be seen. */
-const drill = (...args: string[]): Spoken =>
-  kimberlite(['drill', ...args], { env: { ...process.env, TMPDIR: temporary } });
+const drill = (...args: string[]): TestProcess => startCli(['drill', ...args], { env: { TMPDIR: temporary } });
 
 /** Processes whose command line names a file below the test's directory: its nodes, running or stopped. */
 function nodePids(): number[] {
@@ -100,8 +94,8 @@ describe('a drill', () => {
     await once(server, 'listening');
     const endpoint = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const page = join(directory.path, 'report.html');
-    const run = kimberlite(['drill', 'transfer', '--rounds', '1', '--acknowledged', '20', '--report', page], {
-      env: { ...process.env, TMPDIR: temporary, KIMBERLITE_ENDPOINTS: endpoint },
+    const run = startCli(['drill', 'transfer', '--rounds', '1', '--acknowledged', '20', '--report', page], {
+      env: { TMPDIR: temporary, KIMBERLITE_ENDPOINTS: endpoint },
     });
     expect((await run.ended).code).toBe(0);
     expect(run.err).toMatch(/^This drill starts a scratch cluster.*\n.*add --endpoints "\$KIMBERLITE_ENDPOINTS"/);
@@ -155,7 +149,7 @@ describe('a drill does not start', () => {
     [`observe --duration 3600 ${on}`, 'WrongUsage', 'would make 1800000 calls'],
   ])('with %s', async (words, code, message) => {
     const args = words.replace('CLOSED', `ws://127.0.0.1:${await freeBasePort(1)}`).split(' ');
-    const { out } = await runInProcess(['drill', ...args, '--json'], { directory: directory.path });
+    const { out } = await cliInProcess(['drill', ...args, '--json'], { directory: directory.path });
     expect(JSON.parse(out)).toMatchObject({ error: { code, message: expect.stringContaining(message) } });
   });
 });
@@ -184,7 +178,7 @@ describe('the command with everything that can be turned', () => {
     { args: ['kill-all', '--cliens', '2'], why: "Unknown option '--cliens'" },
     { args: ['kill-two', '--nodes', '3'], why: 'kill-two needs --nodes 5' },
   ])('says what is wrong with $args', async ({ args, why }) => {
-    const run = new Spoken(process.execPath, [join(repository, 'packages/drill/dist/main.js'), ...args]);
+    const run = new TestProcess(process.execPath, [join(repository, 'packages/drill/dist/main.js'), ...args]);
     expect((await run.ended).code).toBe(2);
     expect(run.err.startsWith(why)).toBe(true);
     expect(run.err).toContain('usage: ');
@@ -192,7 +186,11 @@ describe('the command with everything that can be turned', () => {
 });
 
 describe('Ctrl-C', () => {
-  const interrupt = async (when: string, press: (run: Spoken) => void, ...args: string[]): Promise<Spoken> => {
+  const interrupt = async (
+    when: string,
+    press: (run: TestProcess) => void,
+    ...args: string[]
+  ): Promise<TestProcess> => {
     const run = drill(...args);
     await until(`"${when}" is said`, () => run.err.includes(when) || run.child.exitCode !== null, 60_000);
     expect(run.err).toContain(when);
@@ -218,7 +216,7 @@ describe('Ctrl-C', () => {
   });
 
   it('ends a node that stands still too', async () => {
-    const press = (run: Spoken): void => {
+    const press = (run: TestProcess): void => {
       expect(nodePids().filter((pid) => pid !== run.pid && isStopped(pid))).toHaveLength(1);
       run.child.kill('SIGINT');
     };

@@ -2,11 +2,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CheckedReport } from '@kimberlite/drill';
 import { expect, test } from 'vitest';
-import { clientAt, endpointAt, kill, relay, spawnForTest, startNodes } from '../network/nodes.ts';
-import { bin, type Spoken, until } from '../../support/dev-cluster.ts';
+import { bin, startCli } from '../../support/cli.ts';
+import { endpointAt } from '../../support/nodes.ts';
+import type { TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
+import { clientAt, relay, startNodes } from '../network/nodes.ts';
 
-const reportOf = (run: Spoken): CheckedReport => JSON.parse(run.out) as CheckedReport;
-const says = (run: Spoken, text: string): Promise<void> =>
+const reportOf = (run: TestProcess): CheckedReport => JSON.parse(run.out) as CheckedReport;
+const says = (run: TestProcess, text: string): Promise<void> =>
   until(`the drill prints "${text}"`, () => run.err.includes(text) || run.child.exitCode !== null, 120_000);
 
 // One cluster for all steps, because starting it takes longer than a step.
@@ -15,7 +18,7 @@ test('transfer and observe need only the address of a balancer', { timeout: 600_
   await relay(nodes.front, (nth) => nodes.base + (nth % 3));
   const page = join(nodes.directory, 'report.html');
   const on = ['--endpoints', endpointAt(nodes.front), '--acknowledged', '10', '--json', '--report', page];
-  const drill = (...args: string[]): Spoken => spawnForTest(process.execPath, [bin, 'drill', ...args, ...on]);
+  const drill = (...args: string[]): TestProcess => startCli(['drill', ...args, ...on]);
 
   // A transfer that misses its objective.
   const startedAt = performance.now();
@@ -59,7 +62,7 @@ test('transfer and observe need only the address of a balancer', { timeout: 600_
   const manual = drill('observe');
   await says(manual, 'cause the fault now');
   const killed = await nodes.primary();
-  await kill(nodes.processes[killed]);
+  await nodes.processes[killed].kill();
   await says(manual, `node ${killed} unreachable`);
   await says(manual, 'with primary');
   manual.signalGroup('SIGINT');

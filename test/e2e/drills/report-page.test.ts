@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { buildTimeline, type PageSection, type Recorded, renderPage } from '@kimberlite/drill';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { temporaryDirectory } from '../../support/dev-cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
 
 const browser = new Browser();
 const directory = temporaryDirectory();

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import type { Database } from '@kimberlite/client';
 import { formatNode } from '@kimberlite/node';
 import { expect, test, vi } from 'vitest';
-import { createTable } from '../network/nodes.ts';
 import { Fixtures, unpackDirectory } from '../../compat/release/fixtures.ts';
 import { releases } from '../../compat/release/releases.ts';
-import { until } from '../../support/dev-cluster.ts';
-import { cliJson, filesHolding, planNodes } from './nodes.ts';
+import { createTable } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
+import { cliJson, filesHolding, planErasure } from './fixture.ts';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 120_000 });
 
@@ -22,7 +22,7 @@ const checkpointsIn = (path: string) => readdirSync(path).filter((name) => name.
 
 /** Leaves the secret in the log, a checkpoint, an idempotency window, and an open and an abandoned session. */
 async function nodesWithSecret(count: number) {
-  const nodes = await planNodes(count);
+  const nodes = await planErasure(count);
   for (const id of nodes.ids) await formatNode(nodes.config(id));
   await Promise.all(nodes.ids.map(nodes.start));
   const [db, open, abandoned] = [await nodes.client(), await nodes.client(), await nodes.client()];
@@ -84,7 +84,7 @@ test('five idle voters and a standby erase', async () => {
 });
 
 test('data written by release 7291178 is erased, including a tenant that it deleted', async () => {
-  const nodes = await planNodes(1);
+  const nodes = await planErasure(1);
   const directory = nodes.dataDir(0);
   unpackDirectory(new Fixtures(releases[0]).text('directory.txt'), directory);
   expect(filesHolding(directory, 'DeleteTenant')).not.toEqual([]);

@@ -2,7 +2,6 @@ import { decodePrepare, decodePrepareHeader, sha256Hasher } from '@kimberlite/ba
 import { nodeCrc32, nodeHasher } from '@kimberlite/node';
 import { decodeBatch, decodeDurableState } from '@kimberlite/vsr';
 import {
-  readCommands,
   createCodec,
   decodeCommands,
   decodeOutcomes,
@@ -11,6 +10,7 @@ import {
   encodeCommands,
   frameHeaderBytes,
   parseJson,
+  readCommands,
   validate,
   validateQuery,
 } from '@kimberlite/wire';

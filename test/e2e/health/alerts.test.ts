@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, type TestContext, test } from 'vitest';
-import { temporaryDirectory } from '../../support/dev-cluster.ts';
+import { expect, test, type TestContext } from 'vitest';
+import { temporaryDirectory } from '../../support/files.ts';
 import { alertRules, panelQueries, promtool, rulesFile } from './deployment.ts';
 
 /**

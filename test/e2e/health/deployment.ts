@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { repository } from '../../support/dev-cluster.ts';
+import { repository } from '../../support/files.ts';
 import { findProgram } from '../../support/programs.ts';
 
 // The monitoring files in deploy/, and the programs that read them.

@@ -1,40 +1,23 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { connect, type KimberliteError } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
+import type { KimberliteError } from '@kimberlite/client';
 import { expect, test } from 'vitest';
-import { bin, scratch } from '../bad-input/kimberlite.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { startCli } from '../../support/cli.ts';
+import { createCluster } from '../../support/cluster.ts';
 
 const timeoutMs = 90_000;
 const within = { timeout: timeoutMs, interval: 100 };
 /** More projection groups than the heap can hold. */
 const rowsMax = 200_000;
 
-function startSmall(config: string): () => Promise<unknown> {
-  const child = spawn(process.execPath, ['--max-old-space-size=96', bin, 'start', '--config', config], {
-    stdio: 'ignore',
-  });
-  const exited = once(child, 'exit');
-  return () => {
-    child.kill('SIGKILL');
-    return exited;
-  };
-}
+const startSmall = (config: string) =>
+  startCli(['start', '--config', config], { launcher: [process.execPath, '--max-old-space-size=96'] });
 
-test('a node refuses growth before its heap runs out, restarts, and recovers', {
-  timeout: 240_000,
-}, async (context) => {
-  const directory = scratch();
-  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: directory.path });
-  const { config, admin } = cluster.members[0] ?? expect.unreachable();
-  let kill = startSmall(config);
-  context.onTestFinished(() =>
-    kill()
-      .then(() => cluster.close())
-      .then(directory.remove),
-  );
-  const db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: timeoutMs });
-  context.onTestFinished(() => db.close());
+test('a node refuses growth before its heap runs out, restarts, and recovers', { timeout: 240_000 }, async () => {
+  const cluster = await createCluster({ nodes: 1 });
+  cleanUp(cluster.destroy);
+  const { config, admin } = cluster.member(0);
+  const first = startSmall(config);
+  const db = await cluster.connect({ connectTimeoutMs: timeoutMs });
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });
   const aggregates = { n: 'count', least: { min: 'id' }, most: { max: 'id' } } as const;
@@ -64,8 +47,8 @@ test('a node refuses growth before its heap runs out, restarts, and recovers', {
 
   await db.exec({ type: 'Checkpoint' }, { timeoutMs });
   await expect.poll(async () => (await cluster.status(0))?.checkpoint, within).toBeGreaterThan(0);
-  await kill();
-  kill = startSmall(config);
+  await first.kill();
+  startSmall(config);
   expect(await table.get({ id: 1 }, { timeoutMs })).toMatchObject({ id: 1 });
   expect(await fill()).toBe('QuotaExceeded');
 

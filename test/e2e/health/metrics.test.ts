@@ -1,19 +1,15 @@
 import { connect, defineTable } from '@kimberlite/client';
 import { connectMachine } from '@kimberlite/client/machine';
-import { ProcessCluster } from '@kimberlite/drill';
 import { expect, onTestFinished, test } from 'vitest';
+import { clusterForTest } from '../../support/cluster.ts';
+import { directoryForTest } from '../../support/files.ts';
 import { writeModules } from '../machine/modules.ts';
-import { bin, temporaryDirectory } from '../../support/dev-cluster.ts';
 
 async function startNode(hasMachine: boolean) {
-  const directory = temporaryDirectory();
-  const settings = hasMachine ? { machine: writeModules(directory.path).v1 } : {};
-  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: directory.path, settings });
-  onTestFinished(() => cluster.close().then(directory.remove));
-  cluster.startAll();
-  await cluster.primary();
+  const settings = hasMachine ? { machine: writeModules(directoryForTest()).v1 } : {};
+  const cluster = await clusterForTest({ nodes: 1, settings });
   const scrape = async (): Promise<Record<string, number>> => {
-    const text = await (await fetch(`http://127.0.0.1:${cluster.members[0]?.admin}/metrics`)).text();
+    const text = await (await fetch(`${cluster.adminUrl(0)}/metrics`)).text();
     return Object.fromEntries([...text.matchAll(/^kimberlite_(\S+) (\S+)$/gm)].map(([, name, n]) => [name, Number(n)]));
   };
   return { endpoints: cluster.endpoints, scrape };

@@ -1,11 +1,11 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProcessCluster } from '@kimberlite/drill';
-import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../bad-input/kimberlite.ts';
-import { bin, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { expect, test } from 'vitest';
+import { cleanUp } from '../../support/cleanup.ts';
+import { createCluster } from '../../support/cluster.ts';
+import { directoryForTest } from '../../support/files.ts';
+import { freePort } from '../../support/ports.ts';
+import { startProcess } from '../../support/process.ts';
 import { alertRules, panelQueries, prometheus, rulesFile } from './deployment.ts';
 
 /** Set ALERTS_UNCHANGED=1 to run the shipped file with its own waiting times, which add over a minute. */
@@ -23,28 +23,22 @@ function writeFasterRules(file: string): string {
 
 /** Returns a function that evaluates a query, and resolves to the labels of each result. */
 async function startPrometheus(program: string, targets: readonly string[]) {
-  const directory = temporaryDirectory();
-  const pathOf = (name: string): string => join(directory.path, name);
+  const directory = directoryForTest();
+  const pathOf = (name: string): string => join(directory, name);
   const config = {
     global: { scrape_interval: '1s', evaluation_interval: '500ms' },
     rule_files: [isUnchanged ? rulesFile : writeFasterRules(pathOf('rules.json'))],
     scrape_configs: [{ job_name: 'kimberlite', static_configs: [{ targets }] }],
   };
   writeFileSync(pathOf('config.json'), JSON.stringify(config));
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const address = `127.0.0.1:${await freePort()}`;
   const flags = {
     'config.file': pathOf('config.json'),
     'storage.tsdb.path': pathOf('data'),
     'web.listen-address': address,
   };
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const child = spawn(program, args, { stdio: 'ignore' });
-  const exited = once(child, 'exit');
-  onTestFinished(async () => {
-    child.kill('SIGKILL');
-    await exited;
-    directory.remove();
-  });
+  startProcess(program, args);
   return async (query: string): Promise<Record<string, string>[]> => {
     const response = await fetch(`http://${address}/api/v1/query?${new URLSearchParams({ query })}`);
     const { data, error } = await response.json();
@@ -68,9 +62,8 @@ const conditional = [
 
 test('Prometheus pages when quorum is lost, and not when one backup is', { timeout: 480_000 }, async (context) => {
   const program = prometheus.require(context);
-  const directory = temporaryDirectory();
-  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path });
-  onTestFinished(() => cluster.close().then(directory.remove));
+  const cluster = await createCluster();
+  cleanUp(cluster.destroy);
   cluster.startAll();
   const query = await startPrometheus(
     program,

@@ -1,25 +1,21 @@
-import { ProcessCluster } from '@kimberlite/drill';
 import { expect, test } from 'vitest';
-import { bin, kimberlite, scratch } from '../bad-input/kimberlite.ts';
+import { cli } from '../../support/cli.ts';
+import { clusterForTest } from '../../support/cluster.ts';
 
 const within = { timeout: 60_000, interval: 200 };
 
-test('status, readiness and metrics follow quorum contact while connections stay open', { timeout: 240_000 }, async ({
-  onTestFinished,
-}) => {
-  const directory = scratch();
-  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path });
-  onTestFinished(() => cluster.close().then(directory.remove));
-  cluster.startAll();
+test('status, readiness and metrics follow quorum contact while connections stay open', {
+  timeout: 240_000,
+}, async () => {
+  const cluster = await clusterForTest();
   const check = async () => {
-    const { code, stdout } = await kimberlite(['status', '--check', '--json', '--endpoints', cluster.endpoints.join()]);
-    return { ...JSON.parse(stdout), code };
+    const { code, out } = await cli(['status', '--check', '--json', '--endpoints', cluster.endpoints.join()]);
+    return { ...JSON.parse(out), code };
   };
-  await cluster.converged();
   await expect.poll(check, within).toMatchObject({ code: 0, canCommit: true, canLose: 1 });
 
   const primary = await cluster.primary();
-  const get = (path: string) => fetch(`http://127.0.0.1:${cluster.members[primary]?.admin}${path}`);
+  const get = (path: string) => fetch(`${cluster.adminUrl(primary)}${path}`);
   const ready = async () => (await get('/readyz')).status;
   const metrics = async () => (await get('/metrics')).text();
   const backups = [0, 1, 2].filter((replica) => replica !== primary);

@@ -2,7 +2,11 @@ import { appendFileSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, defineTable } from '@kimberlite/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { cli, freeBasePort, kimberlite, type Spoken, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { cli, spawnCli } from '../../support/cli.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import type { TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
 
 // A secure cluster with one of its three nodes down. Everything that must stay private contains "planted".
 
@@ -10,8 +14,8 @@ const directory = temporaryDirectory();
 const pathOf = (name: string): string => join(directory.path, name);
 const textOf = (name: string): string => readFileSync(pathOf(name), 'utf8');
 const configOf = (replica: number): string[] => ['--config', pathOf(`node-${replica}.yaml`)];
-const env = { ...process.env, KIMBERLITE_PEER_SECRET: 'planted-peer-secret-0123456789', OTHER_PASSWORD: 'planted' };
-const nodes: Spoken[] = [];
+const env = { KIMBERLITE_PEER_SECRET: 'planted-peer-secret-0123456789', OTHER_PASSWORD: 'planted' };
+const nodes: TestProcess[] = [];
 let endpoint = '';
 let dumps = 0;
 
@@ -39,14 +43,13 @@ beforeAll(async () => {
   appendFileSync(pathOf('node-2.yaml'), provider);
   await Promise.all([0, 1, 2].map((replica) => cli(['format', ...configOf(replica)], { env })));
   writeFileSync(pathOf('data/node-0/planted.csv'), 'planted');
-  nodes.push(...[0, 1].map((replica) => kimberlite(['start', ...configOf(replica)], { env })));
+  nodes.push(...[0, 1].map((replica) => spawnCli(['start', ...configOf(replica)], { env })));
   await until('both nodes are normal', () => nodes.every(({ err }) => err.includes('replica is normal')), 60_000);
   await plantRows();
 }, 120_000);
 
 afterAll(async () => {
-  for (const node of nodes) node.child.kill('SIGKILL');
-  await Promise.all(nodes.map(({ ended }) => ended));
+  await Promise.all(nodes.map((node) => node.kill()));
   directory.remove();
 });
 

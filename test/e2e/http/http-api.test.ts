@@ -5,8 +5,9 @@ import { json } from 'node:stream/consumers';
 import { readUnverifiedToken } from '@kimberlite/auth';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { NodeTls } from '../../../packages/node/src/security/node-tls.ts';
-import { SecureCluster } from '../security/secure-cluster.ts';
-import { cli, until } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 // Three nodes with TLS and tokens. They advertise an address that leads to no node, as behind a one-way firewall.
 

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ProcessCluster } from '@kimberlite/drill';
 import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
+import { createCluster } from '../../support/cluster.ts';
 import type { Project } from './project.ts';
 
 /** The web server of the examples. */
@@ -45,10 +45,9 @@ export function testAuction(project: Project, site: Site): void {
   test.for([3, 5])('the auction runs in two tabs on %i nodes through a primary kill', async (nodes, { skip }) => {
     requireBrowser({ skip });
     await build({ entryPoints: [join(source, 'auction.ts')], outdir: source });
-    const directory = join(project.path, `auction-${nodes}`);
     const settings = { machine, allowedOrigins: [site.origin()], logLevel: 'warn' };
-    const cluster = await ProcessCluster.create({ bin, nodes, directory, settings });
-    onTestFinished(() => cluster.close());
+    const cluster = await createCluster({ bin, nodes, settings });
+    onTestFinished(cluster.destroy);
     cluster.startAll();
     const browser = new Browser();
     onTestFinished(() => browser.stop());
@@ -74,14 +73,7 @@ export function testAuction(project: Project, site: Site): void {
     cluster.start(primary);
     const { hash } = await cluster.converged();
     await Promise.all(cluster.members.map(({ replica }) => cluster.signal(replica, 'SIGKILL')));
-    const verified = await project.run(
-      bin,
-      'verify',
-      join(directory, `node-${primary}`),
-      '--machine',
-      machine,
-      '--json',
-    );
+    const verified = await project.run(bin, 'verify', cluster.member(primary).dataDir, '--machine', machine, '--json');
     expect(JSON.parse(verified)).toMatchObject({ ok: true, stateHash: hash });
     cluster.startAll();
     expect((await cluster.converged()).hash).toBe(hash);

@@ -2,13 +2,13 @@ import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
-import { connect, type Database } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
+import type { Database } from '@kimberlite/client';
 import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { repository } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { repository } from '../../support/files.ts';
 import { testAuction } from './auction.ts';
 import type { Project } from './project.ts';
 
@@ -31,7 +31,7 @@ export function testExamples(project: Project): void {
     response.writeHead(file ? 200 : 404, { 'content-type': file?.type ?? 'text/plain' }).end(file?.text);
   });
   let origin: string;
-  let cluster: ProcessCluster;
+  let cluster: TestCluster;
   let db: Database;
 
   beforeAll(async () => {
@@ -39,15 +39,11 @@ export function testExamples(project: Project): void {
     linkLibraries(examples);
     await new Promise<void>((resolve) => site.listen(0, '127.0.0.1', resolve));
     origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
-    cluster = await ProcessCluster.create({
+    cluster = await startCluster({
       bin: join(project.path, 'node_modules/.bin/kimberlite'),
-      nodes: 3,
-      directory: join(project.path, 'cluster'),
       settings: { allowedOrigins: [origin], logLevel: 'warn' },
     });
-    cluster.startAll();
-    await cluster.converged(200_000);
-    db = await connect({ endpoints: cluster.endpoints });
+    db = await cluster.connect();
   }, 240_000);
   // Replaces the node that the previous test killed.
   beforeEach(async () => {
@@ -55,8 +51,7 @@ export function testExamples(project: Project): void {
     await cluster.converged();
   }, 90_000);
   afterAll(async () => {
-    await db?.close();
-    await cluster?.close();
+    await cluster?.destroy();
     site.close();
   });
 

@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Spoken } from '../../support/dev-cluster.ts';
+import { TestProcess } from '../../support/process.ts';
 
 /** A user's directory, and the processes started in it. */
 export class Project {
   readonly path: string;
-  private readonly processes: Spoken[] = [];
+  private readonly processes: TestProcess[] = [];
 
   constructor(path: string) {
     this.path = path;
@@ -17,8 +17,8 @@ export class Project {
     writeFileSync(join(this.path, file), text);
   }
 
-  start(command: string, ...args: readonly string[]): Spoken {
-    const started = new Spoken(command, args, { cwd: this.path });
+  start(command: string, ...args: readonly string[]): TestProcess {
+    const started = new TestProcess(command, args, { cwd: this.path });
     this.processes.push(started);
     return started;
   }
@@ -32,7 +32,6 @@ export class Project {
   }
 
   async stop(): Promise<void> {
-    for (const { child } of this.processes) child.kill('SIGTERM');
-    await Promise.all(this.processes.map(({ ended }) => ended));
+    await Promise.all(this.processes.map((started) => started.kill('SIGTERM')));
   }
 }

@@ -1,7 +1,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { cli, freeBasePort, startDev, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { startDev } from '../../support/dev.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
 
 test('dev --nodes 1 keeps its data across a restart and refuses to start without it', async () => {
   const directory = temporaryDirectory();

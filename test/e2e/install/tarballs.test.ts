@@ -6,7 +6,9 @@ import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/co
 import { build } from 'esbuild';
 import { publint } from 'publint';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freeBasePort, repository, temporaryDirectory, upLine } from '../../support/dev-cluster.ts';
+import { upLine } from '../../support/dev.ts';
+import { repository, temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { testExamples } from './examples.ts';
 import { Project } from './project.ts';
 
@@ -15,7 +17,7 @@ import { Project } from './project.ts';
 const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle of `connect`. */
 const bundleBytesMax = 66_000;
-const directory = temporaryDirectory();
+const directory = temporaryDirectory({ onDisk: true });
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
 const bin = join(full.path, 'node_modules/.bin/kimberlite');
@@ -41,7 +43,7 @@ beforeAll(async () => {
   ]);
   await Promise.all(packages.map(({ project, file }) => project.run('npm', 'install', `./${file}`, ...flags)));
   basePort = await freeBasePort();
-  await full.start(bin, 'dev', '--nodes', '1', '--base-port', String(basePort)).says(upLine);
+  await full.start(bin, 'dev', '--nodes', '1', '--base-port', String(basePort)).prints(upLine);
   await full.run(bin, 'exec', '{"type":"CreateTenant","tenantId":1,"name":"clinic"}');
 }, packTimeoutMs);
 

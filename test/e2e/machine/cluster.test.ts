@@ -3,10 +3,14 @@ import { join } from 'node:path';
 import { createToken } from '@kimberlite/auth';
 import { connect } from '@kimberlite/client';
 import { connectMachine, type MachineSubscription } from '@kimberlite/client/machine';
-import { ProcessCluster } from '@kimberlite/drill';
 import type { AnyMachine } from '@kimberlite/machine';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { bin, cli, freeBasePort, kimberlite, startDev, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { cli, startCli } from '../../support/cli.ts';
+import { clusterForTest, createCluster, type TestCluster } from '../../support/cluster.ts';
+import { startDev } from '../../support/dev.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { until } from '../../support/wait.ts';
 import { writeModules } from './modules.ts';
 
 interface Counter extends AnyMachine {
@@ -24,14 +28,13 @@ async function open(endpoints: readonly string[], options: object = {}) {
   return client;
 }
 
-async function createCluster(name: string, nodes: number, machine: string): Promise<ProcessCluster> {
-  const cluster = await ProcessCluster.create({
-    bin,
+async function machineCluster(name: string, nodes: number, machine: string): Promise<TestCluster> {
+  const cluster = await createCluster({
     nodes,
     directory: pathOf(name),
     settings: { machine, checkpointInterval: 16 },
   });
-  onTestFinished(() => cluster.close());
+  onTestFinished(cluster.destroy);
   return cluster;
 }
 
@@ -44,7 +47,7 @@ function collect(subscription: MachineSubscription<unknown>): unknown[] {
 }
 
 const failureOf = async (args: readonly string[]): Promise<string> => {
-  const command = kimberlite(args);
+  const command = startCli(args);
   onTestFinished(() => void command.child.kill('SIGTERM'));
   expect((await command.ended).code).toBe(1);
   return command.out + command.err;
@@ -53,7 +56,7 @@ const failureOf = async (args: readonly string[]): Promise<string> => {
 test('a machine survives a failover and state sync, upgrades, and is restored from a backup', async () => {
   const deployed = pathOf('deployed.mjs');
   copyFileSync(modules.v1, deployed);
-  const cluster = await createCluster('three', 3, deployed);
+  const cluster = await machineCluster('three', 3, deployed);
   cluster.startAll();
   await cluster.converged();
   const client = await open(cluster.endpoints);
@@ -94,12 +97,8 @@ test('a machine survives a failover and state sync, upgrades, and is restored fr
   const keys = { clusterId: 'a'.repeat(32), replica: 0, dataDir: 'restored', machine: 'v2.mjs' };
   writeFileSync(config, JSON.stringify({ client: clientAddress, replicas: [peer], admin, ...keys }));
   expect(await cli(['restore', backup, '--config', config])).toMatchObject({ code: 0 });
-  const node = kimberlite(['start', '--config', config]);
-  onTestFinished(async () => {
-    node.child.kill('SIGTERM');
-    await node.ended;
-  });
-  await node.says('is up');
+  const node = startCli(['start', '--config', config]);
+  await node.prints('is up');
   const restored = await open([`ws://${clientAddress}`]);
   await restored.call('add', { by: 1 });
   expect((await restored.query('state')).value).toEqual({ count: 280_001 });
@@ -109,13 +108,12 @@ test('a machine survives a failover and state sync, upgrades, and is restored fr
 });
 
 test('an added node fetches the state and the messages, and goes on alone', async () => {
-  const cluster = await createCluster('grown', 1, modules.v1);
+  const cluster = await machineCluster('grown', 1, modules.v1);
   cluster.startAll();
   await cluster.converged();
   const client = await open(cluster.endpoints);
   for (let round = 0; round < 100; round++) await client.call('add', { by: 1 });
-  const db = await connect({ endpoints: cluster.endpoints });
-  onTestFinished(() => db.close());
+  const db = await cluster.connect();
   await db.exec({ type: 'Compact' });
 
   const port = await freeBasePort(1);
@@ -134,12 +132,8 @@ test('an added node fetches the state and the messages, and goes on alone', asyn
   const operate = async (...args: string[]): Promise<void> =>
     expect(await cli([...args, '--endpoints', cluster.endpoints.join()])).toMatchObject({ code: 0 });
   await operate('member', 'add', '--config', config);
-  const node = kimberlite(['start', '--config', config]);
-  onTestFinished(async () => {
-    node.child.kill('SIGKILL');
-    await node.ended;
-  });
-  await node.says('is up');
+  const node = startCli(['start', '--config', config]);
+  await node.prints('is up');
   await operate('member', 'promote', '1');
   await operate('transfer');
   await operate('member', 'remove', '0');
@@ -153,16 +147,11 @@ test('an added node fetches the state and the messages, and goes on alone', asyn
 });
 
 test('a full heap refuses commands that enlarge the state, and accepts those that shrink it', async () => {
-  const cluster = await ProcessCluster.create({
-    bin,
+  const cluster = await clusterForTest({
     nodes: 1,
-    directory: pathOf('full'),
     settings: { machine: modules.hoard },
     environment: () => ({ NODE_OPTIONS: '--max-old-space-size=96' }),
   });
-  onTestFinished(() => cluster.close());
-  cluster.startAll();
-  await cluster.converged();
   const client = await open(cluster.endpoints);
   let count = 0;
   const fill = async (): Promise<void> => {
@@ -181,7 +170,7 @@ test('a full heap refuses commands that enlarge the state, and accepts those tha
 });
 
 test('a node with the wrong machine is refused by its data directory and by its peers', async () => {
-  const cluster = await createCluster('mixed', 2, modules.v1);
+  const cluster = await machineCluster('mixed', 2, modules.v1);
   const [first = '', second = ''] = cluster.members.map(({ config }) => config);
   const reconfigure = (config: string, machine: string | undefined): void =>
     writeFileSync(config, JSON.stringify({ ...JSON.parse(readFileSync(config, 'utf8')), machine }));
@@ -202,12 +191,8 @@ test('a node with the wrong machine is refused by its data directory and by its 
 });
 
 test('the data of tables is refused to a machine, and stays usable', async () => {
-  const cluster = await ProcessCluster.create({ bin, nodes: 1, directory: pathOf('tables') });
-  onTestFinished(() => cluster.close());
-  cluster.startAll();
-  await cluster.converged();
-  const db = await connect({ endpoints: cluster.endpoints });
-  onTestFinished(() => db.close());
+  const cluster = await clusterForTest({ nodes: 1 });
+  const db = await cluster.connect();
   await db.createTenant({ tenantId: 1, name: 'kept' });
   await expect(open(cluster.endpoints)).rejects.toThrow('The cluster runs tables, not machine "counter"');
   await cluster.signal(0, 'SIGTERM');

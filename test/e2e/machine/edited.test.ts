@@ -2,12 +2,13 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectMachine } from '@kimberlite/client/machine';
-import { ProcessCluster } from '@kimberlite/drill';
 import type { AnyMachine } from '@kimberlite/machine';
 import { formatNode, startNode } from '@kimberlite/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Configured, configure, serve, type Workspace, workspace } from '../backup/fixture.ts';
-import { bin, until } from '../../support/dev-cluster.ts';
+import { clusterForTest } from '../../support/cluster.ts';
+import { type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
+import { workspace, type Workspace } from '../backup/fixture.ts';
 import { machineEntry } from './modules.ts';
 
 interface Shop extends AnyMachine {
@@ -53,12 +54,12 @@ const contentOf = (directory: string): string[] =>
           .digest('hex')}`,
     );
 
-const running = (node: Configured, machine: string): Configured => ({ ...node, config: { ...node.config, machine } });
+const running = (node: PlannedNode, machine: string): PlannedNode => ({ ...node, config: { ...node.config, machine } });
 
 /** A single node that has sold 30 times at 10, some of them after its last checkpoint. */
 async function afterSales(space: Workspace, text = shop()) {
   const machine = module(space, 'first', text);
-  const [node] = (await configure(space, 1, { machine, checkpointInterval: '24' })) as [Configured];
+  const [node] = (await planNodes(space.path(), 1, { machine, checkpointInterval: '24' })) as [PlannedNode];
   await formatNode(node.config);
   const served = await serve(node);
   const client = await open([node.endpoint]);
@@ -67,7 +68,7 @@ async function afterSales(space: Workspace, text = shop()) {
   return { node, served, machine };
 }
 
-async function revenueWith(node: Configured, machine: string): Promise<number> {
+async function revenueWith(node: PlannedNode, machine: string): Promise<number> {
   const served = await serve(running(node, machine));
   const client = await open([node.endpoint]);
   const { value } = await client.query('revenue');
@@ -127,7 +128,7 @@ test('offline replays refuse the edit, also if they end early', async () => {
   expect(await json('backup', node.config.dataDir, 'copy', '--machine', machine)).toMatchObject({ ok: true });
   await served.stop();
   for (const source of [path('copy'), path('archive')]) {
-    const [{ file, config }] = (await configure(space, 1)) as [Configured];
+    const [{ file, config }] = (await planNodes(space.path(), 1)) as [PlannedNode];
     const restore = ['restore', source, '--config', file];
     await refused('verify', source);
     await refused('inspect', 'commands', source);
@@ -144,16 +145,13 @@ test('a cluster refuses the edit after kill -9, also if only its last op shows i
   const space = workspace();
   const deploy = (text: string): string => module(space, 'deployed', text);
   const settings = { machine: deploy(shop()) };
-  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory: space.path('three'), settings });
-  onTestFinished(() => cluster.close());
+  const cluster = await clusterForTest({ settings });
   const replicas = [0, 1, 2];
   const isDown = (replica: number): boolean => cluster.pid(replica) === undefined;
   const hasRefused = (replica: number): boolean =>
     isDown(replica) && cluster.logTail(replica, 2).includes('would change the past');
   const killAll = () =>
     Promise.all(replicas.filter((replica) => !isDown(replica)).map((replica) => cluster.signal(replica, 'SIGKILL')));
-  cluster.startAll();
-  await cluster.converged();
   const client = await open(cluster.endpoints);
   await client.call('buy', {});
   await client.call('buy', {});

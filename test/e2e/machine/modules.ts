@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { repository } from '../../support/dev-cluster.ts';
+import { repository } from '../../support/files.ts';
 
 export const machineEntry = pathToFileURL(join(repository, 'packages/machine/dist/index.js')).href;
 

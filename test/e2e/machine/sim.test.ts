@@ -2,7 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transformSync } from 'esbuild';
 import { afterAll, expect, test } from 'vitest';
-import { cli, repository, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { repository, temporaryDirectory } from '../../support/files.ts';
 import { machineEntry } from './modules.ts';
 
 const directory = temporaryDirectory();

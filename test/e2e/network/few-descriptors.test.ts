@@ -1,7 +1,9 @@
 import { connect, type Socket } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
-import { until } from '../../support/dev-cluster.ts';
-import { clientAt, createTable, kill, startNodes } from './nodes.ts';
+import { expect, it } from 'vitest';
+import { cleanUp } from '../../support/cleanup.ts';
+import { createTable } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
+import { clientAt, startNodes } from './nodes.ts';
 
 /** Keeps sockets open that never send a byte, and replaces those that the node drops. */
 function holdIdle(port: number, count: number): void {
@@ -14,7 +16,7 @@ function holdIdle(port: number, count: number): void {
           .resume();
     }
   }, 400);
-  onTestFinished(() => {
+  cleanUp(() => {
     clearInterval(timer);
     for (const socket of sockets) socket.destroy();
   });
@@ -54,7 +56,7 @@ it.runIf(process.platform === 'linux')('a node refuses connections before it run
   // Node 0 can still create checkpoint files, answer probes, and accept a peer and a client.
   for (let id = 100; id < 170; id++) await table.insert({ id });
   await until('node 0 has a checkpoint', async () => /"checkpoint":[1-9]/.test(await nodes.get(0, '/status')));
-  await kill(processes[2]);
+  await processes[2].kill();
   nodes.start(2);
   await nodes.ready();
   await (await clientAt(base)).tenant(1).table('t').insert({ id: -1 });

@@ -1,8 +1,9 @@
 import { protocolVersion, sessionsMax } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { expect, it } from 'vitest';
-import { until } from '../../support/dev-cluster.ts';
-import { clientAt, createTable, startNodes } from './nodes.ts';
+import { createTable } from '../../support/nodes.ts';
+import { until } from '../../support/wait.ts';
+import { clientAt, startNodes } from './nodes.ts';
 
 it('more clients than version 1 had sessions write at once, each in issue order', async () => {
   const nodes = await startNodes({ advertise: 'closed' });

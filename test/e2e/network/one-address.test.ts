@@ -5,19 +5,13 @@ import { clusterStatus } from '@kimberlite/client';
 import { requestAction } from '@kimberlite/node';
 import { expect, it } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
-import { bin, cli, repository, until } from '../../support/dev-cluster.ts';
+import { cli, startCli } from '../../support/cli.ts';
+import { repository } from '../../support/files.ts';
+import { createTable, endpointAt } from '../../support/nodes.ts';
+import { startProcess } from '../../support/process.ts';
 import { findProgram } from '../../support/programs.ts';
-import {
-  clientAt,
-  createTable,
-  endpointAt,
-  kill,
-  type Nodes,
-  relay,
-  silentServer,
-  spawnForTest,
-  startNodes,
-} from './nodes.ts';
+import { until } from '../../support/wait.ts';
+import { clientAt, type Nodes, relay, silentServer, startNodes } from './nodes.ts';
 
 const haproxy = findProgram({ names: ['haproxy'], variable: 'KIMBERLITE_HAPROXY', install: 'apt-get install haproxy' });
 
@@ -45,7 +39,7 @@ async function workAcrossKill(nodes: Nodes, ports: readonly number[], victim: nu
       for (const id of ids) {
         writes.push(table.insert({ id }));
         if (id % 20 === 0) await writes.at(-10);
-        if (id === 110) await kill(nodes.processes[victim]);
+        if (id === 110) await nodes.processes[victim].kill();
       }
       expect((await table.query({})).rows).toHaveLength(ids.length);
       await Promise.all(writes);
@@ -96,21 +90,12 @@ it('works through a port-forward to one backup', async () => {
     .insert({ id: 0, text: 'x'.repeat(8_500) });
   await until('the notice arrives', () => notices.includes('QuotaNearlyUsed'));
 
-  const watch = spawnForTest(process.execPath, [
-    bin,
-    'watch',
-    't',
-    '--json',
-    '--from',
-    '0',
-    '--endpoints',
-    endpointAt(front),
-  ]);
+  const watch = startCli(['watch', 't', '--json', '--from', '0', '--endpoints', endpointAt(front)]);
   const insert = (id: number): string => JSON.stringify({ type: 'Insert', tenantId: 1, table: 't', row: { id } });
   await run(front, ['exec', insert(71)]);
   await workAcrossKill(nodes, [front], primary);
   await run(front, ['import', '-'], insert(72));
-  await watch.says('"id":72');
+  await watch.prints('"id":72');
   expect(await run(front, ['export', '--tenant', '1'])).toContain('"id":71');
   expect(JSON.parse(await run(front, ['query', '{"tenantId":1,"table":"t"}', '--json'])).rows).toHaveLength(3);
   expect(await run(front, ['member', 'remove', String(primary), '--dry-run'])).toContain('would begin');
@@ -158,7 +143,7 @@ it('works through the documented haproxy configuration, in both modes, round-rob
     expect(config).not.toContain('10.0.0.');
     const file = join(directory, `haproxy-${i}.cfg`);
     writeFileSync(file, config);
-    spawnForTest(program, ['-db', '-f', file]);
+    startProcess(program, ['-db', '-f', file]);
     return port;
   });
   await clientAt(base + 13);

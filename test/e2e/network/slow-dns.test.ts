@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { bin } from '../../support/dev-cluster.ts';
-import { kill, spawnForTest, startNodes } from './nodes.ts';
+import { bin } from '../../support/cli.ts';
+import { startProcess } from '../../support/process.ts';
+import { startNodes } from './nodes.ts';
 
 const slowDns = ['--import', new URL('slow-dns.mjs', import.meta.url).href];
 const sdk = new URL('../../../packages/client/dist/index.js', import.meta.url);
@@ -12,7 +13,7 @@ it('lookups of five seconds delay peers, the SDK and status, and are reported', 
     peerHost: 'peer.test',
   });
   expect(nodes.processes[2]?.err).toMatch(/peer\.test.*slow DNS|slow DNS.*peer\.test/);
-  await kill(nodes.processes[0]);
+  await nodes.processes[0].kill();
   nodes.start(0);
   await nodes.ready();
 
@@ -25,9 +26,9 @@ it('lookups of five seconds delay peers, the SDK and status, and are reported', 
     await db.createTenant({ tenantId: 1, name: 'one' });
     await db.close();
     console.log('written');`;
-  const client = spawnForTest(process.execPath, [...slowDns, '--input-type=module', '-e', script]);
-  const status = spawnForTest(process.execPath, [...slowDns, bin, 'status', '--json', '--endpoints', endpoint]);
-  await client.says('written');
+  const client = startProcess(process.execPath, [...slowDns, '--input-type=module', '-e', script]);
+  const status = startProcess(process.execPath, [...slowDns, bin, 'status', '--json', '--endpoints', endpoint]);
+  await client.prints('written');
   expect(client.out).toContain('the DNS lookup has not finished');
   expect(client.err).toContain('slow DNS: the lookup of db.test');
   await status.ended;

@@ -2,7 +2,7 @@ import https from 'node:https';
 import { buffer } from 'node:stream/consumers';
 import { generateSigningKey } from '@kimberlite/auth';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 
 const second = generateSigningKey();
 let cluster;

@@ -2,8 +2,8 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { resolveEndpoints } from '../../../packages/cli/src/endpoints.ts';
-import { run } from '../../../packages/cli/test/harness.ts';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { cliInProcess } from '../../support/cli.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 
 let cluster;
 beforeAll(async () => {
@@ -13,7 +13,7 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => cluster.close());
 
-const local = (line, options = {}) => run(line.split(' '), { directory: cluster.directory.path, ...options });
+const local = (line, options = {}) => cliInProcess(line.split(' '), { directory: cluster.directory.path, ...options });
 const cli = async (line, grant, stdin) =>
   local(`${line} --endpoints ${cluster.endpoint()} --ca ca.pem`, {
     env: grant && { KIMBERLITE_TOKEN: await cluster.token(grant) },

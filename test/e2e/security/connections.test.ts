@@ -3,9 +3,10 @@ import { connect } from 'node:net';
 import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RawClient, request } from '../bad-input/raw-client.ts';
-import { until } from '../../support/dev-cluster.ts';
-import { createNotes, randomId, SecureCluster } from './secure-cluster.ts';
+import { randomId } from '../../support/nodes.ts';
+import { RawClient, request } from '../../support/raw-client.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 const insert = (tenantId, id) => ({ type: 'Insert', tenantId, table: 'notes', row: { id } });
 

@@ -3,7 +3,7 @@ import { startNode } from '@kimberlite/node';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { dashboardPage } from '../../../packages/dashboard/src/page.ts';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 
 const browser = new Browser();
 let cluster;

@@ -1,8 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { run } from '../../../packages/cli/test/harness.ts';
-import { freeBasePort, startDev, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { cliInProcess } from '../../support/cli.ts';
+import { startDev } from '../../support/dev.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { until } from '../../support/wait.ts';
 
 test('dev --secure prints working settings, and keeps its tokens and revocations across a restart', async () => {
   const { path: directory, remove } = temporaryDirectory();
@@ -13,7 +16,8 @@ test('dev --secure prints working settings, and keeps its tokens and revocations
   const env = Object.fromEntries(
     [...dev.process.out.matchAll(/export (\w+)='?([^'\n]+)/g)].map((match) => match.slice(1)),
   );
-  const cli = async (words: string) => JSON.parse((await run([...words.split(' '), '--json'], { directory, env })).out);
+  const cli = async (words: string) =>
+    JSON.parse((await cliInProcess([...words.split(' '), '--json'], { directory, env })).out);
 
   const holders = ['kept', 'file', 'id', 'subject'];
   const ids = new Map<string, string>();

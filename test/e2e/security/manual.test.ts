@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { expect, it } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { bin, freeBasePort, repository, Spoken, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { bin } from '../../support/cli.ts';
+import { repository, temporaryDirectory } from '../../support/files.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { TestProcess } from '../../support/process.ts';
 
 it('the security pages lead to a write from Node and from a browser', async ({ skip, onTestFinished }) => {
   requireBrowser({ skip });
@@ -24,7 +27,7 @@ it('the security pages lead to a write from Node and from a browser', async ({ s
   symlinkSync(repository, join(project.path, 'node_modules/kimberlite'));
   const cwd = join(project.path, 'cluster');
   const run = async (script) => {
-    const shell = new Spoken('sh', ['-ec', script], { cwd });
+    const shell = new TestProcess('sh', ['-ec', script], { cwd });
     expect((await shell.ended).code, shell.err).toBe(0);
     return shell.out;
   };
@@ -39,13 +42,13 @@ it('the security pages lead to a write from Node and from a browser', async ({ s
   onTestFinished(() => site.close());
   const origin = `http://127.0.0.1:${site.address().port}`;
 
-  const env = { ...process.env, KIMBERLITE_ALLOWED_ORIGINS: origin };
-  const nodes = new Spoken('sh', ['-ec', `${start}wait`], { cwd: project.path, env });
+  const env = { KIMBERLITE_ALLOWED_ORIGINS: origin };
+  const nodes = new TestProcess('sh', ['-ec', `${start}wait`], { cwd: project.path, env });
   onTestFinished(async () => {
     if (nodes.child.exitCode === null) nodes.signalGroup('SIGKILL');
     await nodes.ended;
   });
-  for (const replica of [0, 1, 2]) await nodes.says(`replica ${replica} of 3 is up`);
+  for (const replica of [0, 1, 2]) await nodes.prints(`replica ${replica} of 3 is up`);
   await runModule(program);
   routes['/token'] = await runModule(`${backend}console.log(await tokenFor({ id: 'ada', tenantId: 1 }));`);
 

@@ -6,8 +6,9 @@ import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { systemTables } from '../../../packages/kernel/src/validation/validate-query.ts';
 import { clientMessageSchema } from '../../../packages/wire/src/client/client-schemas.ts';
-import { question, request } from '../bad-input/raw-client.ts';
-import { randomId, SecureCluster } from './secure-cluster.ts';
+import { randomId } from '../../support/nodes.ts';
+import { question, request } from '../../support/raw-client.ts';
+import { SecureCluster } from '../../support/secure-cluster.ts';
 
 // Every message, command, system table and route, against every kind of caller, on a real node. The expectations are
 // written out here, independently of the rules. All operations address tenant 1.

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { generateSigningKey } from '@kimberlite/auth';
 import { expect, it } from 'vitest';
 import { createAuthority } from '../../../packages/cli/src/security/certificates.ts';
-import { RawClient } from '../bad-input/raw-client.ts';
-import { until } from '../../support/dev-cluster.ts';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { RawClient } from '../../support/raw-client.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 // The procedures of docs/operations/security.md, under load.
 

@@ -2,9 +2,9 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { startNode } from '@kimberlite/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { MockProvider } from '../../../packages/auth/test/mock-provider.ts';
-import { run } from '../../../packages/cli/test/harness.ts';
-import { until } from '../../support/dev-cluster.ts';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { cliInProcess } from '../../support/cli.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 let mock;
 let cluster;
@@ -71,7 +71,7 @@ test('a user who switches between mapped tenants reaches only the current one, a
     [tenantId, turn] = [next, turn + 1];
     const line = `token revoke --file old.token --endpoints ${cluster.endpoint()} --ca ca.pem`;
     const env = { KIMBERLITE_TOKEN: await cluster.token() };
-    expect(await run(line.split(' '), { directory: cluster.directory.path, env })).toMatchObject({ code: 0 });
+    expect(await cliInProcess(line.split(' '), { directory: cluster.directory.path, env })).toMatchObject({ code: 0 });
   }
   const found = await Promise.all([1, 2, 1].map((id, i) => notes(admin, id).get({ id: 10 + i })));
   expect(found).toMatchObject([{ id: 10 }, { id: 11 }, { id: 12 }]);
@@ -80,7 +80,7 @@ test('a user who switches between mapped tenants reaches only the current one, a
 test('the CLI lists, exports and imports with a mapped token', async () => {
   const env = { KIMBERLITE_TOKEN: await tokenFor(2) };
   const cli = (line, stdin) =>
-    run(`${line} --tenant 2 --endpoints ${cluster.endpoint()} --ca ca.pem`.split(' '), {
+    cliInProcess(`${line} --tenant 2 --endpoints ${cluster.endpoint()} --ca ca.pem`.split(' '), {
       directory: cluster.directory.path,
       env,
       stdin,

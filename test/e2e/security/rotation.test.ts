@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { formatAddress } from '@kimberlite/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { kill, spawnForTest } from '../network/nodes.ts';
-import { bin, repository, Spoken, until } from '../../support/dev-cluster.ts';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { bin, startCli } from '../../support/cli.ts';
+import { repository } from '../../support/files.ts';
+import { TestProcess } from '../../support/process.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 const runbook = readFileSync(join(repository, 'deploy/runbook.md'), 'utf8');
 const commandsUnder = (heading: string): string[] => {
@@ -26,9 +28,9 @@ test("clients outlive the runbook's CA rotation, and renewals work after it", { 
   write('admin.token', await cluster.token());
   const endpoints = cluster.endpoints();
   const login = ['--endpoints', ...endpoints, '--ca', path('ca.pem'), '--token-file', path('admin.token')];
-  const spawn = (...argv: string[]) => spawnForTest(process.execPath, [bin, ...argv]);
+  const spawn = (...argv: string[]) => startCli([...argv]);
   const shell = async (script = 'false') => {
-    const ran = new Spoken('sh', ['-ec', script.replaceAll('kimberlite ', `"${process.execPath}" "${bin}" `)], {
+    const ran = new TestProcess('sh', ['-ec', script.replaceAll('kimberlite ', `"${process.execPath}" "${bin}" `)], {
       cwd: path('.'),
     });
     expect((await ran.ended).code, ran.err).toBe(0);
@@ -45,7 +47,7 @@ test("clients outlive the runbook's CA rotation, and renewals work after it", { 
   await notes.insert({ id: 1, text: 'before the rotation' });
   const follower = spawn('backup', '--follow', path('archive'), '--json', ...login);
   const watcher = spawn('watch', 'notes', '--tenant', '1', '--from', '0', '--json', ...login);
-  await Promise.all([follower.says('"base"'), watcher.says('before the rotation')]);
+  await Promise.all([follower.prints('"base"'), watcher.prints('before the rotation')]);
 
   const steps = commandsUnder('Replace the CA');
   expect(steps).toHaveLength(3);
@@ -53,11 +55,11 @@ test("clients outlive the runbook's CA rotation, and renewals work after it", { 
   node.child.kill('SIGHUP');
   await until('the node has reloaded', () => node.err.includes('reload finished'));
   expect(node.child.exitCode).toBeNull();
-  await kill(node);
+  await node.kill();
   spawn('start', '--config', path('node-0.yaml'));
 
   await notes.insert({ id: 2, text: 'after the rotation' });
-  await watcher.says('after the rotation');
+  await watcher.prints('after the rotation');
   const hasRow = (name: string) =>
     readFile(join(path('archive'), name)).then(
       (bytes) => bytes.includes('after the rotation'),

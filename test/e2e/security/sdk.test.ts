@@ -2,8 +2,8 @@ import { inspect } from 'node:util';
 import { generateSigningKey } from '@kimberlite/auth';
 import { clusterStatus } from '@kimberlite/client';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { until } from '../../support/dev-cluster.ts';
-import { createNotes, SecureCluster } from './secure-cluster.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 let cluster;
 let admin;

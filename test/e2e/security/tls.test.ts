@@ -5,8 +5,9 @@ import { checkSecurityFiles } from '@kimberlite/node';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { createAuthority } from '../../../packages/cli/src/security/certificates.ts';
-import { until } from '../../support/dev-cluster.ts';
-import { randomId, SecureCluster } from './secure-cluster.ts';
+import { randomId } from '../../support/nodes.ts';
+import { SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 let cluster;
 beforeAll(async () => {

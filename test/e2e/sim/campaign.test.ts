@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { cli, kimberlite, until } from '../../support/dev-cluster.ts';
+import { cli, startCli } from '../../support/cli.ts';
+import { until } from '../../support/wait.ts';
 
 // Real processes and threads: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
@@ -29,7 +30,7 @@ describe('kimberlite sim', () => {
   });
 
   it('prints what there is on Ctrl-C', async () => {
-    const campaign = kimberlite(['sim', ...small, '--minutes', '10', '--jobs', '2']);
+    const campaign = startCli(['sim', ...small, '--minutes', '10', '--jobs', '2']);
     await until('the campaign has begun', () => campaign.err.includes('in parallel; Ctrl-C'), 60_000);
     campaign.signalGroup('SIGINT');
     const { code } = await campaign.ended;

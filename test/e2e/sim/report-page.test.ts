@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeHasher } from '@kimberlite/node';
-import { buildReport, type Execute, recordRun, type ReportData, renderReport, runSeed } from '@kimberlite/sim';
+import { buildReport, type Execute, recordRun, renderReport, type ReportData, runSeed } from '@kimberlite/sim';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { staleReadAfter } from '../../../sim/test/stale-read.ts';

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
-import { cli, repository } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { repository } from '../../support/files.ts';
 
 // Whole clusters under all kinds of faults. Long campaigns are a command: `npx kimberlite sim --minutes 60`.
 vi.setConfig({ testTimeout: 600_000 });

@@ -1,10 +1,12 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Database } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Machines } from '../../../packages/drill/src/rig/machines.ts';
-import { bin, cli, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { cli } from '../../support/cli.ts';
+import { createCluster, type TestCluster } from '../../support/cluster.ts';
+import { temporaryDirectory } from '../../support/files.ts';
+import { until } from '../../support/wait.ts';
 
 // One cluster goes through a clock mistake of ten years and is then restored. The tests run in order.
 
@@ -13,11 +15,11 @@ vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
 const decadeMs = 10 * 365 * 86_400_000;
 const directory = temporaryDirectory();
 const machines = new Machines(directory.path);
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 
 const create = (name: string, nodes: number) =>
-  ProcessCluster.create({ bin, nodes, directory: join(directory.path, name), environment: machines.environment });
+  createCluster({ nodes, directory: join(directory.path, name), environment: machines.environment });
 const open = () => connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
 const rows = () => db.tenant(1).table('t');
 const isInFuture = async () => (await rows().upsert({ id: 0 })).timestamp / 1000 > Date.now() + decadeMs / 2;

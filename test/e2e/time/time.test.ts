@@ -1,30 +1,22 @@
-import { join } from 'node:path';
 import { connect, type Database, type Lock } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { bin, temporaryDirectory, until } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { until } from '../../support/wait.ts';
 
 // Time on real nodes: rows that expire, and locks, through failovers and a restart of everybody.
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const directory = temporaryDirectory();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: join(directory.path, 'cluster') });
-  cluster.startAll();
-  await cluster.converged();
-  db = await connect({ endpoints: cluster.endpoints });
+  cluster = await startCluster();
+  db = await cluster.connect();
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });
 }, 120_000);
-afterAll(async () => {
-  await db?.close();
-  await cluster?.close();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 const rows = () => db.tenant(1).table('t');
 const isGone = async (id: number): Promise<boolean> => (await rows().get({ id })) === null;

@@ -1,26 +1,18 @@
 import { randomChance, randomInt, seedRandom } from '@kimberlite/base';
 import { connect, type Database, defineTable, KimberliteError, type TableQuery } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { bin, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { observe } from './observe.ts';
 
-const directory = temporaryDirectory();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 let tenants = 0;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path, settings: { logLevel: 'warn' } });
-  cluster.startAll();
-  await cluster.converged(200_000);
-  db = await connect({ endpoints: cluster.endpoints, timeoutMs: 90_000 });
+  cluster = await startCluster({ settings: { logLevel: 'warn' } });
+  db = await cluster.connect({ timeoutMs: 90_000 });
 }, 240_000);
-afterAll(async () => {
-  await db?.close();
-  await cluster?.close();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 async function createItems() {
   const tenantId = ++tenants;

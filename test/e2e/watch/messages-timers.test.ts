@@ -1,32 +1,25 @@
-import { connect, type Database, defineTable, type Message, type Subscription } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { bin, cli, kimberlite, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { type Database, defineTable, type Message, type Subscription } from '@kimberlite/client';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { cli, startCli } from '../../support/cli.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
 
 // Messages and timers through the SDK and the CLI, on real processes.
 
 vi.setConfig({ testTimeout: 180_000 });
 
 const lots = defineTable('lots', { columns: { id: 'int', closes: 'int', at: 'timestamp?' }, primaryKey: ['id'] });
-const directory = temporaryDirectory();
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 
 beforeAll(async () => {
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path, settings: { logLevel: 'warn' } });
-  cluster.startAll();
-  await cluster.converged(200_000);
-  db = await connect({ endpoints: cluster.endpoints, timeoutMs: 90_000 });
+  cluster = await startCluster({ settings: { logLevel: 'warn' } });
+  db = await cluster.connect({ timeoutMs: 90_000 });
   await db.createTenant({ tenantId: 1, name: 'auction' });
   await db.tenant(1).migrate(lots);
   // Rejected until protocol version 2 is in force.
   await vi.waitFor(() => db.tenant(1).cancel('none'), { timeout: 60_000 });
 }, 240_000);
-afterAll(async () => {
-  await db?.close();
-  await cluster?.close();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 async function take(messages: Subscription, count: number): Promise<Message[]> {
   const taken: Message[] = [];
@@ -88,12 +81,8 @@ test('mistakes are refused before anything is sent', async () => {
 test('the CLI publishes, sends, schedules, cancels and subscribes', async () => {
   const endpoints = ['--endpoints', cluster.endpoints.join()];
   const run = (...args: string[]) => cli([...args, ...endpoints]);
-  const topic = kimberlite(['subscribe', 'cli', '--from', '0', ...endpoints]);
-  const inbox = kimberlite(['subscribe', 'cli', '--inbox', '--from', '0', '--json', ...endpoints]);
-  onTestFinished(async () => {
-    for (const each of [topic, inbox]) each.signalGroup('SIGINT');
-    await Promise.all([topic.ended, inbox.ended]);
-  });
+  const topic = startCli(['subscribe', 'cli', '--from', '0', ...endpoints]);
+  const inbox = startCli(['subscribe', 'cli', '--inbox', '--from', '0', '--json', ...endpoints]);
   await run('publish', 'cli', '"\\u009b2J"');
   await run('send', 'cli', '"hello"');
   await run(
@@ -105,7 +94,7 @@ test('the CLI publishes, sends, schedules, cancels and subscribes', async () => 
     '3600000',
     '{"type":"Publish","topic":"cli","message":"tick"}',
   );
-  await Promise.all([topic.says('"tick"'), inbox.says('"message":"hello"')]);
+  await Promise.all([topic.prints('"tick"'), inbox.prints('"message":"hello"')]);
   expect(topic.out).toContain('2J"');
   expect(topic.out).not.toContain('\u009b');
   expect(JSON.parse((await run('cancel', 'cli', '--json')).out)).toMatchObject({ result: { cancelled: true } });

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, test } from 'vitest';
-import { createNotes, SecureCluster } from '../security/secure-cluster.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { observe } from './observe.ts';
 
 let cluster: SecureCluster;

@@ -1,33 +1,26 @@
 import { connect, type Database, type RowChange, type Watch } from '@kimberlite/client';
-import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { bin, kimberlite, temporaryDirectory } from '../../support/dev-cluster.ts';
+import { startCli } from '../../support/cli.ts';
+import { startCluster, type TestCluster } from '../../support/cluster.ts';
 
 // Watches on real processes, while those die.
 
 vi.setConfig({ testTimeout: 180_000 });
 
-const directory = temporaryDirectory();
 const columns = { id: 'int', text: 'text' } as const;
-let cluster: ProcessCluster;
+let cluster: TestCluster;
 let db: Database;
 
 beforeAll(async () => {
   const settings = { checkpointInterval: 64, logLevel: 'warn' };
-  cluster = await ProcessCluster.create({ bin, nodes: 3, directory: directory.path, settings });
-  cluster.startAll();
-  await cluster.converged(200_000);
-  db = await connect({ endpoints: cluster.endpoints, timeoutMs: 90_000 });
+  cluster = await startCluster({ settings });
+  db = await cluster.connect({ timeoutMs: 90_000 });
   for (const tenantId of [1, 2]) {
     await db.createTenant({ tenantId, name: `tenant ${tenantId}` });
     await db.tenant(tenantId).createTable('t', { columns, primaryKey: ['id'] });
   }
 }, 240_000);
-afterAll(async () => {
-  await db?.close();
-  await cluster?.close();
-  directory.remove();
-});
+afterAll(() => cluster?.destroy());
 
 /** Reads changes up to the one that inserts this id. */
 async function readUntil(watch: Watch, id: number): Promise<RowChange[]> {
@@ -151,15 +144,15 @@ test('what cannot be watched without a gap is told as Resync, what does not exis
 
 test('the command prints a line a change, and Ctrl-C ends it', async () => {
   const args = ['--endpoints', cluster.endpoints.join(',')];
-  const json = kimberlite(['watch', 't', '--tenant', '1', '--from', '0', '--json', ...args]);
-  const text = kimberlite(['watch', 't', ...args, '--from', '0']);
-  const some = kimberlite(['watch', 't', ...args, '--from', '0', '--where', '{"id":{"gt":599}}']);
-  await json.says('"row 600"');
-  await text.says('"row 600"');
-  await some.says('"row 600"');
+  const json = startCli(['watch', 't', '--tenant', '1', '--from', '0', '--json', ...args]);
+  const text = startCli(['watch', 't', ...args, '--from', '0']);
+  const some = startCli(['watch', 't', ...args, '--from', '0', '--where', '{"id":{"gt":599}}']);
+  await json.prints('"row 600"');
+  await text.prints('"row 600"');
+  await some.prints('"row 600"');
   await db.tenant(1).table('t').delete({ id: 600 });
-  await json.says('"delete"');
-  await some.says('delete');
+  await json.prints('"delete"');
+  await some.prints('delete');
   for (const each of [json, text, some]) each.signalGroup('SIGINT');
   expect(await json.ended).toEqual({ code: 0, signal: null });
   expect(await text.ended).toEqual({ code: 0, signal: null });

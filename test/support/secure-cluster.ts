@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -7,12 +6,13 @@ import { text } from 'node:stream/consumers';
 import { createToken, generateSigningKey } from '@kimberlite/auth';
 import { protocolVersion } from '@kimberlite/base';
 import { clusterStatus, connect } from '@kimberlite/client';
-import { checkConfig, explainProblems, formatNode, startNode } from '@kimberlite/node';
-import { createAuthority, issueCertificate } from '../../../packages/cli/src/security/certificates.ts';
-import { RawClient } from '../bad-input/raw-client.ts';
-import { freeBasePort, temporaryDirectory, until } from '../../support/dev-cluster.ts';
-
-export const randomId = () => randomBytes(16).toString('hex');
+import { formatNode, startNode } from '@kimberlite/node';
+import { createAuthority, issueCertificate } from '../../packages/cli/src/security/certificates.ts';
+import { temporaryDirectory } from './files.ts';
+import { planNode, randomId } from './nodes.ts';
+import { freeBasePort } from './ports.ts';
+import { RawClient } from './raw-client.ts';
+import { until } from './wait.ts';
 
 /** Real nodes in this process, with their own CA and signing key. */
 export class SecureCluster {
@@ -64,14 +64,14 @@ export class SecureCluster {
 
   /** `settings` null: neither TLS nor tokens. */
   config(replica, settings = {}) {
-    const address = (offset) => `127.0.0.1:${this.basePort + offset}`;
-    const checked = checkConfig({
+    const layout = {
       clusterId: this.id,
-      replica: String(replica),
+      directory: this.directory.path,
+      basePort: this.basePort,
+      count: this.replicas.length,
+    };
+    return planNode(layout, replica, {
       dataDir: this.path(`data-${replica}`),
-      replicas: this.replicas.map((other) => address(10 + other)),
-      client: address(replica),
-      admin: address(20 + replica),
       ...(settings && {
         tlsCert: this.path(`node-${replica}.pem`),
         tlsKey: this.path(`node-${replica}-key.pem`),
@@ -79,9 +79,7 @@ export class SecureCluster {
         authKeys: this.path('auth-keys.pem'),
         ...settings,
       }),
-    });
-    if (!checked.ok) throw new Error(explainProblems(checked.error));
-    return checked.value.config;
+    }).config;
   }
 
   async restart(replica, settings = {}) {

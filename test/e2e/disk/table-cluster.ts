@@ -1,0 +1,68 @@
+import { fileURLToPath } from 'node:url';
+import { type Database, KimberliteError } from '@kimberlite/client';
+import { cli } from '../../support/cli.ts';
+import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.ts';
+
+/** The shipped CLI, except that it formats small log files, so that a few megabytes span several segments. */
+const smallFiles = fileURLToPath(new URL('../../support/small-segments.mjs', import.meta.url));
+
+const tenantId = 1;
+
+/** A cluster with one table, and the writes to it that were acknowledged. */
+export interface TableCluster {
+  readonly cluster: TestCluster;
+  readonly db: Database;
+  /** The last acknowledged value of each id. */
+  readonly acknowledged: Map<number, number>;
+}
+
+export async function startTableCluster(options: ClusterOptions = {}): Promise<TableCluster> {
+  const cluster = await startCluster({ bin: smallFiles, ...options });
+  const db = await cluster.connect();
+  await db.createTenant({ tenantId, name: 'tenant' });
+  await db.tenant(tenantId).createTable('rows', {
+    columns: { id: 'int', value: 'int', text: 'text' },
+    primaryKey: ['id'],
+  });
+  return { cluster, db, acknowledged: new Map() };
+}
+
+export const rows = ({ db }: TableCluster) => db.tenant(tenantId).table('rows');
+
+/** How a write ended: null when it was acknowledged, else its error. */
+export async function write(
+  fixture: TableCluster,
+  id: number,
+  value: number,
+  options: { readonly bytes?: number; readonly timeoutMs?: number } = {},
+): Promise<KimberliteError | null> {
+  const { bytes = 10_000, timeoutMs = 30_000 } = options;
+  try {
+    await rows(fixture).upsert({ id, value, text: 'x'.repeat(bytes) }, { timeoutMs });
+    fixture.acknowledged.set(id, value);
+    return null;
+  } catch (error) {
+    if (error instanceof KimberliteError) return error;
+    throw error;
+  }
+}
+
+/** Every acknowledged row, read back. */
+export async function missing(fixture: TableCluster): Promise<readonly number[]> {
+  const found: number[] = [];
+  for (const [id, value] of fixture.acknowledged) {
+    const row = await rows(fixture).get({ id });
+    if (row?.['value'] !== value) found.push(id);
+  }
+  return found;
+}
+
+export const diskRoom = async ({ cluster }: TableCluster, replica: number): Promise<unknown> =>
+  (await cluster.status(replica))?.diskRoom;
+
+/** Problems that `kimberlite verify` finds in a directory that no node uses. */
+export async function problemsOf(directory: string): Promise<unknown> {
+  const { out, err } = await cli(['verify', directory, '--json']);
+  const document: unknown = JSON.parse(out === '' ? JSON.stringify(err) : out);
+  return typeof document === 'object' && document !== null && 'problems' in document ? document.problems : document;
+}

@@ -1,0 +1,64 @@
+import { readFileSync } from 'node:fs';
+import { connect, type ConnectOptions, type Database } from '@kimberlite/client';
+import { ProcessCluster, type ProcessClusterOptions } from '@kimberlite/drill';
+import { cleanUp } from './cleanup.ts';
+import { bin } from './cli.ts';
+import { temporaryDirectory } from './files.ts';
+
+/** Drill's `ProcessCluster`, with what tests need besides. */
+export type TestCluster = ProcessCluster & {
+  /** Holds `node-N`, `node-N.json` and `node-N.log` for each node. */
+  readonly directory: string;
+  /** Opens a client that `destroy` closes. */
+  readonly connect: (options?: Partial<ConnectOptions>) => Promise<Database>;
+  readonly adminUrl: (replica: number) => string;
+  readonly log: (replica: number) => string;
+  /** Closes the clients, kills the nodes and removes the directory, unless the caller supplied it. */
+  readonly destroy: () => Promise<void>;
+};
+
+/** Defaults: three nodes of this build in a temporary directory. */
+export type ClusterOptions = Partial<ProcessClusterOptions>;
+
+/** Formats a cluster of node processes, and starts none. */
+export async function createCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  const { path: directory, remove } =
+    options.directory === undefined ? temporaryDirectory() : { path: options.directory, remove: () => {} };
+  const cluster = await ProcessCluster.create({ bin, nodes: 3, ...options, directory });
+  const clients: Database[] = [];
+  return Object.assign(cluster, {
+    directory,
+    connect: async (more: Partial<ConnectOptions> = {}) => {
+      const db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: 30_000, ...more });
+      clients.push(db);
+      return db;
+    },
+    adminUrl: (replica: number) => `http://127.0.0.1:${cluster.member(replica).admin}`,
+    log: (replica: number) => readFileSync(cluster.member(replica).logFile, 'utf8'),
+    destroy: async () => {
+      await Promise.all(clients.map((db) => db.close()));
+      await cluster.close();
+      remove();
+    },
+  });
+}
+
+/** Starts a cluster and waits until its nodes agree. Call `destroy` in `afterAll`. */
+export async function startCluster(options?: ClusterOptions): Promise<TestCluster> {
+  const cluster = await createCluster(options);
+  try {
+    cluster.startAll();
+    await cluster.converged(180_000);
+    return cluster;
+  } catch (error) {
+    await cluster.destroy();
+    throw error;
+  }
+}
+
+/** Starts a cluster that is destroyed when the calling test ends. */
+export async function clusterForTest(options?: ClusterOptions): Promise<TestCluster> {
+  const cluster = await startCluster(options);
+  cleanUp(cluster.destroy);
+  return cluster;
+}
