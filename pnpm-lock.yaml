@@ -70,6 +70,9 @@ importers:
       '@kimberlite/host':
         specifier: workspace:*
         version: link:../host
+      '@kimberlite/import-export':
+        specifier: workspace:*
+        version: link:../import-export
       '@kimberlite/kernel':
         specifier: workspace:*
         version: link:../kernel
@@ -100,21 +103,12 @@ importers:
       '@peculiar/x509':
         specifier: ^2.2.0
         version: 2.2.0
-      '@streamparser/json':
-        specifier: ^0.0.26
-        version: 0.0.26
       cli-table3:
         specifier: ^0.6.5
         version: 0.6.5
       commander:
         specifier: ^14.0.0
         version: 14.0.3
-      csv-parse:
-        specifier: ^7.0.3
-        version: 7.0.3
-      iconv-lite:
-        specifier: ^0.7.3
-        version: 0.7.3
       picocolors:
         specifier: ^1.1.1
         version: 1.1.1
@@ -124,6 +118,10 @@ importers:
       string-width:
         specifier: ^4.2.3
         version: 4.2.3
+    devDependencies:
+      csv-parse:
+        specifier: ^7.0.3
+        version: 7.0.3
 
   packages/client:
     dependencies:
@@ -215,6 +213,33 @@ importers:
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire
+
+  packages/import-export:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/tooling':
+        specifier: workspace:*
+        version: link:../tooling
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
+      '@streamparser/json':
+        specifier: ^0.0.26
+        version: 0.0.26
+      csv-parse:
+        specifier: ^7.0.3
+        version: 7.0.3
+      iconv-lite:
+        specifier: ^0.7.3
+        version: 0.7.3
 
   packages/kernel:
     dependencies:
@@ -332,6 +357,9 @@ importers:
 
   packages/tooling:
     dependencies:
+      '@kimberlite/auth':
+        specifier: workspace:*
+        version: link:../auth
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base

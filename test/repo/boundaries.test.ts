@@ -19,7 +19,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire', 'machine'], pure: false },
-  tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'client'], pure: false },
+  tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'auth', 'client'], pure: false },
   sim: {
     path: 'sim',
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client', 'tooling'],
@@ -38,6 +38,11 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
   },
   // wire: a probe has to ask one particular replica, which the SDK by design does not.
   drill: { path: 'packages/drill', may: ['base', 'wire', 'client', 'tooling', 'node', 'sim'], pure: false },
+  'import-export': {
+    path: 'packages/import-export',
+    may: ['base', 'kernel', 'wire', 'client', 'tooling'],
+    pure: false,
+  },
   cli: {
     path: 'packages/cli',
     may: [
@@ -56,6 +61,7 @@ const rooms: Record<string, { path: string; may: readonly string[]; pure: boolea
       'node',
       'dashboard',
       'drill',
+      'import-export',
     ],
     pure: false,
   },

@@ -1,8 +1,7 @@
+import { asUtf8, notText, readWhole, textOf } from '@kimberlite/import-export';
 import { UsageFailure } from '@kimberlite/tooling';
 import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
 import type { Context } from './context.ts';
-import { asUtf8 } from './files/transcode.ts';
-import { notText, readWhole, textOf } from './import-export/text.ts';
 
 /**
  * A JSON argument, or all of stdin where it is `-`. Malformed JSON is wrong usage: nothing was sent. With `acceptsLines`,

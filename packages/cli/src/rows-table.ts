@@ -1,9 +1,9 @@
 import { escapeControls } from '@kimberlite/base';
+import { timestampText } from '@kimberlite/import-export';
 import type { ColumnTypes } from '@kimberlite/tooling';
 import CliTable from 'cli-table3';
 import { fitColumns, stackedRows } from './fit-table.ts';
 import type { Terminal } from './terminal.ts';
-import { timestampText } from './values/timestamps.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
+import type { Output } from '@kimberlite/import-export';
 import picocolors from 'picocolors';
 import { escapingTerminal } from './escaping-terminal.ts';
 
@@ -68,5 +69,14 @@ export async function drained(stream: Writable): Promise<void> {
     over.abort();
   }
 }
+
+/** Stdout as the destination of an export. */
+export const stdoutOf = ({ outVerbatim, lost }: Terminal): Output => ({
+  write: outVerbatim,
+  drained: async () => {
+    if (process.stdout.writableNeedDrain) await drained(process.stdout);
+  },
+  isClosed: () => lost() !== null,
+});
 
 export const line = (write: (text: string) => void, text = ''): void => write(`${text}\n`);

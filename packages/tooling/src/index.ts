@@ -4,6 +4,7 @@ export * from './cluster/connect.ts';
 export * from './cluster/execute.ts';
 export * from './cluster/status-document.ts';
 export * from './cluster/table-schema.ts';
+export * from './cluster/token-scope.ts';
 export * from './failure.ts';
 export * from './interrupt.ts';
 export * from './reporter.ts';

@@ -1,8 +1,22 @@
+import { escapeControls } from '@kimberlite/base';
+import {
+  importCommands,
+  type ImportFile,
+  importRows,
+  type ImportSummary,
+  openCommandFile,
+  type RowFlags,
+  type RowsResult,
+} from '@kimberlite/import-export';
+import { counted } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type ClusterOptions, type Context, examples, withCluster } from '../context.ts';
-import { importCommands } from '../import-export/import-commands.ts';
-import { addRowFlags, refuseRowFlags, type RowFlags } from '../rows/flags.ts';
-import { importRows } from '../rows/import-rows.ts';
+import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
+import { addRowFlags, checkNames, refuseRowFlags } from '../row-flags.ts';
+import { rowsTable } from '../rows-table.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
+import { line, type Terminal } from '../terminal.ts';
+
+type Flags = Partial<RowFlags> & ClusterOptions;
 
 export function addImport(program: Command, context: Context): void {
   const command = withCluster(program.command('import'))
@@ -19,11 +33,12 @@ export function addImport(program: Command, context: Context): void {
     )
     .argument('<file>', 'read this file; - reads stdin')
     .option('--resume', 'continue an interrupted import of this file')
-    .action((file: string, flags: Partial<RowFlags> & ClusterOptions) => {
+    .action((name: string, flags: Flags) => {
+      const file = { name, directory: context.directory, stdin: context.stdin };
       const { table } = flags;
-      if (table !== undefined) return importRows(context, file, { ...flags, table });
+      if (table !== undefined) return runRows(context, file, { ...flags, table });
       refuseRowFlags(command);
-      return importCommands(context, file, flags);
+      return runCommands(context, file, flags);
     });
   addRowFlags(command);
   examples(command, [
@@ -33,4 +48,64 @@ export function addImport(program: Command, context: Context): void {
     ['import an export', 'kimberlite import all.jsonl'],
     ['import a compressed file', 'zcat all.jsonl.gz | kimberlite import -'],
   ]);
+}
+
+async function runCommands(context: Context, file: ImportFile, flags: Flags): Promise<void> {
+  const { terminal } = context;
+  const source = openCommandFile(file, flags);
+  const options = { endpoints: endpointsOf(context, flags), flags, reporter: terminalReporter(terminal) };
+  const { lines, commands, alreadyThere } = await importCommands(source, options);
+  if (flags.json === true) return printJson(context, { ok: true, lines, alreadyThere });
+  line(terminal.err, `${counted(commands, 'command')} imported${existing(alreadyThere)}`);
+}
+
+const existing = (count: number): string => (count === 0 ? '' : `; ${count} already existed`);
+
+async function runRows(context: Context, file: ImportFile, flags: Flags & RowFlags): Promise<void> {
+  const { terminal } = context;
+  checkNames(flags);
+  const result = await importRows(file, {
+    endpoints: endpointsOf(context, flags),
+    flags,
+    reporter: terminalReporter(terminal),
+    onChecked: (summary) => {
+      if (flags.json !== true) printSummary(terminal, summary, flags.dryRun === true);
+    },
+  });
+  if (flags.json === true) printJson(context, documentOf(result));
+  else printResult(terminal, result);
+}
+
+/** Prints the columns if any is new or has another name than its header, and then the notes. */
+function printSummary(terminal: Terminal, { columns, primaryKey, notes }: ImportSummary, isDryRun: boolean): void {
+  if (isDryRun || columns.some(({ isNew, name, header }) => isNew || name !== header)) {
+    const rows = columns.map(({ name, type, header, isNew }) => ({
+      column: name,
+      type,
+      'in the file': header ?? '(row number)',
+      '': [...(primaryKey.includes(name) ? ['primary key'] : []), ...(isNew ? ['new'] : [])].join(', '),
+    }));
+    line(terminal.out, rowsTable(terminal, rows));
+  }
+  for (const note of notes) line(terminal.err, escapeControls(note));
+}
+
+function documentOf(result: RowsResult): object {
+  const { tenantId, table, rows, columns, primaryKey, notes } = result.summary;
+  const document = { ok: true, tenantId, table, rows, columns, primaryKey, notes };
+  return result.dryRun
+    ? { ...document, dryRun: true, preview: result.preview }
+    : { ...document, imported: result.imported, alreadyThere: result.alreadyThere };
+}
+
+function printResult(terminal: Terminal, result: RowsResult): void {
+  const { tenantId, table, isNewTable, rows, types } = result.summary;
+  const target = `table "${table}" of tenant ${tenantId}`;
+  if (!result.dryRun) {
+    const { imported, alreadyThere } = result;
+    return line(terminal.err, `${counted(imported, 'row')} imported into ${target}${existing(alreadyThere)}`);
+  }
+  if (result.preview.length > 0) line(terminal.out, `\n${rowsTable(terminal, result.preview, types)}`);
+  const into = `${isNewTable ? 'the new ' : ''}${target}`;
+  line(terminal.err, `${counted(rows, 'row')} can be read for ${into}. Nothing was written.`);
 }

@@ -1,3 +1,4 @@
+import { writeQueryCsv } from '@kimberlite/import-export';
 import type { Plan } from '@kimberlite/kernel';
 import {
   answerTypes,
@@ -12,9 +13,8 @@ import {
 import { type Command, Option } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { readArgument } from '../json-argument.ts';
-import { writeQueryCsv } from '../query-csv.ts';
 import { rowsTable } from '../rows-table.ts';
-import { line, type Terminal } from '../terminal.ts';
+import { line, stdoutOf, type Terminal } from '../terminal.ts';
 
 type Query = Readonly<Record<string, unknown>>;
 
@@ -49,7 +49,7 @@ export function addQuery(program: Command, context: Context): void {
       await withClient(endpointsOf(context, flags), async (client) => {
         if (flags.json === true) return printJson(context, await ask(client, query));
         if (flags.format !== 'csv') return printQuery(terminal, client, query);
-        const { count, last } = await writeQueryCsv(terminal, client, query, flags.bom === true);
+        const { count, last } = await writeQueryCsv(stdoutOf(terminal), client, query, flags.bom === true);
         if (terminal.lost() === null) printSummary(terminal, count, last);
       });
     });

@@ -1,7 +1,7 @@
+import { grantOf } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
 import { runRepl } from '../repl/prompt.ts';
-import { grantOf } from '../token-scope.ts';
 
 export function addRepl(program: Command, context: Context): void {
   const command = withCluster(program.command('repl'), 'one line of JSON per statement')

@@ -1,8 +1,10 @@
+import { timestampText } from '@kimberlite/import-export';
 import {
   ask,
   askWhole,
   type ColumnShape,
   fail,
+  grantOf,
   listTables,
   type QueryDocument,
   type Reader,
@@ -21,8 +23,6 @@ import {
 } from '../context.ts';
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
-import { grantOf } from '../token-scope.ts';
-import { timestampText } from '../values/timestamps.ts';
 import { printAnswer } from './query.ts';
 
 interface Flags extends ClusterOptions {

@@ -1,6 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import { unreachable } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
+import { notText, readLines, textOf } from '@kimberlite/import-export';
 import {
   ask,
   commandsIn,
@@ -9,6 +10,7 @@ import {
   type ExecRow,
   executeOne,
   fail,
+  grantOf,
   listTables,
   listTenants,
   type QueryDocument,
@@ -24,9 +26,7 @@ import { printAnswer, printQuery, queryOf } from '../commands/query.ts';
 import { printStatus } from '../commands/status.ts';
 import { describe, printDescription, shortTable } from '../commands/tables.ts';
 import { type Context, printJson } from '../context.ts';
-import { notText, readLines, textOf } from '../import-export/text.ts';
 import { line } from '../terminal.ts';
-import { grantOf } from '../token-scope.ts';
 import { historyFile, historyLinesMax, readHistory, writeHistory } from './history.ts';
 import { helpText, parseStatement, type Statement, verbs } from './language.ts';
 

@@ -1,31 +1,19 @@
-import { type Command, Option } from 'commander';
+import {
+  checkName,
+  columnTypes,
+  dateOrders,
+  encodingName,
+  epochUnits,
+  escapeStyles,
+  fileFormats,
+  type Pairs,
+  type RowFlags,
+  timeZoneNamed,
+} from '@kimberlite/import-export';
 import type { ColumnType } from '@kimberlite/kernel';
 import { UsageFailure } from '@kimberlite/tooling';
-import { wholeNumber } from '../context.ts';
-import { escapeStyles } from '../files/csv-lines.ts';
-import { encodingName } from '../files/encoding.ts';
-import { type FileFlags, fileFormats } from '../files/open-records.ts';
-import type { ValueFlags } from '../values/read-value.ts';
-import { timeZoneNamed } from '../values/time-zone.ts';
-import { dateOrders, epochUnits } from '../values/timestamps.ts';
-import { columnTypes } from './target.ts';
-
-type Pairs<T> = readonly (readonly [column: string, value: T])[];
-
-/** The flags of an import of rows. */
-export interface RowFlags extends FileFlags, ValueFlags {
-  readonly table: string;
-  readonly tenant?: number;
-  readonly create?: boolean;
-  readonly primaryKey?: readonly string[];
-  readonly dryRun?: boolean;
-  readonly resume?: boolean;
-  readonly append?: boolean;
-  readonly onDuplicate?: 'stop' | 'skip' | 'replace';
-  readonly types?: Pairs<ColumnType>;
-  readonly rename?: Pairs<string>;
-  readonly ignoreColumns?: readonly string[];
-}
+import { type Command, Option } from 'commander';
+import { wholeNumber } from './context.ts';
 
 const list = (text: string, before: readonly string[] = []): readonly string[] => [
   ...before,
@@ -139,4 +127,9 @@ export function refuseRowFlags(command: Command): void {
   });
   if (given !== undefined)
     throw new UsageFailure(`${given.long} applies to a file of rows. Name their table with --table.`);
+}
+
+export function checkNames({ table, rename = [] }: RowFlags): void {
+  checkName('--table', table);
+  for (const [, column] of rename) checkName('--rename', column);
 }

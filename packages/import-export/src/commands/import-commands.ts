@@ -1,10 +1,9 @@
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { type Database, type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
 import {
   CliFailure,
   commandsIn,
-  counted,
+  type Endpoints,
   type ExecRow,
   executeOne,
   fail,
@@ -12,30 +11,18 @@ import {
   isAccessCode,
   onInterrupt,
   type Reader,
+  type Reporter,
   reportOf,
-  UsageFailure,
   withClient,
 } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
-import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
-import { refusingBinary } from '../files/binary-formats.ts';
-import { existingFile } from '../files/input.ts';
 import { isCommand, isObject } from '../files/json-source.ts';
-import { asUtf8 } from '../files/transcode.ts';
+import { notText, textOf } from '../files/text.ts';
 import { Tally } from '../rows/value-failure.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { line } from '../terminal.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
-import { type CommandLine, commandLines } from './command-lines.ts';
+import type { CommandFile } from './command-file.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
 import { definitionConflict } from './definition-conflict.ts';
-import { noteProgress, readProgress, refuseUnfinishedExport, removeProgress } from './progress-file.ts';
-import { notText, readLines, textOf } from './text.ts';
-
-interface Flags extends ClusterOptions, TimeFlags {
-  readonly resume?: boolean;
-  readonly encoding?: string;
-}
 
 /** Commands under way; they take effect in order all the same. */
 const inFlightMax = 1_024;
@@ -46,69 +33,36 @@ const alreadyThere: ReadonlySet<string> = new Set(['TenantAlreadyExists', 'Table
 const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
 const rowsFix = 'If the file holds plain rows, such as CSV, name their table with --table.';
 
-/** How far an import has come. */
-interface Progress {
-  /** Lines that are in. */
-  readonly lines: number;
-  /** Ids of the tenants that they would have made, but that were there before. */
-  readonly tenantsThere: readonly unknown[];
-  /** Indexes and projections that may not have all rows yet. */
-  readonly building: readonly Derived[];
-  /** Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array. */
-  readonly ahead: readonly string[];
-}
-
-interface Source {
-  readonly lines: () => AsyncIterable<CommandLine>;
-  readonly from: Progress;
-  /** False: it cannot be noted, so nothing will go on from there. */
-  readonly keep: (progress: Progress) => boolean;
-  readonly finish: () => void;
-}
-
-const beginning: Progress = { lines: 0, tenantsThere: [], building: [], ahead: [] };
-
-function sourceOf(context: Context, name: string, { resume, encoding }: Flags): Source {
-  const linesOf = (input: AsyncIterable<Uint8Array | string>) =>
-    commandLines(readLines(asUtf8(refusingBinary(input), encoding)));
-  if (name === '-') {
-    if (resume) throw new UsageFailure('--resume needs a file, because stdin cannot be read again.');
-    return { lines: () => linesOf(context.stdin()), from: beginning, keep: () => false, finish: () => undefined };
-  }
-  const file = existingFile(context, name);
-  refuseUnfinishedExport(file, name);
-  const progress = resume ? readProgress(file, 'import') : null;
-  if (resume && progress === null) {
-    throw fail(
-      'NothingToResume',
-      `No interrupted import of ${file} was found.`,
-      'Omit --resume to start from the beginning.',
-    );
-  }
-  return {
-    lines: () => linesOf(createReadStream(file)),
-    from: { ...beginning, ...progress },
-    keep: (now) => noteProgress(file, now),
-    finish: () => removeProgress(file),
-  };
-}
-
 /** The same however the lines above were corrected. */
 const hashOf = (line: Uint8Array): string => createHash('sha256').update(line).digest('base64');
 
+export interface ImportCommandsOptions {
+  readonly endpoints: Endpoints;
+  readonly flags: TimeFlags;
+  readonly reporter: Reporter;
+}
+
+export interface CommandsResult {
+  /** Both counts include what an earlier run applied. */
+  readonly lines: number;
+  readonly commands: number;
+  /** Commands of this run that were skipped because their tenant, table or index existed. */
+  readonly alreadyThere: number;
+}
+
 /** Submits the commands of a file in order. */
-export async function importCommands(context: Context, name: string, flags: Flags): Promise<void> {
-  const { terminal } = context;
-  const source = sourceOf(context, name, flags);
+export async function importCommands(
+  source: CommandFile,
+  { endpoints, flags, reporter }: ImportCommandsOptions,
+): Promise<CommandsResult> {
   const abort = new AbortController();
-  const letGo = onInterrupt(() => abort.abort());
-  const progressLine = terminalReporter(terminal);
-  const running = new Import(source, (lines) => progressLine.progress(() => `${lines} lines`));
+  const release = onInterrupt(() => abort.abort());
+  const running = new Import(source, (lines) => reporter.progress(() => `${lines} lines`));
   try {
-    await withClient(endpointsOf(context, flags), async (client) => {
+    await withClient(endpoints, async (client) => {
       await running.run(client, flags, abort.signal);
       for (const derived of running.building) {
-        progressLine.progress(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
+        reporter.progress(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
         await untilBuilt(client, derived, { signal: abort.signal }).catch(allIn);
       }
     });
@@ -118,14 +72,12 @@ export async function importCommands(context: Context, name: string, flags: Flag
     if (running.hasCommands) running.keep();
     throw error;
   } finally {
-    letGo();
-    progressLine.endProgress();
+    release();
+    reporter.endProgress();
     const { rounded } = running;
-    if (rounded.first !== null) line(terminal.err, `Rounded ${rounded.describe('time', 'to microseconds')}.`);
+    if (rounded.first !== null) reporter.note(`Rounded ${rounded.describe('time', 'to microseconds')}.`);
   }
-  const { done: lines, commands, there } = running;
-  if (flags.json === true) return printJson(context, { ok: true, lines, alreadyThere: there });
-  line(terminal.err, `${counted(commands, 'command')} imported${there === 0 ? '' : `; ${there} already existed`}`);
+  return { lines: running.done, commands: running.commands, alreadyThere: running.there };
 }
 
 /** A line, or one command of a line that holds an array. */
@@ -226,7 +178,7 @@ class Import {
   hasCommands: boolean;
   readonly building: Derived[];
   readonly rounded = new Tally();
-  private readonly source: Source;
+  private readonly source: CommandFile;
   private readonly progressed: (lines: number) => void;
   private readonly tenantsThere: Set<unknown>;
   private readonly ahead: string[];
@@ -235,7 +187,7 @@ class Import {
   private partOfLine: string[] = [];
   private keptAt = 0;
 
-  constructor(source: Source, progressed: (lines: number) => void) {
+  constructor(source: CommandFile, progressed: (lines: number) => void) {
     this.source = source;
     this.done = source.from.lines;
     this.hasCommands = this.done > 0;

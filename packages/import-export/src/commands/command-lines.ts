@@ -4,7 +4,7 @@ import { Numeral } from '../files/field.ts';
 import { isInexact } from '../files/json-numbers.ts';
 import { isObject } from '../files/json-source.ts';
 import { type JsonItem, jsonItems } from '../files/json-values.ts';
-import { notText, textOf } from './text.ts';
+import { notText, textOf } from '../files/text.ts';
 
 /** A line of a file of commands. */
 export interface CommandLine {

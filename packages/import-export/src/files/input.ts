@@ -4,9 +4,17 @@ import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail } from '@kimberlite/tooling';
-import type { Context } from '../context.ts';
 
 const chunkBytes = 65_536;
+
+/** The file to import. */
+export interface ImportFile {
+  /** As the user typed it. `-` stands for stdin. */
+  readonly name: string;
+  /** The absolute directory against which `name` is resolved. */
+  readonly directory: string;
+  readonly stdin: () => AsyncIterable<Uint8Array | string>;
+}
 
 /** Bytes that can be read any number of times. */
 export interface Input {
@@ -20,8 +28,8 @@ export interface Input {
 }
 
 /** Resolves the name of a file to import. */
-export function existingFile(context: Context, name: string): string {
-  const path = resolve(context.directory, name);
+export function existingFile({ name, directory }: ImportFile): string {
+  const path = resolve(directory, name);
   const fix = 'Specify a CSV, TSV or JSON file, or - for stdin.';
   if (!existsSync(path)) throw fail('NoSuchFile', `${path} does not exist.`, fix);
   if (statSync(path).isDirectory()) throw fail('NoSuchFile', `${path} is a directory.`, fix);
@@ -29,9 +37,9 @@ export function existingFile(context: Context, name: string): string {
 }
 
 /** Opens a file. Stdin (`-`) and other pipes are first copied to a temporary file. */
-export async function openInput(context: Context, name: string): Promise<Input> {
-  if (name === '-') return spool(context.stdin());
-  const path = existingFile(context, name);
+export async function openInput(file: ImportFile): Promise<Input> {
+  if (file.name === '-') return spool(file.stdin());
+  const path = existingFile(file);
   const handle = await open(path);
   return (await handle.stat()).isFile() ? inputOf(handle, path) : spool(handle.createReadStream());
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { csvRows } from '../src/csv-output.ts';
+import { csvRows } from '../src/export/csv-output.ts';
 import { read } from './read-file.ts';
 
 it('reads long integers in a JSON cell as it does in a JSON file', async () => {

@@ -1,10 +1,10 @@
 import type { ColumnType } from '@kimberlite/kernel';
 import type { ColumnTypes } from '@kimberlite/tooling';
-import { isTotalsLabel } from './files/csv-source.ts';
-import { protectText } from './files/csv-text.ts';
-import { stringifyExact } from './files/json-numbers.ts';
-import { plainNumber } from './values/numbers.ts';
-import { timestampText } from './values/timestamps.ts';
+import { protectText } from '../files/csv-text.ts';
+import { stringifyExact } from '../files/json-numbers.ts';
+import { isTotalsLabel } from '../files/totals.ts';
+import { plainNumber } from '../values/numbers.ts';
+import { timestampText } from '../values/timestamps.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 

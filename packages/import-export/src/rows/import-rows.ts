@@ -1,9 +1,10 @@
 import type { Database } from '@kimberlite/client';
 import {
   CliFailure,
-  counted,
+  type Endpoints,
   fail,
   graceAfter,
+  grantOf,
   isAccessCode,
   onInterrupt,
   type Reporter,
@@ -11,26 +12,19 @@ import {
   scopedReader,
   withClient,
 } from '@kimberlite/tooling';
-import { type ClusterOptions, type Context, endpointsOf, printJson } from '../context.ts';
 import type { RecordSource } from '../files/field.ts';
-import { type Input, openInput } from '../files/input.ts';
+import { type ImportFile, type Input, openInput } from '../files/input.ts';
 import { openRecords } from '../files/open-records.ts';
-import { noteProgress, refuseUnfinishedExport, removeProgress } from '../import-export/progress-file.ts';
-import { rowsTable } from '../rows-table.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { line } from '../terminal.ts';
-import { grantOf } from '../token-scope.ts';
-import { checkName } from './column-names.ts';
+import { noteProgress, refuseUnfinishedExport, removeProgress } from '../progress-file.ts';
+import type { JsonRow } from './convert-row.ts';
 import { createMissing } from './create-missing.ts';
 import type { RowFlags } from './flags.ts';
 import { loadRows, type Stored } from './load-rows.ts';
 import { type ImportPlan, planImport } from './plan-import.ts';
 import { type ResumePoint, resumePoint } from './resume-point.ts';
 import { RowWriter } from './row-writer.ts';
-import { columnDocuments, planTypes, preview, printPlan } from './show-plan.ts';
+import { type ImportSummary, preview, summaryOf } from './summary.ts';
 import { findTarget, type Target } from './target.ts';
-
-type Flags = RowFlags & ClusterOptions;
 
 /** Rows between two updates of the progress file. After a crash, a resume compares up to that many with the table. */
 const noteEveryRows = 8_192;
@@ -42,36 +36,45 @@ interface Checked {
   readonly target: Target;
   readonly plan: ImportPlan;
   readonly from: ResumePoint;
-  readonly flags: Flags;
+  readonly flags: RowFlags;
 }
 
+export interface ImportRowsOptions {
+  readonly endpoints: Endpoints;
+  readonly flags: RowFlags;
+  readonly reporter: Reporter;
+  /** Called after the file is checked and before the first write. */
+  readonly onChecked: (summary: ImportSummary) => void;
+}
+
+export type RowsResult = { readonly summary: ImportSummary } & (
+  | { readonly dryRun: true; readonly preview: readonly JsonRow[] }
+  | { readonly dryRun: false; readonly imported: number; readonly alreadyThere: number }
+);
+
 /** Imports a CSV or JSON file of plain rows. It checks the whole file before it writes anything. */
-export async function importRows(context: Context, name: string, flags: Flags): Promise<void> {
-  checkName('--table', flags.table);
-  for (const [, column] of flags.rename ?? []) checkName('--rename', column);
-  const endpoints = endpointsOf(context, flags);
-  const input = await openInput(context, name);
-  const progressLine = terminalReporter(context.terminal);
+export async function importRows(file: ImportFile, options: ImportRowsOptions): Promise<RowsResult> {
+  const { endpoints, flags, reporter, onChecked } = options;
+  const input = await openInput(file);
   try {
-    if (input.path !== null) refuseUnfinishedExport(input.path, name);
-    await withClient(endpoints, async (client) => {
+    if (input.path !== null) refuseUnfinishedExport(input.path, file.name);
+    return await withClient(endpoints, async (client) => {
       const target = await findTarget(scopedReader(client, grantOf(endpoints)), flags);
       const { source, description } = await openRecords(input, flags, target.schema?.columns.map((c) => c.name) ?? []);
-      progressLine.note(`Reading ${description}.`);
-      const showCheck = (): void =>
-        progressLine.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
+      reporter.note(`Reading ${description}.`);
+      const showCheck = (): void => reporter.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
       const plan = await planImport(observed(source, showCheck), target, flags);
       const from = await resumePoint(client, { path: input.path, target, plan, flags });
-      progressLine.endProgress();
-      if (flags.json !== true) printPlan(context.terminal, plan, target, flags.dryRun === true);
-      const checked = { input, source, target, plan, from, flags };
-      if (flags.dryRun === true) return reportDryRun(context, checked);
-      const writer = await write(client, checked, progressLine);
-      progressLine.endProgress();
-      report(context, checked, writer);
+      reporter.endProgress();
+      const summary = summaryOf(plan, target);
+      onChecked(summary);
+      if (flags.dryRun === true)
+        return { summary, dryRun: true, preview: await preview(source, plan, flags, from.firstKey) };
+      const { imported, alreadyThere } = await write(client, { input, source, target, plan, from, flags }, reporter);
+      return { summary, dryRun: false, imported, alreadyThere: alreadyThere + from.records };
     });
   } finally {
-    progressLine.endProgress();
+    reporter.endProgress();
     await input.close();
   }
 }
@@ -87,7 +90,7 @@ function observed(source: RecordSource, onGroup: () => void): RecordSource {
   return { ...source, read };
 }
 
-async function write(client: Database, checked: Checked, progressLine: Reporter): Promise<RowWriter> {
+async function write(client: Database, checked: Checked, reporter: Reporter): Promise<RowWriter> {
   const { input, target, plan, from, flags } = checked;
   const abort = new AbortController();
   const signal = graceAfter(abort.signal);
@@ -104,7 +107,7 @@ async function write(client: Database, checked: Checked, progressLine: Reporter)
   const onStored = (now: Stored): void => {
     stored = now;
     if (now.records - noted.records >= noteEveryRows) note();
-    progressLine.progress(() => `${now.records} of ${plan.rows} rows, ${Math.floor((now.records / plan.rows) * 100)}%`);
+    reporter.progress(() => `${now.records} of ${plan.rows} rows, ${Math.floor((now.records / plan.rows) * 100)}%`);
   };
   const source = observed(checked.source, () => {
     if (abort.signal.aborted) throw fail('Aborted', 'Interrupted.');
@@ -140,32 +143,4 @@ function stopped(error: unknown, { records }: Stored, total: number, canResume: 
           ? 'Once the cluster accepts writes,'
           : 'Correct it, and';
   return new CliFailure(report, `${state} ${remedy} ${resume}.`);
-}
-
-function documentOf({ target, plan }: Checked): object {
-  const { tenantId, table } = target;
-  const { rows, primaryKey, notes } = plan;
-  return { ok: true, tenantId, table, rows, columns: columnDocuments(plan, target), primaryKey, notes };
-}
-
-async function reportDryRun(context: Context, checked: Checked): Promise<void> {
-  const { source, target, plan, from, flags } = checked;
-  const rows = await preview(source, plan, flags, from.firstKey);
-  if (flags.json === true) return printJson(context, { ...documentOf(checked), dryRun: true, preview: rows });
-  const { terminal } = context;
-  if (rows.length > 0) line(terminal.out, `\n${rowsTable(terminal, rows, planTypes(plan))}`);
-  const into = `${target.schema === null ? 'the new ' : ''}table "${target.table}" of tenant ${target.tenantId}`;
-  line(terminal.err, `${counted(plan.rows, 'row')} can be read for ${into}. Nothing was written.`);
-}
-
-function report(context: Context, checked: Checked, writer: RowWriter): void {
-  const { imported } = writer;
-  const alreadyThere = writer.alreadyThere + checked.from.records;
-  if (checked.flags.json === true) return printJson(context, { ...documentOf(checked), imported, alreadyThere });
-  const { tenantId, table } = checked.target;
-  const others = alreadyThere === 0 ? '' : `; ${alreadyThere} already existed`;
-  line(
-    context.terminal.err,
-    `${counted(imported, 'row')} imported into table "${table}" of tenant ${tenantId}${others}`,
-  );
 }

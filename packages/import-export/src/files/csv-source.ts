@@ -4,8 +4,7 @@ import { type CsvFlags, type CsvLayout, parserOf } from './csv-layout.ts';
 import type { CsvLine } from './csv-lines.ts';
 import { restoreText } from './csv-text.ts';
 import { Bare, type Field, type FileRecord, quoted, type RecordSource } from './field.ts';
-
-const totalsLabel = /^(grand |sub)?(totals?|totale?s?|totaal|sum|summe|gesamt(summe|ergebnis)?|合計|合计|итого):?$/i;
+import { isTotalsLabel } from './totals.ts';
 
 /** Rows that show whether a column holds numbers. */
 const unitsSampleRows = 20;
@@ -60,9 +59,6 @@ function refuseUnits([first, ...others]: readonly CsvLine[]): void {
     `Pass --first-line ${others[0]?.line} to skip it, --first-line ${first.line} to import it, or --header-line ${first.line} if it names the columns.`,
   );
 }
-
-/** Whether a value would mark the last row of a file as a row of totals. */
-export const isTotalsLabel = (value: string): boolean => totalsLabel.test(value);
 
 function refuseTotals(last: CsvLine | undefined, { quotesMarkText }: CsvLayout): void {
   const at = last?.values.findIndex((value) => value !== '') ?? -1;

@@ -1,5 +1,5 @@
 import { ask, fail, type Reader, UsageFailure } from '@kimberlite/tooling';
-import { progressFileOf, readProgress } from '../import-export/progress-file.ts';
+import { progressFileOf, readProgress } from '../progress-file.ts';
 import type { RowFlags } from './flags.ts';
 import { changedSinceInterruption, type Stored } from './load-rows.ts';
 import type { ImportPlan } from './plan-import.ts';

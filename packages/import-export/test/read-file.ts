@@ -1,8 +1,7 @@
-import { Command } from 'commander';
+import { parseRowFlags } from '../../cli/test/parse-row-flags.ts';
 import type { Input } from '../src/files/input.ts';
 import { openRecords } from '../src/files/open-records.ts';
 import { convertRow } from '../src/rows/convert-row.ts';
-import { addRowFlags, type RowFlags } from '../src/rows/flags.ts';
 import { planImport } from '../src/rows/plan-import.ts';
 
 function inputOf(content: string | Uint8Array, chunkBytes: number): Input {
@@ -19,9 +18,8 @@ export async function read(
   typed = '',
   chunkBytes = content.length > 2_000 ? 65_536 : 17,
 ) {
-  const command = new Command();
-  addRowFlags(command);
-  const flags = command.parse(`--table t --create ${typed}`.trim().split(' '), { from: 'user' }).opts<RowFlags>();
+  // The CLI's own parser, so that a test can pass the very flag that an error suggests.
+  const flags = parseRowFlags(`--table t --create ${typed}`);
   const { source } = await openRecords(inputOf(content, chunkBytes), flags, []);
   const plan = await planImport(source, { tenantId: 1, table: 't', hasTenant: false, schema: null }, flags);
   const rows = [];

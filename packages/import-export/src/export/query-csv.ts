@@ -1,7 +1,7 @@
 import { answerTypes, ask, hasHistory, type QueryDocument, type Reader } from '@kimberlite/tooling';
 import { byteOrderMark, csvHeader, csvRows } from './csv-output.ts';
-import { snapshotPage } from './import-export/snapshot.ts';
-import { drained, type Terminal } from './terminal.ts';
+import type { Output } from './sink.ts';
+import { snapshotPage } from './snapshot.ts';
 
 type Query = Readonly<Record<string, unknown>>;
 
@@ -23,9 +23,9 @@ async function* pagesOf(reader: Reader, query: Query, first: QueryDocument): Asy
   }
 }
 
-/** Writes the answer to a query on stdout as CSV. Returns the number of rows and the last page. */
+/** Writes the answer to a query as CSV. Returns the number of rows and the last page. */
 export async function writeQueryCsv(
-  terminal: Terminal,
+  output: Output,
   reader: Reader,
   query: Query,
   withMark: boolean,
@@ -33,14 +33,14 @@ export async function writeQueryCsv(
   let last = await ask(reader, query);
   const types = await answerTypes(reader, query);
   const names = last.rows[0] === undefined ? [...types.keys()] : Object.keys(last.rows[0]);
-  terminal.outVerbatim((withMark ? byteOrderMark : '') + csvHeader(names));
+  output.write((withMark ? byteOrderMark : '') + csvHeader(names));
   let count = 0;
   for await (const page of pagesOf(reader, query, last)) {
-    terminal.outVerbatim(csvRows(page.rows, names, types));
+    output.write(csvRows(page.rows, names, types));
     count += page.rows.length;
     last = page;
-    if (process.stdout.writableNeedDrain) await drained(process.stdout);
-    if (terminal.lost() !== null) break;
+    await output.drained();
+    if (output.isClosed()) break;
   }
   return { count, last };
 }

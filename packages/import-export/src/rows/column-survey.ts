@@ -1,9 +1,9 @@
 import { assert } from '@kimberlite/base';
 import type { ColumnType } from '@kimberlite/kernel';
-import { isTotalsLabel } from '../files/csv-source.ts';
 import { unwrapped } from '../files/extended-json.ts';
 import { type Field, isNested, Numeral, quoted, trimmedText } from '../files/field.ts';
 import { isJsonNumber } from '../files/json-numbers.ts';
+import { isTotalsLabel } from '../files/totals.ts';
 import { plainNumber } from '../values/numbers.ts';
 import { Problem } from '../values/problem.ts';
 import { isMissing, isNullWord, notWhole, type Reading, type ValueFlags } from '../values/read-value.ts';

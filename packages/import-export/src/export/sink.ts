@@ -1,12 +1,10 @@
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { fail } from '@kimberlite/tooling';
-import type { Context } from '../context.ts';
-import { drained } from '../terminal.ts';
-import { readProgress, removeProgress, writeProgress } from './progress-file.ts';
+import { readProgress, removeProgress, writeProgress } from '../progress-file.ts';
 import type { ExportedTable } from './schema-commands.ts';
 
-/** Where an export is: everything before `bytes` of the file is written, and `cursor` of that table comes next. */
-export interface Progress {
+/** How far an export has come. The file is complete up to `bytes`, and `tables[table]` continues at `cursor`. */
+export interface ExportProgress {
   readonly tables: readonly ExportedTable[];
   readonly table: number;
   readonly cursor: string | null;
@@ -24,37 +22,40 @@ export interface Progress {
   readonly to: number;
 }
 
-/** Where the lines go. */
-export interface Sink {
-  /** Of the export that is gone on with. */
-  readonly progress: Progress | null;
-  /** Takes text whose control characters are escaped, and returns the length so far in bytes. */
-  readonly write: (text: string) => number;
-  /** From here an interrupted export goes on. */
-  readonly keep: (progress: Progress) => void;
-  /** Waits for a slow reader: what it has not read would pile up in memory. */
+/** A stream that an export can write to, such as stdout. */
+export interface Output {
+  /** Takes text whose control characters are already escaped. */
+  readonly write: (text: string) => void;
+  /** Waits for a slow reader, so that unread text does not pile up in memory. */
   readonly drained: () => Promise<void>;
-  /** The reader has left, as `head` does. */
-  readonly isLeft: () => boolean;
+  /** Whether the reader has closed the stream, as `head` does. */
+  readonly isClosed: () => boolean;
+}
+
+/** The destination of an export. */
+export interface Sink extends Output {
+  /** The progress of the export that is being resumed, if any. */
+  readonly progress: ExportProgress | null;
+  /** Returns the length of the file so far, in bytes. */
+  readonly write: (text: string) => number;
+  /** Saves the point from which an interrupted export resumes. */
+  readonly keep: (progress: ExportProgress) => void;
   readonly finish: () => void;
   readonly close: () => void;
 }
 
-export function stdoutSink({ terminal }: Context): Sink {
+/** An export to a stream cannot be resumed. */
+export function streamSink(output: Output): Sink {
   const nothing = (): void => undefined;
   const write = (text: string): number => {
-    terminal.outVerbatim(text);
+    output.write(text);
     return 0;
   };
-  const isLeft = (): boolean => terminal.lost() !== null;
-  const caughtUp = async (): Promise<void> => {
-    if (process.stdout.writableNeedDrain) await drained(process.stdout);
-  };
-  return { progress: null, write, keep: nothing, drained: caughtUp, isLeft, finish: nothing, close: nothing };
+  return { ...output, progress: null, write, keep: nothing, finish: nothing, close: nothing };
 }
 
 export function fileSink(file: string, resume: boolean): Sink {
-  const left = existsSync(file) ? (readProgress(file, 'export') as Progress | null) : null;
+  const left = existsSync(file) ? (readProgress(file, 'export') as ExportProgress | null) : null;
   const progress = resume ? left : null;
   if (resume && progress === null) {
     const fix = existsSync(file)
@@ -94,7 +95,7 @@ export function fileSink(file: string, resume: boolean): Sink {
       isWorthKeeping = true;
     },
     drained: async () => undefined,
-    isLeft: () => false,
+    isClosed: () => false,
     finish: () => {
       removeProgress(file);
       isWorthKeeping = true;

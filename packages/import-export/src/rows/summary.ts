@@ -1,8 +1,5 @@
-import { escapeControls } from '@kimberlite/base';
 import type { ColumnTypes } from '@kimberlite/tooling';
 import type { RecordSource } from '../files/field.ts';
-import { rowsTable } from '../rows-table.ts';
-import { line, type Terminal } from '../terminal.ts';
 import { convertRow, type JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 import type { ImportPlan } from './plan-import.ts';
@@ -18,7 +15,7 @@ export interface ColumnDocument {
   readonly isNew: boolean;
 }
 
-export function columnDocuments({ columns, numberedKey }: ImportPlan, { schema }: Target): readonly ColumnDocument[] {
+function columnDocuments({ columns, numberedKey }: ImportPlan, { schema }: Target): readonly ColumnDocument[] {
   const fromFile = columns.map(({ name, reading, nullable, header }) => ({
     name,
     type: `${reading.type}${nullable ? '?' : ''}`,
@@ -27,21 +24,6 @@ export function columnDocuments({ columns, numberedKey }: ImportPlan, { schema }
   return [...(numberedKey === null ? [] : [{ name: numberedKey, type: 'int', header: null }]), ...fromFile].map(
     (column) => ({ ...column, isNew: schema?.columns.some(({ name }) => name === column.name) !== true }),
   );
-}
-
-/** Prints the columns if any is new or has another name than its header, and then the plan's notes. */
-export function printPlan(terminal: Terminal, plan: ImportPlan, target: Target, isDryRun: boolean): void {
-  const columns = columnDocuments(plan, target);
-  if (isDryRun || columns.some(({ isNew, name, header }) => isNew || name !== header)) {
-    const rows = columns.map(({ name, type, header, isNew }) => ({
-      column: name,
-      type,
-      'in the file': header ?? '(row number)',
-      '': [...(plan.primaryKey.includes(name) ? ['primary key'] : []), ...(isNew ? ['new'] : [])].join(', '),
-    }));
-    line(terminal.out, rowsTable(terminal, rows));
-  }
-  for (const note of plan.notes) line(terminal.err, escapeControls(note));
 }
 
 /** The first rows as they would be stored. */
@@ -61,5 +43,20 @@ export async function preview(
   return rows;
 }
 
-export const planTypes = ({ columns }: ImportPlan): ColumnTypes =>
-  new Map(columns.map(({ name, reading }) => [name, reading.type]));
+/** What an import will write, once the whole file is checked. */
+export interface ImportSummary extends Pick<ImportPlan, 'rows' | 'primaryKey' | 'notes'> {
+  readonly tenantId: number;
+  readonly table: string;
+  readonly isNewTable: boolean;
+  readonly columns: readonly ColumnDocument[];
+  /** The types of the columns that come from the file. */
+  readonly types: ColumnTypes;
+}
+
+export function summaryOf(plan: ImportPlan, target: Target): ImportSummary {
+  const { tenantId, table, schema } = target;
+  const { rows, primaryKey, notes } = plan;
+  const columns = columnDocuments(plan, target);
+  const types = new Map(plan.columns.map(({ name, reading }) => [name, reading.type]));
+  return { tenantId, table, isNewTable: schema === null, rows, columns, types, primaryKey, notes };
+}

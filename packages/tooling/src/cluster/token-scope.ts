@@ -1,0 +1,36 @@
+import { readUnverifiedToken } from '@kimberlite/auth';
+import type { Grant } from '@kimberlite/base';
+import type { Reader } from './ask.ts';
+import type { Endpoints } from './connect.ts';
+
+/** What the token claims to allow. It only selects what to list; the cluster enforces it. */
+export const grantOf = ({ token }: Endpoints): Grant | null =>
+  token === undefined ? null : readUnverifiedToken(token());
+
+/** The column by which a token for some tables may read each catalogue. */
+const nameColumns = new Map([
+  ['$tables', 'table'],
+  ['$indexes', 'table'],
+  ['$projections', 'projection'],
+]);
+
+/** Narrows listings of all tenants or all tables to those that the grant covers. Not for queries that a user wrote. */
+export function scopedReader(client: Reader, grant: Grant | null): Reader {
+  if (grant === null) return client;
+  const { tenantId, tables } = grant;
+  const query: Reader['query'] = async (asked, options) => {
+    if (asked.table === '$tenants' && tenantId !== 'all') {
+      if (tables === null) return client.query({ ...asked, tenantId }, options);
+      // Such a token may not read its tenant's name or quotas.
+      return { ...(await query({ tenantId, table: '$tables' }, options)), rows: [{ tenantId }] };
+    }
+    const column = nameColumns.get(asked.table);
+    if (tables === null || column === undefined || asked.where !== undefined) return client.query(asked, options);
+    const names = [...new Set(tables)].sort();
+    const pages = await Promise.all(
+      names.map((name) => client.query({ ...asked, where: { [column]: name } }, options)),
+    );
+    return pages.reduce((all, page) => ({ ...page, rows: [...all.rows, ...page.rows] }));
+  };
+  return { query };
+}
