@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, vi } from 'vitest';
-import { freePort, OneNodeServer } from '../../client/test/one-node-server.ts';
+import { freePort } from '../../../test/support/ports.ts';
+import { OneNodeServer } from '../../client/test/one-node-server.ts';
 import { type Ran, run } from './harness.ts';
 
 type Row = Record<string, unknown>;

@@ -2,7 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePort, OneNodeServer } from '../../client/test/one-node-server.ts';
+import { freePort } from '../../../test/support/ports.ts';
+import { OneNodeServer } from '../../client/test/one-node-server.ts';
 import { type Ran, run } from './harness.ts';
 
 let server: OneNodeServer;

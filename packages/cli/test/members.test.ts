@@ -1,32 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { explainProblems, loadConfig, type RunningNode, startNode } from '@kimberlite/node';
 import { afterEach, expect, it } from 'vitest';
+import { freePorts } from '../../../test/support/ports.ts';
 import { run } from './harness.ts';
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
   for (const close of closing.splice(0).reverse()) await close();
 });
-
-const isFree = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
-
-async function freePorts(count: number): Promise<readonly number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = 12_000 + (randomBytes(2).readUInt16LE() % 20_000);
-    if (await isFree(port)) ports.add(port);
-  }
-  return [...ports];
-}
 
 /** Nodes of one cluster that is yet to be founded: a directory for all, and what each is configured with. */
 async function planned(count: number): Promise<(replica: number, listed: number) => string> {

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Database, KimberliteError, Table } from '@kimberlite/client';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { freePort, OneNodeServer } from '../../client/test/one-node-server.ts';
+import { freePort } from '../../../test/support/ports.ts';
+import { OneNodeServer } from '../../client/test/one-node-server.ts';
 import { type Ran, run } from './harness.ts';
 
 const at = { tenantId: 1, table: 't' };

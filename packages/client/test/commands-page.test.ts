@@ -16,8 +16,9 @@ import {
   transactionPartsMax,
 } from '@kimberlite/kernel';
 import { expect, it } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { connect } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 const page = readFileSync(new URL('../../../docs/reference/commands.md', import.meta.url), 'utf8');
 const limits = readFileSync(new URL('../../../docs/reference/limits.md', import.meta.url), 'utf8');

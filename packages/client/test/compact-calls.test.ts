@@ -1,8 +1,9 @@
 import { requestBodyBytesMax } from '@kimberlite/base';
 import { encodeCommand, encodeCompactCommand } from '@kimberlite/wire';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { connect } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 import { Bench } from './scripted-server.ts';
 
 /** A session that has made enough calls to want the compact form. */

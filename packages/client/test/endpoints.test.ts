@@ -1,8 +1,9 @@
 import { type ClusterId, type ReplicaId, type View, viewsPerEpoch } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire';
 import { expect, it, vi } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { connect } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 import { Bench, statusOf } from './scripted-server.ts';
 
 // Where a client goes, and where it does not.

@@ -1,7 +1,8 @@
 import { setTimeout as after } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { connect, type Database, KimberliteError } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 // What is asked for is done, and nobody hears of it.
 

@@ -1,4 +1,3 @@
-import { createServer } from 'node:net';
 import { setTimeout as after } from 'node:timers/promises';
 import {
   type ClientId,
@@ -25,15 +24,6 @@ const codec = createCodec();
 const machine = createKernelStateMachine();
 /** In whose name a cluster gives itself commands. */
 const systemClient = '0'.repeat(32) as ClientId;
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
-}
 
 /**
  * A server that speaks the client protocol over real sockets, with the real kernel behind it and no replication:

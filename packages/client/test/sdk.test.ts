@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { getEventListeners } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import {
   clusterStatus,
   connect,
@@ -9,7 +10,7 @@ import {
   type Tenant,
   type WriteOptions,
 } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 let server: OneNodeServer;
 let db: Database;

@@ -1,6 +1,7 @@
 import { onTestFinished } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { type ConnectOptions, connect, type Database, type Tenant } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 export interface Fixture {
   readonly server: OneNodeServer;

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import {
   connect,
   type Database,
@@ -10,7 +11,7 @@ import {
   type Tenant,
   type Watch,
 } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 interface Patient {
   id: number;

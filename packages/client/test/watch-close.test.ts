@@ -1,8 +1,9 @@
 import { Readable } from 'node:stream';
 import { setTimeout as after } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { connect } from '../src/index.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 const toTheEnd = async (changes: AsyncIterable<unknown>): Promise<string> => {
   let count = 0;

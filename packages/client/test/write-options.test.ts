@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { freePort } from '../../../test/support/ports.ts';
 import { connect, Database, type WriteOptions } from '../src/index.ts';
 import { failure } from '../src/session/failure.ts';
-import { freePort, OneNodeServer } from './one-node-server.ts';
+import { OneNodeServer } from './one-node-server.ts';
 
 let server: OneNodeServer;
 let db: Database;

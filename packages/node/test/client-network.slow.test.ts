@@ -282,7 +282,7 @@ describe('a connection', () => {
     const { port, received, closed } = await server();
     const line = await slowLine({ host: '127.0.0.1', port }, 1_000);
     closing.push(line.close);
-    const { socket } = client(line.at.port);
+    const { socket } = client(line.address.port);
     socket.on('open', () => {
       socket.send(new Uint8Array(1));
       socket.send(new Uint8Array(20_000));

@@ -1,8 +1,9 @@
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer } from 'node:net';
 import { clusterId, seedRandom, protocolVersion, type ReplicaId, replicaId } from '@kimberlite/base';
 import { createCodec, type PeerHello } from '@kimberlite/wire';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { startProxy } from '../../../test/support/proxy.ts';
 import type { Address } from '../src/network/address.ts';
 import { PeerNetwork } from '../src/network/peer/peer-network.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
@@ -203,8 +204,9 @@ describe('two replicas that belong together', () => {
   it('notices a peer that went silent without closing, and dials again', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     // Between the two a wire that can be cut without a word: no FIN, no RST.
-    const wire = await cuttableWire(zero.at);
-    const two = await node(2, [wire.at, nowhere, nowhere]);
+    const wire = await startProxy({ to: zero.at.port });
+    closing.push(wire.close);
+    const two = await node(2, [wire.address, nowhere, nowhere]);
     two.network.dial();
     await eventually('connected', () => connected(two, 0) && connected(zero, 2));
     wire.cut();
@@ -212,7 +214,7 @@ describe('two replicas that belong together', () => {
     await eventually('and say so', () =>
       /lost the connection to a replica.*no reply to 3 pings/.test(two.logger.text()),
     );
-    wire.mend();
+    wire.restore();
     await eventually('connected again', () => connected(two, 0) && connected(zero, 2), 15_000);
   });
 
@@ -238,7 +240,7 @@ describe('two replicas that belong together', () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     const line = await slowLine(zero.at, 1_000);
     closing.push(line.close);
-    const two = await node(2, [line.at, nowhere, nowhere]);
+    const two = await node(2, [line.address, nowhere, nowhere]);
     two.network.dial();
     await ticksUntil('connected', () => connected(zero, 2) && connected(two, 0));
     two.network.send(replicaId(0), new Uint8Array(10_000));
@@ -249,41 +251,6 @@ describe('two replicas that belong together', () => {
     expect(zero.received.map(({ text }) => text.length)).toEqual([10_000]);
   });
 });
-
-/** A TCP proxy that forwards, or swallows everything and keeps the connections open. */
-async function cuttableWire(to: Address): Promise<{ at: Address; cut: () => void; mend: () => void }> {
-  const { connect } = await import('node:net');
-  let whole = true;
-  const sockets = new Set<Socket>();
-  const join = (from: Socket, into: Socket): void => {
-    sockets.add(from);
-    const alive = whole;
-    from.on('data', (data) => alive && whole && into.write(data));
-    from.on('close', () => alive && whole && into.destroy());
-    from.on('error', () => {});
-  };
-  const server: Server = createServer((near) => {
-    const far = connect(to.port, to.host);
-    join(near, far);
-    join(far, near);
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  closing.push(() => {
-    for (const socket of sockets) socket.destroy();
-    server.close();
-  });
-  const address = server.address();
-  const port = address !== null && typeof address === 'object' ? address.port : 0;
-  return {
-    at: { host: '127.0.0.1', port },
-    cut: () => {
-      whole = false;
-    },
-    mend: () => {
-      whole = true;
-    },
-  };
-}
 
 describe('what does not belong together is told apart, on both sides', () => {
   const cases: readonly (readonly [string, NodeChanges, string, RegExp])[] = [

@@ -8,6 +8,7 @@ import { Host } from '@kimberlite/host';
 import { createCodec, type ServerMessage, type StatusRow } from '@kimberlite/wire';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { freePorts } from '../../../test/support/ports.ts';
 import { checkConfig, type NodeConfig } from '../src/config/config.ts';
 import { explainProblems } from '../src/config/config-problem.ts';
 import { formatNode } from '../src/format-node.ts';
@@ -24,23 +25,6 @@ function temporary(): string {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-node-'));
   closing.push(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
-}
-
-const isFree = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const server = createServer();
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-  });
-
-/** Below the range from which the system takes ports for outgoing connections: those are free only until somebody dials. */
-async function freePorts(count: number): Promise<readonly number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = 12_000 + (randomBytes(2).readUInt16LE() % 20_000);
-    if (await isFree(port)) ports.add(port);
-  }
-  return [...ports];
 }
 
 /** Configurations of a whole cluster; client and admin ports are chosen by the system at the start. */
