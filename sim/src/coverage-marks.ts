@@ -3,7 +3,7 @@ import { type ReplicaMark, replicaMarks } from '@kimberlite/vsr';
 
 export type CoverageMark = ReplicaMark | LogMark;
 
-/** Branches that few runs come to, or none, and why. Each has a test of its own, in the package where it is. */
+/** Branches that runs rarely or never reach, with the reason. Each has a unit test in its own package. */
 const beyondRuns: Partial<Record<CoverageMark, string>> = {
   'no-majority': 'needs two wrong states among three, but faults leave a quorum correct',
   'diverged-again': 'needs a rebuild that diverges identically, which takes a bug rather than a fault',
@@ -13,7 +13,7 @@ const beyondRuns: Partial<Record<CoverageMark, string>> = {
   'headers-of-one-op-kept-apart': 'needs two views to replace one op during one write, but views change more slowly',
 };
 
-/** Every branch of the protocol and the log that a campaign must have taken. What is missing was not tested. */
+/** The branches of the protocol and the log that a large campaign must reach. */
 export const coverageMarks: readonly CoverageMark[] = [...replicaMarks, ...logMarks].filter(
   (mark) => beyondRuns[mark] === undefined,
 );

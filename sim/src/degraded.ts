@@ -16,7 +16,7 @@ export type LostBackup = 'dead' | 'stopped';
 /** What one acknowledged command or read cost the cluster. */
 export interface CostPerCall {
   readonly acknowledged: number;
-  /** Peer messages and bytes, and turns of anything at all (messages, timers, disks), per acknowledged call. */
+  /** Peer messages, peer bytes and scheduler events (`ticks`), each per acknowledged call. */
   readonly messages: number;
   readonly bytes: number;
   readonly ticks: number;
@@ -40,23 +40,23 @@ export interface DegradedReport {
   readonly healthy: CostPerCall;
   readonly degraded: CostPerCall;
   /**
-   * What no protocol can save: microseconds by which a quorum without that backup is later than with it, on average.
-   * Computed from the times at which the backups answered while all were well.
+   * The latency that no protocol can avoid: how much later a quorum forms without that backup, on average. Computed
+   * from the backups' response times in the healthy run.
    */
   readonly inherent: { readonly writeUs: number; readonly readUs: number };
-  /** Degraded over healthy; for latencies, over healthy and what is inherent. At most 1.1 is the promise. */
+  /** Degraded cost divided by healthy cost. For latencies the divisor includes `inherent`. Each must be at most 1.1. */
   readonly ratio: {
     readonly messages: number;
     readonly bytes: number;
     readonly ticks: number;
     readonly writeMean: number;
     readonly readMean: number;
-    /** Only where delays are fixed: there is no tail of luck in it then. */
+    /** Null unless delays are fixed, because random delays dominate the tail. */
     readonly p99: number | null;
   };
 }
 
-/** "One dead or slow replica does not slow the rest by more than a small constant factor." */
+/** One dead or stopped backup may raise the cost of a call by at most this factor. */
 export const degradedRatioMax = 1.1;
 const warmUpUs = 1_000_000;
 const measuredUs = 2_000_000;
@@ -66,7 +66,7 @@ interface Measured {
   readonly cost: CostPerCall;
   readonly waits: QuorumWaits;
   readonly startUs: number;
-  /** The backup that went, or would have. */
+  /** The backup that failed. In the healthy run, the one that would have. */
   readonly victim: number;
   readonly failure: Failure | null;
 }
@@ -96,7 +96,7 @@ function costOf(
   };
 }
 
-/** Links and disks without chance, or with as much as a calm network and disk have. */
+/** Gives links and disks either constant latencies or the random ones of a fault-free run. */
 function setDelays(cluster: Cluster, delays: Delays): void {
   const links: LinkFaults = delays === 'random' ? calmLink : { ...calmLink, latencyMeanUs: calmLink.latencyMinUs };
   cluster.network.setFaults(links);
@@ -157,7 +157,7 @@ function measure({ seed, nodes, delays, hasher }: DegradedOptions, fault: 'none'
   return { cost: costOf(workload.history.calls, startUs, spent), waits, startUs, victim, failure: cluster.failure };
 }
 
-/** The backup that goes: the highest replica that is not the primary. */
+/** The highest replica that is not the primary. */
 function backupOf(cluster: Cluster): number {
   const last = cluster.nodes - 1;
   const primary = (cluster.state(last)?.view ?? 0) % cluster.nodes;
@@ -168,13 +168,12 @@ const inherentIn = (waits: readonly Wait[]): number =>
   mean(waits.map(({ withAllUs, withoutOneUs }) => withoutOneUs - withAllUs));
 
 /**
- * The same load on a healthy cluster and on one with a backup dead or stopped: what a command costs the rest in
- * messages, bytes, events and latency. Killing a process frees a processor on a real machine, so only here is the
- * comparison fair (pitfall 33).
+ * Runs the same load on a healthy cluster and on one with a dead or stopped backup, and compares the cost of a call.
+ * Only a simulation makes this fair: on a real host, killing a process frees a processor.
  *
- * Messages, bytes and events are compared as they are. A latency is not, where delays vary: the faster of two backups
- * beats the only one left, whatever a protocol does. The healthy run says by how much, op by op, from the times at
- * which its backups answered; only what is more than that is the protocol's. With fixed delays nothing is inherent.
+ * Messages, bytes and events are compared directly. Latency is not: with random delays, the faster of two backups beats
+ * a single backup under any protocol. The healthy run measures that difference op by op, and only the excess counts
+ * against the protocol. With fixed delays the difference is zero.
  */
 export function compareDegraded(options: DegradedOptions): DegradedReport & { readonly failure: Failure | null } {
   const { nodes, fault, delays } = options;
@@ -205,10 +204,10 @@ export function compareDegraded(options: DegradedOptions): DegradedReport & { re
   };
 }
 
-/** Answered calls below which a comparison proves nothing. */
+/** A comparison with fewer answered calls proves nothing. */
 const acknowledgedMin = 500;
 
-/** Why the comparison is not as promised; null: it is. */
+/** The first limit that the comparison exceeds, or null. */
 export function degradedFailure({
   healthy,
   degraded,
@@ -236,7 +235,7 @@ export interface DegradedRun {
   readonly report: DegradedReport;
 }
 
-/** The performance phase of a campaign: one comparison, everything about it drawn from the seed. */
+/** The performance phase of a campaign: one comparison, with all of its parameters drawn from the seed. */
 export function runDegraded(seed: number, hasher?: Hasher): DegradedRun {
   const random = new Scheduler(seed).random('degraded');
   const report = compareDegraded({

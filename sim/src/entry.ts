@@ -114,7 +114,7 @@ export function executeRun(seed: number, options: CampaignOptions, hasher?: Hash
   const report = executeFaults(seed, options, hasher);
   if (report.failure !== null || seed % compareEvery !== 0 || !isDrawn(options)) return report;
   const { failure } = runDegraded(seed, hasher);
-  // Whatever it was: that seed's own run has passed, and is not to be looked into.
+  // Always report `performance`: the seed's fault run passed, so there is nothing to replay or shrink.
   return failure === null ? report : { ...report, failure: { kind: 'performance', message: failure.message } };
 }
 
@@ -138,7 +138,7 @@ function localRunner(options: CampaignOptions, hasher: Hasher | undefined): Runn
   return {
     width: 1,
     run: async (seed) => {
-      // The event loop gets its turn between runs, so that Ctrl-C is heard.
+      // Yield to the event loop between runs, so that Ctrl-C is handled.
       await new Promise<void>((resolve) => setImmediate(resolve));
       return executeRun(seed, options, hasher);
     },
@@ -169,7 +169,7 @@ class TraceChain {
   }
 }
 
-/** The rarest branch is taken by one run in a thousand or so. */
+/** Only a campaign this large must reach every coverage mark. About one run in a thousand reaches the rarest. */
 const untestedRunsMin = 20_000;
 
 /** Runs a campaign of consecutive seeds, as concurrently as the runner allows. */
@@ -205,7 +205,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     }
   };
   await Promise.all(Array.from({ length: runner.width }, lane));
-  // Never zero, also when it was over before it began.
+  // The rates divide by this, so it must not be zero, even after an immediate abort.
   const wall = Math.max(wallSeconds(), 0.001);
   const summary = tally.summary();
   const shouldTakeAll = runs >= untestedRunsMin && isDrawn(options);

@@ -5,96 +5,99 @@ import type { RunOptions } from './options.ts';
 import { shuffled } from './random.ts';
 import type { WorkloadOptions } from './workloads/workload.ts';
 
-/** How a replica may stay broken when the faults stop for the others. */
+/**
+ * How a replica may stay broken after the faults stop. A `deaf` replica can only send, a `mute` one can only receive,
+ * and the links of a `clogged` one hold their frames.
+ */
 export const brokenWays = ['down', 'paused', 'cut', 'deaf', 'mute', 'clogged'] as const;
 export type BrokenWay = (typeof brokenWays)[number];
 
 /**
- * What is drawn from the seed before anything runs. Plain JSON: a run's plan and the list of its faults pin
- * everything but the seed's own draws of latencies and the like.
+ * The choices drawn from the seed before a run starts, as plain JSON. A plan and a list of faults fix everything except
+ * the seed's remaining draws, such as latencies.
  */
 export interface RunPlan {
   readonly nodes: number;
-  /** Kinds of fault that are on. */
+  /** The enabled kinds of fault. */
   readonly faults: readonly FaultKind[];
-  /** Mean time between two faults that strike. */
+  /** The mean time between two faults. */
   readonly meanIntervalUs: number;
-  /** How long faults last, more or less. */
+  /** Each fault lasts between 0.5 and 1.5 times one of these. */
   readonly durationsUs: readonly number[];
   /** Virtual seconds of faults. */
   readonly seconds: number;
   /** Which code each client runs: the SDK's session, or the simulator's own plain one. */
   readonly clients: readonly ('sdk' | 'plain')[];
   readonly workload: WorkloadOptions;
-  /** Clients that follow all changes, beside those that call; left out: none. */
+  /** Additional clients that watch all changes. @default 0 */
   readonly watchers?: number;
   readonly giveUpUs: number;
   /** Ops between two checkpoints. */
   readonly checkpointInterval: number;
-  /** How soon a disk is read through in the background, and since when after a boot; left out: from two seconds on, all the time. */
+  /** The scrubber's period, and its delay after a boot. By default it starts after two seconds and runs continuously. */
   readonly scrubSeconds?: number;
-  /** Virtual seconds that each phase after the faults may take: well above every timeout of the protocol. */
+  /** The timeout of each step after the faults, in virtual seconds. It is well above every protocol timeout. */
   readonly patienceSeconds: number;
-  /** Replicas whose disks may be damaged at will: fewer than it takes to keep the others from going on. */
+  /** Replicas whose disks may be damaged freely. They are a minority, so the remaining replicas form a quorum. */
   readonly weak: readonly number[];
-  /** Replicas, of the weak, that stay broken when the faults stop for the rest. */
+  /** Weak replicas that stay broken after the faults stop. */
   readonly broken: readonly { readonly replica: number; readonly how: BrokenWay }[];
-  /** At last they are mended too. Otherwise the run ends with them as they are. */
+  /** Whether the broken replicas are restored before the run ends. */
   readonly mendsBroken: boolean;
-  /** At the end everything loses its power once more, and must still have everything. */
+  /** Whether every machine loses power once more at the end. No data may be lost. */
   readonly finalBlackout: boolean;
-  /** The disks lose more than the protocol can do without: it may stop, and must not lie. */
+  /** Whether disk damage exceeds what the protocol tolerates. The cluster may then stop, but not answer wrongly. */
   readonly exceeds: boolean;
-  /** A run with fewer acknowledged commands is hollow. */
+  /** A run with fewer acknowledged commands fails as `hollow`. */
   readonly acknowledgedMin: number;
-  /** So is one of fewer virtual seconds in all. */
+  /** A run with fewer virtual seconds in total fails as `hollow`. */
   readonly simulatedSecondsMin: number;
 }
 
 const secondsMin = 9;
-/** One run in so many has faults for that long; most are brief. What a run costs, it costs in calls and in time. */
+/** The share of runs with a full-length fault phase. The rest are brief, because calls and virtual time cost CPU. */
 const longRate = 0.1;
-/** One run in so many has accounts between which clients move something. */
+/** The share of runs in which clients transfer amounts between accounts. */
 const transfersRate = 0.3;
-/** So much less for a brief one. */
+/** How much shorter the fault phase of a brief run is. */
 const briefBySeconds = 3;
-/** And so much closer together are its faults. */
+/** Scales the interval between faults in a brief run. */
 const briefIntervalFactor = 0.65;
-/** In a brief run a burst becomes few ops, so checkpoints come sooner too. */
+/** A brief run batches its bursts into few ops, so it needs shorter checkpoint intervals. */
 const briefCheckpointIntervals = [8, 12, 24, 48, 16_384];
-/** These wait for a file that comes or goes, and checkpoints are such files: soon enough for a run, or one of few ops. */
+/** These faults need files to be created or removed, so runs that use them take frequent checkpoints. */
 const waitingForFiles: ReadonlySet<FaultKind> = new Set(['full-disk', 'lost-names', 'rot-checkpoint']);
 const fileIntervalMax = 96;
 const briefFileIntervalMax = 12;
-/** A run has some 250 ops: checkpoints all the time, now and then, or never. */
+/** A run has about 250 ops, so these give frequent, occasional or no checkpoints. */
 const checkpointIntervals = [16, 24, 48, 96, 16_384];
 const damaging: ReadonlySet<FaultKind> = new Set(['rot', 'rot-header', 'rot-superblock', 'bad-sector']);
 
-/** Runs in which clients fight over leases too. */
+/** The share of runs in which clients also compete for leases. */
 const leasesRate = 0.4;
-/** Runs in which clients also work on a job queue. */
+/** The share of runs in which clients also work on a job queue. */
 const jobsRate = 0.25;
-/** Runs in which clients also publish messages and set timers. */
+/** The share of runs in which clients also publish messages and set timers. */
 const deliveriesRate = 0.25;
-/** Runs with clients that follow all changes. */
+/** The share of runs with clients that watch all changes. */
 const watchersRate = 0.3;
-/** Runs that keep projections. */
+/** The share of runs with projections. */
 const projectionsRate = 0.3;
-/** Runs in which somebody asks for checkpoints and shorter logs, and how often. */
+/** The share of runs in which clients request checkpoints and compaction, and the rates at which they do. */
 const choresRunsRate = 0.2;
 const choresRates = [0.005, 0.02, 0.1];
 
-/** Runs that read their disks through only now and then: doing it all the time is a tenth of what a run costs. */
+/** The share of runs that scrub only occasionally. Continuous scrubbing is a tenth of a run's cost. */
 const seldomScrubbedRate = 0.7;
 const seldomScrubSeconds = 6;
 
-/** How many nodes there may be, the usual ones more often: enough for each fault that is asked for. */
+/** The cluster sizes that are large enough for every requested fault. Common sizes repeat, to be drawn more often. */
 const sizesFor = (asked: readonly FaultKind[]): readonly number[] => {
   const least = Math.max(1, ...asked.map((kind) => faultTraits[kind].nodesMin ?? 1));
   return [1, 2, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 6].filter((nodes) => nodes >= least);
 };
 
-/** The plan a seed draws, with whatever the options pin put in its place. */
+/** Draws a plan. Choices that the options fix override the drawn ones. */
 export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const pinned = options.plan ?? {};
   const asked = options.seconds ?? pinned.seconds;
@@ -109,7 +112,7 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const isLong = asked !== undefined || randomChance(random, longRate);
   const plan = isLong ? long : makeBrief(random, long);
   const drawn = { ...plan, ...pinned, nodes, faults, seconds: asked ?? plan.seconds };
-  // Drawn last, and only where all is drawn: any other run stays the run it was.
+  // These are drawn last, and only if the options fix nothing, so that they do not change any other run.
   const isFree = options.plan === undefined && options.faults === undefined && asked === undefined;
   const transfers = isFree && randomChance(random, transfersRate) ? { transferRate: 0.15 } : {};
   const leases = isFree && randomChance(random, leasesRate) ? { leases: randomInt(random, 1, 3) } : {};
@@ -124,7 +127,7 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const jobs = isFree && randomChance(random, jobsRate) ? { jobRate: 0.25 } : {};
   const deliveries = isFree && randomChance(random, deliveriesRate) ? { deliveryRate: 0.25 } : {};
   const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries };
-  // A plan that was cut down to fewer nodes still leaves a quorum unhurt.
+  // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {
     ...drawn,
@@ -166,7 +169,7 @@ function drawPlan(random: RandomState, known: Pick<RunPlan, 'nodes' | 'faults' |
 const soonFor = (faults: readonly FaultKind[], interval: number, max: number): number =>
   faults.some((kind) => waitingForFiles.has(kind)) ? Math.min(interval, max) : interval;
 
-/** As many faults and as many commands in less time, and no more than it takes. */
+/** Fits the same number of faults and commands into less time. */
 function makeBrief(random: RandomState, plan: RunPlan): RunPlan {
   return {
     ...plan,
@@ -177,7 +180,7 @@ function makeBrief(random: RandomState, plan: RunPlan): RunPlan {
   };
 }
 
-/** All at once, so that a prepare has many requests and a sync many prepares; or one call after the other. */
+/** Usually calls in bursts, so that a prepare holds many requests and a sync covers many prepares. */
 function drawBriefWorkload(random: RandomState, clients: number): WorkloadOptions {
   const bursts = randomChance(random, 0.75);
   const window = bursts ? randomPick(random, [3, 5, 8]) : randomPick(random, [1, 1, 2, 4]);

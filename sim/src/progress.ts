@@ -2,23 +2,23 @@ import type { Checksum } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
 
-/** For the report, and against hollow runs. */
+/** Counters for the run's statistics. */
 export interface ClusterCounts {
   crashes: number;
-  /** Views of which a primary served, beyond the first. */
+  /** Views after the first that reached normal status. */
   viewChanges: number;
   /** Boots while another replica was in a view change, or after a crash in the middle of one. */
   restartsDuringViewChange: number;
   commits: number;
 }
 
-/** How far a cluster has come, as anybody sees who looks at all of its replicas. */
+/** The progress of a cluster, as seen across all of its replicas. */
 export class Progress {
   readonly counts: ClusterCounts = { crashes: 0, viewChanges: 0, restartsDuringViewChange: 0, commits: 0 };
-  /** Ids of committed ops, as the first replica that knew them committed had them. */
+  /** The id of each committed op, taken from the first replica that committed it. */
   readonly committedIds = new Map<number, Checksum>();
   private readonly fellInViewChange = new Set<number>();
-  /** By replica: was it in a view change when it was last looked at? */
+  /** Replicas that were in a view change after their last input. */
   private readonly changingView = new Set<number>();
   private highestNormalView = 0;
 

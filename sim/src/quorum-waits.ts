@@ -2,17 +2,17 @@ import type { Checker, World } from './checkers/checker.ts';
 import { replicationQuorumOf } from './checkers/commits.ts';
 import { Disks } from './checkers/durable-bytes.ts';
 
-/** More ops than can be on their way to a disk at once. */
+/** More than the number of ops that can be waiting for a disk at once. */
 const opsWatched = 64;
 
-/** One op or one round of reads: when each replica had what the primary waits for. */
+/** For one op or one read round, when each replica's acknowledgement was available to the primary. */
 interface Waited {
   readonly startedUs: number;
-  /** By replica; the primary's own is its sync, or at once. */
+  /** Indexed by replica. The primary's own entry is the end of its sync, or the start of a read round. */
   readonly atUs: number[];
 }
 
-/** How long the primary waited, and would have waited without one of the replicas. */
+/** How long the primary waited for a quorum, and how long it would have without one replica. */
 export interface Wait {
   readonly withAllUs: number;
   readonly withoutOneUs: number;
@@ -20,13 +20,13 @@ export interface Wait {
 
 export interface QuorumWaits {
   readonly checker: Checker;
-  /** Of the ops prepared since. */
+  /** The waits of the ops prepared since `sinceUs`. */
   readonly commits: (sinceUs: number, without: number) => readonly Wait[];
-  /** Of the rounds of reads begun since. */
+  /** The waits of the read rounds begun since `sinceUs`. */
   readonly reads: (sinceUs: number, without: number) => readonly Wait[];
 }
 
-/** The time at which the quorum was there: an order statistic of the replicas' times. */
+/** When a quorum had answered, not counting the replica `without`. */
 function quorumAt(atUs: readonly (number | undefined)[], quorum: number, without: number): number | null {
   const times: number[] = [];
   atUs.forEach((at, replica) => {
@@ -37,8 +37,8 @@ function quorumAt(atUs: readonly (number | undefined)[], quorum: number, without
 }
 
 /**
- * Notes for every op, and for every round of reads, when each replica's answer reached the primary. From one healthy
- * run this tells what a cluster without one of its backups must wait for: the same samples, one of them left out.
+ * Records when each replica's answer to every op and read round reached the primary. Leaving one backup out of a
+ * healthy run's samples gives the wait of a cluster that has lost it.
  */
 export function watchQuorumWaits(world: World): QuorumWaits {
   const quorum = replicationQuorumOf(world.nodes);

@@ -19,7 +19,7 @@ function naturalLog(x: number): number {
   return 2 * sum - halvings * 0.6931471805599453;
 }
 
-/** Exponential with that mean, cut at twenty times it. */
+/** An exponentially distributed value, capped at twenty times the mean. */
 export function randomExponential(random: RandomState, mean: number): number {
   return Math.min(20 * mean, -mean * naturalLog(1 - randomFloat(random)));
 }

@@ -1,6 +1,5 @@
 import type { RunStats } from './run.ts';
 
-/** Least, most, and what half and nine tenths of the runs stay under or at. */
 export interface Distribution {
   readonly min: number;
   readonly p10: number;
@@ -10,22 +9,22 @@ export interface Distribution {
   readonly mean: number;
 }
 
-/** What many runs had in them, so that a campaign can be judged by more than "passed". */
+/** What the runs of a campaign exercised. */
 export interface CampaignSummary {
   /** Runs that meet all of `countedAcknowledgedMin`, `countedFaultKindsMin` and `countedSecondsMin`. */
   readonly counted: number;
   readonly acknowledged: Distribution;
   readonly simulatedSeconds: Distribution;
-  /** Kinds of fault that struck in a run. */
+  /** The number of kinds of fault injected per run. */
   readonly faultKinds: Distribution;
   readonly viewChanges: Distribution;
   readonly runsWithViewChange: number;
   readonly runsWithRestartDuringViewChange: number;
-  /** Runs in which the disks lost more than the protocol can do without, on purpose: it may stop then, and may not lie. */
+  /** Runs in which disk damage deliberately exceeded what the protocol tolerates. */
   readonly runsWithTooMuchLost: number;
-  /** By kind: the runs in which it struck, and how often it did. */
+  /** For each kind of fault, the number of runs that injected it and the number of injections. */
   readonly faults: Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
-  /** By coverage mark: the runs that hit it. */
+  /** For each coverage mark, the number of runs that reached it. */
   readonly marks: Readonly<Record<string, number>>;
   readonly slowest: { readonly seed: number; readonly wallSeconds: number } | null;
 }
@@ -36,12 +35,12 @@ export type TalliedStats = RunStats & {
   readonly restartsDuringViewChange?: number;
 };
 
-/** A run counts as one of a campaign only with at least this much in it. */
+/** A run must reach all three minimums to be `counted`. */
 export const countedAcknowledgedMin = 200;
 export const countedFaultKindsMin = 2;
 export const countedSecondsMin = 10;
 
-/** A multiset of whole numbers: a campaign of any length takes as much room as it has different values. */
+/** A multiset of integers. Its memory grows with the number of distinct values, not with the number of runs. */
 class Samples {
   private readonly counts = new Map<number, number>();
   private total = 0;
@@ -77,7 +76,7 @@ class Samples {
 const sorted = <T>(byName: ReadonlyMap<string, T>): Readonly<Record<string, T>> =>
   Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
 
-/** Adds up runs, in any order: the sums do not depend on it. */
+/** Accumulates the statistics of runs. The totals do not depend on their order. */
 export class Tally {
   private readonly acknowledged = new Samples();
   private readonly seconds = new Samples();

@@ -2,11 +2,11 @@
 export const traceLinesMax = 200_000;
 
 /**
- * Digest of everything that happened, in order, and on demand one line an event. Two runs of one seed must
- * end with the same digest; if they do not, something in the run did not come from the seed.
+ * A digest of all events in order, and optionally one line per event. Two runs of one seed must end with the same
+ * digest. If they do not, the run depends on something other than the seed.
  */
 export interface Trace {
-  /** Adds an event. `digest` stands for its content, `text` is only called when lines are recorded. */
+  /** Adds an event. `digest` summarises its content. `text` is called only if lines are recorded. */
   readonly event: (nowUs: number, kind: string, digest: number, text: () => string) => void;
   /** 64 bits as 16 hex digits over all events so far. */
   readonly hash: () => string;
@@ -23,7 +23,7 @@ export function digestText(text: string, seed = 0x811c9dc5): number {
   return h >>> 0;
 }
 
-/** FNV-1a over bytes. Tells contents apart in a trace; it is no identity. */
+/** FNV-1a over bytes. It distinguishes contents in a trace, but is too weak to identify them. */
 export function digestBytes(bytes: Uint8Array, seed = 0x811c9dc5): number {
   let h = seed | 0;
   for (let i = 0; i < bytes.length; i++) h = Math.imul(h ^ (bytes[i] as number), 0x01000193);

@@ -8,15 +8,15 @@ import { digestBytes, type Trace } from '../trace.ts';
 export interface ClientEnd {
   readonly opened: () => void;
   readonly received: (frame: Uint8Array) => void;
-  /** Also when the connection could not be opened. */
+  /** Also called if the connection could not be opened. */
   readonly closed: () => void;
-  /** Each frame goes on where the one before ended. */
+  /** Whether each frame continues the previous one, so that none may be skipped. */
   readonly isStream?: boolean;
 }
 
-/** The node's end of all of them. */
+/** The nodes' end of every connection. */
 export interface NodeEnd {
-  /** False refuses: nobody listens there. */
+  /** Returns false to refuse the connection, because no process is listening. */
   readonly opened: (node: number, connection: number) => boolean;
   readonly received: (node: number, connection: number, frame: Uint8Array) => void;
   readonly closed: (node: number, connection: number) => void;
@@ -34,12 +34,12 @@ interface Connection {
   readonly unread: { readonly run: () => void; readonly sizeBytes: number }[];
 }
 
-/** Until a side that hears nothing takes the connection for dead, when the network swallowed the goodbye. */
+/** How long an end takes to detect a connection that died without being closed. */
 const silenceUs = 5_000_000;
 
 /**
- * Connections between clients and nodes: they keep order and lose nothing while they live, and what is under
- * way is lost when they die. The other side learns of it after a while, or, across a cut, after a long one.
+ * Connections between clients and nodes. A live connection is ordered and reliable. When it dies, frames in flight are
+ * lost. The other end notices after one latency, or after `silenceUs` if the link is cut.
  */
 export class ClientLinks {
   private readonly scheduler: Scheduler;
@@ -49,7 +49,7 @@ export class ClientLinks {
   private readonly observer: RunObserver | undefined;
   private readonly connections = new Map<number, Connection>();
   private readonly cuts = new Set<string>();
-  /** Clients that read nothing just now. */
+  /** Clients that have stopped reading. */
   private readonly deaf = new Set<number>();
   private faults: LinkFaults = calmLink;
   private nextId = 1;
@@ -135,7 +135,7 @@ export class ClientLinks {
     this.toClient(connection, arrive, frame.length);
   }
 
-  /** A frame of the node was kept back: a stream does not go on behind it. */
+  /** Called when a node's frame is withheld. A stream cannot continue after the gap, so it is closed. */
   withhold(id: number): void {
     if (this.connections.get(id)?.end.isStream === true) this.closeFromNode(id);
   }
@@ -148,14 +148,14 @@ export class ClientLinks {
     if (wasOpen) this.scheduler.after(this.latencyUs(), () => this.nodeEnd.closed(connection.node, id));
   }
 
-  /** The node hangs up, after what it sent before. */
+  /** Closes the connection after the frames that the node has already sent. */
   closeFromNode(id: number): void {
     const connection = this.connections.get(id);
     if (connection === undefined || connection.state === 'closed') return;
     this.toClient(connection, () => this.endAtClient(connection));
   }
 
-  /** The node's process is gone; `silent` when its machine is, so that nobody says goodbye. */
+  /** Ends the connections of a node that went down. If `silent`, clients notice only by timeout, as after power loss. */
   nodeDown(node: number, silent: boolean): void {
     for (const connection of this.connections.values()) {
       if (connection.node !== node || connection.state !== 'open') continue;
@@ -175,7 +175,7 @@ export class ClientLinks {
     for (const client of [...this.deaf]) this.deafen(client, false);
   }
 
-  /** A client stops reading, or goes on and reads everything that has arrived. */
+  /** Stops a client from reading, or resumes it and delivers everything that has arrived. */
   deafen(client: number, deaf: boolean): void {
     if (deaf) this.deaf.add(client);
     else this.deaf.delete(client);
@@ -186,7 +186,7 @@ export class ClientLinks {
     }
   }
 
-  /** Whether that client has a connection, or waits for one. */
+  /** Whether the client has an open or pending connection. */
   isConnected(client: number): boolean {
     for (const connection of this.connections.values()) if (connection.client === client) return true;
     return false;
@@ -212,7 +212,7 @@ export class ClientLinks {
     });
   }
 
-  /** A frame ran into a cut: the connection is dead, and both ends find out by silence. */
+  /** A frame reached a cut link. The connection dies, and both ends notice after `silenceUs`. */
   private breakAcross(connection: Connection): void {
     connection.state = 'closed';
     this.scheduler.after(silenceUs, () => {

@@ -1,8 +1,8 @@
 import type { CommandInput, Outcome, Query, QueryAnswer } from '@kimberlite/kernel';
 
-/** What became of a command. `not-applied` is a promise: it is in no log and never will be. */
+/** The result of a command. `not-applied` guarantees that the command is in no log and never will be. */
 export type CommandEnd =
-  /** `op` is null where the client does not learn it: of a rejection, from the SDK. */
+  /** `op` is null for a rejection through the SDK, which does not report it. */
   | { readonly type: 'outcome'; readonly op: number | null; readonly outcome: Outcome }
   | { readonly type: 'not-applied' | 'unknown' };
 
@@ -13,15 +13,15 @@ export type QueryEnd =
 /** A client of the simulated cluster, as the workload sees it. Every call ends in exactly one `done`. */
 export interface ClusterClient {
   readonly start: () => void;
-  /** Calls without an end. */
+  /** The number of unfinished calls. */
   readonly inFlight: number;
   readonly submit: (command: CommandInput, done: (end: CommandEnd) => void) => void;
-  /** Linearizable. */
+  /** Runs a linearizable query. */
   readonly ask: (query: Query, done: (end: QueryEnd) => void) => void;
-  /** The process dies: what is in flight is unknown; the next one is another client (pitfall 7). */
+  /** Kills the process. Calls in flight end as `unknown`. The next process must not reuse the client id. */
   readonly crash: () => void;
-  /** After `crash`: a new process. */
+  /** Starts a new process after `crash`. */
   readonly restart: () => void;
-  /** Leaves for good; nothing may be in flight. */
+  /** Stops permanently. No call may be in flight. */
   readonly stop: () => void;
 }

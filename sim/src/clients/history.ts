@@ -2,15 +2,15 @@
 export interface Call {
   readonly id: number;
   readonly client: number;
-  /** Row it is about. */
+  /** `table` and `key` identify the row. */
   readonly table: string;
   readonly key: number;
   readonly type: 'insert' | 'update' | 'upsert' | 'delete' | 'get';
-  /** Unlike any other command's: what a write stores, or a delete's idempotency id. Reads have none. */
+  /** Identifies the command: the value that a write stores, or a delete's idempotency key. Empty for a read. */
   readonly marker: string;
-  /** Shared by two calls on purpose: the second is to be a replay of the first. */
+  /** Deliberately shared by two calls, so that the second must be a replay of the first. */
   readonly idempotencyId: string | null;
-  /** Order number among all calls and returns. */
+  /** A sequence number shared by all invocations and returns. */
   readonly invokedAt: number;
   readonly invokedUs: number;
   end: CallEnd | null;
@@ -21,7 +21,7 @@ export type CallEnd =
       readonly type: 'ok';
       readonly returnedAt: number;
       readonly returnedUs: number;
-      /** A command: where it is in the log. A read: the op whose state answered. */
+      /** For a command, its op. For a read, the op of the state that answered it. */
       readonly op: number;
       readonly position: number;
       readonly timestamp: number;
@@ -29,12 +29,12 @@ export type CallEnd =
       /** What a read found. */
       readonly value: string | null;
     }
-  /** The state machine said no: as durable and ordered as a yes. */
+  /** The state machine rejected the command. A rejection is as durable and ordered as a success. */
   | {
       readonly type: 'rejected';
       readonly returnedAt: number;
       readonly returnedUs: number;
-      /** Null where the client does not learn it. */
+      /** Null if the client does not report it. */
       readonly op: number | null;
       readonly position: number;
       readonly code: string;
@@ -43,7 +43,7 @@ export type CallEnd =
 
 const isAnswer = ({ type }: CallEnd): boolean => type === 'ok' || type === 'rejected';
 
-/** Everything the clients did and were told, in the order it happened. */
+/** Every client call and its result, in order. */
 export class History {
   readonly calls: Call[] = [];
   private order = 0;
@@ -59,7 +59,7 @@ export class History {
     return made;
   }
 
-  /** The next order number, for a return. */
+  /** The next sequence number, for a return. */
   next(): number {
     this.order += 1;
     return this.order;
@@ -72,7 +72,7 @@ export class History {
     else this.commands += 1;
   }
 
-  /** Whether a client waits, or has given up since then. */
+  /** Whether any call is unfinished, or has ended without an answer since `sinceUs`. */
   isWaitedFor(sinceUs: number): boolean {
     return this.calls.some(({ end }) => end === null || (!isAnswer(end) && end.returnedUs >= sinceUs));
   }

@@ -13,17 +13,17 @@ import type { Cluster } from '../environment/cluster.ts';
 import { randomHex128 } from '../random.ts';
 import { simTenant } from '../workloads/workload.ts';
 
-// Clients that break the rules or ask for too much. Their commands touch rows that nobody else knows, so that only what
-// they do to the others counts.
+// Clients that violate the session protocol or overload a node. Their commands touch rows outside the workload, so only
+// their effect on other clients matters.
 
 export interface RudeSetup {
   readonly cluster: Cluster;
   readonly replica: number;
-  /** It has had its effect. */
+  /** Called once the misbehaviour has had its intended effect. */
   readonly struck: () => void;
 }
 
-/** Apart from the workload's clients, whose links may be cut or left unread by number. */
+/** Distinct from the numbers of the workload's clients, which faults use to cut or stall connections. */
 export const rudeClientNumber = 1000;
 const noRow = 1_000_000_000;
 /** A session number that no op of a run has. */
@@ -36,11 +36,11 @@ interface Request {
   readonly body?: Uint8Array;
 }
 
-/** A delete of a row that is not there: rejected, and nothing changes. */
+/** Deletes a row that does not exist, so it is rejected and changes nothing. */
 const harmless = (row: number): Uint8Array =>
   encodeCommands([{ type: 'Delete', tenantId: simTenant, table: 'rows', key: { id: noRow + row } }]);
 
-/** One connection of one client: says hello, registers, and then whatever it is told to, in the oldest version. */
+/** A single connection that sends hello, registers, and then sends arbitrary messages in the oldest protocol version. */
 class RawClient {
   session = 0;
   private readonly cluster: Cluster;
@@ -94,10 +94,10 @@ class RawClient {
   }
 }
 
-/** Until a rude client leaves, whatever it was told. */
+/** How long a misbehaving client stays connected, whatever the replies. */
 const staysUs = 1_000_000;
 
-/** Everything that Table G has a row for and a well-behaved client never does. */
+/** Sends the invalid requests that the session rules cover and that a correct client never sends. */
 export function rudeClient(setup: RudeSetup): void {
   const { cluster, struck } = setup;
   const random = cluster.scheduler.random(`rude client at ${cluster.scheduler.nowUs}`);
@@ -116,7 +116,7 @@ export function rudeClient(setup: RudeSetup): void {
   cluster.scheduler.after(staysUs, () => client.hangUp());
 }
 
-/** Registered already, twice the same, a gap, far beyond the window, a session that is not there yet. */
+/** A second registration, a duplicate, a gap, a number beyond the window, and a session that does not exist yet. */
 const wrongRequests = (client: RawClient, session: number): readonly ClientMessage[] => [
   client.request({ session: 0, number: 0 }),
   client.request({ session, number: 1, body: harmless(1) }),
@@ -126,7 +126,7 @@ const wrongRequests = (client: RawClient, session: number): readonly ClientMessa
   client.request({ session: futureSession, number: 1, body: harmless(1) }),
 ];
 
-/** Answered already, another body under its number, below the floor, a session of somebody else. */
+/** An answered request, its number with another body, a number below the floor, and another client's session. */
 const lateRequests = (client: RawClient, session: number): readonly ClientMessage[] => [
   client.request({ session, number: 1, body: harmless(1) }),
   client.request({ session, number: 1, body: harmless(2) }),
@@ -135,11 +135,11 @@ const lateRequests = (client: RawClient, session: number): readonly ClientMessag
   client.request({ session: 1, number: 1, body: harmless(1) }),
 ];
 
-/** Requests that each take up a place of the pipeline before the flood fills the queue behind them. */
+/** Requests sent one at a time to fill the pipeline, before the flood fills the queue. */
 const firstDrops = 12;
 const dropIntervalUs = 1_000;
 
-/** More requests than the queue of a primary takes. Nothing is asked again: who sends so much does not wait. */
+/** Sends more requests than the primary's queue holds. Refused requests are not retried. */
 export function flood(setup: RudeSetup, what: { readonly sessions: number; readonly leadUs: number }): void {
   const { cluster, struck } = setup;
   const { scheduler } = cluster;
@@ -178,7 +178,7 @@ export function flood(setup: RudeSetup, what: { readonly sessions: number; reado
   });
 }
 
-/** Registrations until the table must give up sessions of others. */
+/** Registers sessions until the session table must evict others. */
 export function floodSessions(setup: RudeSetup, sessions: number): void {
   const { scheduler } = setup.cluster;
   const random = scheduler.random(`flood of sessions at ${scheduler.nowUs}`);

@@ -39,7 +39,7 @@ interface PendingRequest {
   readonly number: number;
   readonly body: Uint8Array;
   readonly done: (end: RequestEnd) => void;
-  /** Transmissions that nobody has refused: it may be in a log. */
+  /** Transmissions that have not been refused. If there are any, the request may be in a log. */
   unanswered: number;
   readonly deadlineUs: number;
 }
@@ -60,9 +60,9 @@ export interface PlainClientOptions {
   readonly hasher: Hasher;
   readonly cluster: ClusterId;
   readonly nodes: number;
-  /** Machines there are; left out: as many as replicas at the beginning. */
+  /** The current number of machines. @default nodes */
   readonly machines?: () => number;
-  /** Number of this client among all; names its links and its generator. */
+  /** The client's number. It names its connections and its random stream. */
   readonly index: number;
   readonly giveUpUs: number;
 }
@@ -70,9 +70,8 @@ export interface PlainClientOptions {
 const retryUsMin = 20_000;
 
 /**
- * A client as plain as the protocol allows: one connection, a session, the same number for the same request
- * until it is answered. Independent of the SDK on purpose: a mistake of the SDK's cannot hide one of the
- * cluster's.
+ * A minimal client: one connection, one session, and one number per request until it is answered. It is deliberately
+ * independent of the SDK, so that an SDK bug cannot hide a cluster bug.
  */
 export class PlainClient implements ClusterClient {
   private readonly options: PlainClientOptions;
@@ -84,17 +83,17 @@ export class PlainClient implements ClusterClient {
   private node: number;
   private connection: number | null = null;
   private ready = false;
-  /** What the node it is connected to has agreed on. */
+  /** The protocol version negotiated with the current node. */
   private version: number = protocolVersion;
   private readonly requests = new Map<number, PendingRequest>();
   private readonly queries = new Map<number, PendingQuery>();
   private ticking: Scheduled | null = null;
   private lastProgressUs = 0;
-  /** Nodes that were of no use since the last progress: those that are well get their turn before these have a second one. */
+  /** Nodes tried without success since the last progress. Every other node is tried before these are retried. */
   private readonly useless = new Set<number>();
   private stopped = false;
   private retrying = false;
-  /** Some are impatient, some are not: this long without an answer, and it sends again; three times, and it moves. */
+  /** The client resends after this long without an answer, and changes node after three times as long. */
   private readonly resendUs: number;
 
   constructor(options: PlainClientOptions) {
@@ -143,7 +142,6 @@ export class PlainClient implements ClusterClient {
     if (this.session > 0) this.transmitQuery(pending);
   }
 
-  /** The process dies: what is in flight is unknown; the next one is another client (pitfall 7). */
   crash(): void {
     this.hangUp();
     this.forgetSession();
@@ -161,7 +159,6 @@ export class PlainClient implements ClusterClient {
     for (const pending of queries) pending.done({ type: 'failed' });
   }
 
-  /** After `crash`: a new process. */
   restart(): void {
     if (this.connection === null && !this.stopped) this.dial();
   }
@@ -227,7 +224,7 @@ export class PlainClient implements ClusterClient {
         this.moveTo(message.primary);
         return;
       case 'reply':
-        // A refusal is none: a primary that is cut off gives one after the other, and others have gone on without it.
+        // A refusal is not progress: an isolated primary keeps refusing while the cluster continues without it.
         if (!('refusal' in message.reply)) {
           this.lastProgressUs = this.options.scheduler.nowUs;
           this.useless.clear();
@@ -335,7 +332,7 @@ export class PlainClient implements ClusterClient {
   private retryLater(primary: number, afterMs: number): void {
     const { scheduler } = this.options;
     const { connection } = this;
-    // One at a time: every refusal answered by a resend of everything would multiply without end.
+    // Schedule only one retry. Resending everything after each refusal would multiply the traffic without bound.
     if (this.retrying) return;
     this.retrying = true;
     scheduler.after(Math.max(retryUsMin, afterMs * 1000) + randomInt(this.random, 0, 10_000), () => {
@@ -346,7 +343,7 @@ export class PlainClient implements ClusterClient {
     });
   }
 
-  /** Resends what waits too long, tries another node when one is silent, and gives up what is too old. */
+  /** Resends unanswered calls, leaves a silent node, and fails calls that are past their deadline. */
   private tick(): void {
     this.ticking = this.options.scheduler.after(this.resendUs + randomInt(this.random, 0, 50_000), () => this.tick());
     const { nowUs } = this.options.scheduler;
@@ -362,7 +359,7 @@ export class PlainClient implements ClusterClient {
     else this.resendAll();
   }
 
-  /** To another node; where there is only one, to the same: it may be the connection that is dead. */
+  /** Connects to another node. With a single node it reconnects, because the connection may be dead. */
   private leaveSilence(): void {
     const { nodes, useless } = this;
     this.hangUp();
@@ -374,8 +371,8 @@ export class PlainClient implements ClusterClient {
   }
 
   /**
-   * A number may be used again only if no transmission of it can be in a log; so what was refused each time is
-   * given up from the highest number down, and anything else ends the session.
+   * Fails expired requests. A number may be reused only if no transmission of it can be in a log. So requests that were
+   * always refused end as `not-applied`, highest number first, and any other expired request ends the session.
    */
   private giveUpOldest(nowUs: number): void {
     for (const pending of [...this.requests.values()].reverse()) {
@@ -389,12 +386,11 @@ export class PlainClient implements ClusterClient {
       this.forgetSession();
       this.hangUp();
       this.dial();
-      // It is the same node: an impatient client would stay for ever with one that is of no use.
+      // Reconnecting is not progress. Otherwise a client with a short deadline would never leave an unresponsive node.
       this.lastProgressUs = silentSinceUs;
     }
   }
 
-  /** Leaves for good; nothing may be in flight. */
   stop(): void {
     assert(this.inFlight === 0, 'a client that stops has nothing in flight');
     this.stopped = true;

@@ -13,13 +13,13 @@ export interface SdkClientOptions {
   readonly links: ClientLinks;
   readonly codec: Codec;
   readonly hasher: Hasher;
-  /** Replicas it is told of before it starts; the nodes tell it of others. */
+  /** The number of initial endpoints. The client learns of other replicas from the nodes. */
   readonly nodes: number;
   readonly index: number;
   readonly giveUpUs: number;
 }
 
-/** Codes that only the client itself gives; every other one is the state machine's. */
+/** Error codes that the client itself produces. Every other code is a rejection by the state machine. */
 const clientCodes: ReadonlySet<string> = new Set([
   'Timeout',
   'Aborted',
@@ -32,7 +32,7 @@ const clientCodes: ReadonlySet<string> = new Set([
   'ProtocolError',
 ]);
 
-/** The SDK's own session over simulated links: what its shell does with sockets and timers, done by the scheduler. */
+/** The SDK's session over simulated links. The scheduler takes the place of its sockets and timers. */
 export class SdkClient implements ClusterClient {
   private readonly options: SdkClientOptions;
   private session: ClientSession | null = null;
@@ -160,7 +160,7 @@ function endOfCommand(result: CallResult): CommandEnd {
   const { code, message, retryable, outcome, position } = result.failure;
   if (clientCodes.has(code)) return { type: outcome };
   assert(position !== undefined, () => `a rejection has a position: ${code} ${message}`);
-  // Only the code is looked at.
+  // The workload uses only the code.
   const error = { code, message, retryable } as KernelError;
   return { type: 'outcome', op: null, outcome: { ok: false, position, error } };
 }

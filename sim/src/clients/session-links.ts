@@ -7,7 +7,7 @@ export const endpointOf = (node: number): string => `ws://sim-${node}:7001`;
 type LinkInput = Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' }>;
 type LinkOutput = Extract<SessionOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>;
 
-/** The connections of one session of the SDK: what its shell does with sockets, done with simulated links. */
+/** Executes the connection outputs of one SDK session on simulated links instead of sockets. */
 export class SessionLinks {
   private readonly links: ClientLinks;
   private readonly client: number;
@@ -31,7 +31,7 @@ export class SessionLinks {
     this.links.closeFromClient(link);
   }
 
-  /** Leaves all of them; nothing is heard of them any more. */
+  /** Closes every connection. The session receives no further inputs from them. */
   leave(): void {
     const links = [...this.connections.values()];
     this.connections.clear();

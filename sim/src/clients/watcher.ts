@@ -6,7 +6,7 @@ import { shuffled } from '../random.ts';
 import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { endpointOf, SessionLinks } from './session-links.ts';
 
-/** What a watcher was told at once: all changes up to `through` that it had not been told before. */
+/** One batch that a watcher received: every new change up to position `through`. */
 export interface ToldChanges {
   readonly watcher: number;
   readonly topic?: string | undefined;
@@ -20,27 +20,27 @@ export interface WatcherOptions {
   readonly codec: Codec;
   readonly hasher: Hasher;
   readonly nodes: number;
-  /** Behind those of the clients that call. */
+  /** The client number. Watchers are numbered after the workload's clients. */
   readonly index: number;
   /** Subscribes to this topic instead of watching rows. */
   readonly topic?: string | undefined;
   readonly told: (told: ToldChanges) => void;
-  /** The watch has ended, which no watch of a run has a reason to. */
+  /** Called if the watch ends, which must not happen in a run. */
   readonly failed: (message: string) => void;
 }
 
-/** Takes a batch so long after it came, sometimes: a slow reader. */
+/** How long a slow watcher takes to consume a batch. */
 const slowUs = 400_000;
 
-/** Follows all changes of the workload's tenant from the first on, with the SDK's own session. */
+/** Watches every change of the workload's tenant from the beginning, using the SDK's watch session. */
 export class Watcher {
   private readonly options: WatcherOptions;
   private readonly session: WatchSession;
   private readonly connections: SessionLinks;
   private ticking: Scheduled | null = null;
-  /** All changes up to that position were told. */
+  /** The position up to which every change has been received. */
   through = 0;
-  /** Endpoints that it has tried since. */
+  /** Endpoints tried since the last batch. */
   readonly tried = new Set<string>();
 
   constructor(options: WatcherOptions) {

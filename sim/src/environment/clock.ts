@@ -4,7 +4,7 @@ import type { Scheduler } from './scheduler.ts';
 /** Virtual time zero as wall clocks show it: 2026-01-01T00:00:00Z. */
 export const epochUs = 1_767_225_600_000_000;
 
-/** How wrong one machine's clocks are. */
+/** The error of one machine's clocks. */
 export interface ClockError {
   /** Microseconds the wall clock is ahead (or behind, negative). */
   readonly skewUs: number;
@@ -15,8 +15,8 @@ export interface ClockError {
 export const trueClock: ClockError = { skewUs: 0, driftPpm: 0 };
 
 /**
- * The clocks of one machine. The monotonic one starts anywhere at a boot, as a process's does: nothing may
- * compare readings across a restart.
+ * The clocks of one machine. As in a real process, the monotonic clock has an arbitrary origin after each boot, so
+ * readings must not be compared across a restart.
  */
 export class SimClock {
   private readonly scheduler: Scheduler;
@@ -53,7 +53,7 @@ export class SimClock {
     };
   }
 
-  /** True microseconds until this machine's clocks have moved on by `localUs`: how late or early its timers fire. */
+  /** The virtual time in which this machine's clocks advance by `localUs`. Drift makes its timers early or late. */
   trueDelayUs(localUs: number): number {
     return localUs / (1 + this.error.driftPpm / 1_000_000);
   }

@@ -58,7 +58,7 @@ export interface ClusterSetup {
   readonly nodes: number;
   readonly checkpointInterval: number;
   readonly scrubSeconds?: number;
-  /** All machines begin with a release that speaks one version less than the one that is installed later. */
+  /** Whether the machines start on an older release, for `upgrade` faults to replace. */
   readonly upgrades?: boolean;
   readonly options: RunOptions;
   readonly hasher?: Hasher;
@@ -68,8 +68,8 @@ export interface ClusterSetup {
 }
 
 /**
- * A whole cluster in one process: the shipped host, replica, log and codecs of every node over simulated ports.
- * The first failure is kept; whoever drives the run looks at it after each event.
+ * A cluster in one process: every node runs the production host, replica, log and codecs over simulated ports. Only the
+ * first failure is kept. The caller checks `failure` after each event.
  */
 export class Cluster {
   readonly scheduler: Scheduler;
@@ -78,35 +78,34 @@ export class Cluster {
   readonly links: ClientLinks;
   readonly downReports: DownReports;
   readonly machines: Machine[] = [];
-  /** Reads what any machine writes: that of clients, and of whoever looks on. */
+  /** The codec of clients and observers. It reads the frames of every release. */
   readonly codec: Codec;
   readonly releases: Releases;
   readonly hasher: Hasher;
-  /** With how many replicas the cluster was founded; each of them has a machine. */
+  /** The number of replicas that the cluster started with. */
   readonly founded: number;
-  /** Looks on, for whoever wants to see the run. */
   readonly watcher: RunObserver | undefined;
   readonly progress = new Progress();
   private readonly supervisor = new Supervisor(this);
-  /** Branches of the protocol and the log that were taken, by any replica. */
+  /** The coverage marks that any replica has reached. */
   readonly marks = new Set<ReplicaMark | LogMark>();
-  /** Replicas whose machines are gone, until others are in their place: nothing boots there. */
+  /** Replicas whose machines are lost. They cannot boot until they are replaced. */
   readonly lost = new Set<number>();
-  /** Replicas that were removed and have learnt of it: their processes have ended for good. */
+  /** Replicas that have learnt of their removal and exited permanently. */
   readonly gone = new Set<number>();
-  /** By replica: the incarnation that its machine was made for; left out: the first. */
+  /** The incarnation that each replica's machine was formatted for. A missing entry means the first. */
   readonly incarnations: number[] = [];
   /** Every group that any replica was seen to be in, by epoch. */
   readonly groups: Group[];
-  /** An operator has begun to change the group, and is not done. */
+  /** Whether an operator is in the middle of a membership change. */
   changing = false;
   readonly flips = new Flips();
   failure: Failure | null = null;
-  /** Asked when a process gives up: was its end a fault of ours, such as a disk that was made to fail? */
+  /** Called when a process fails. Returns true if an injected fault, such as a disk error, explains the failure. */
   excuse: ((replica: number, error: Error) => boolean) | null = null;
-  /** Told of every input that a replica has handled. */
+  /** Called after every input that a replica handles. */
   whenTurned: ((replica: number, state: Replica<KernelState>) => void) | null = null;
-  /** Told of every process that has just begun. */
+  /** Called after every boot. */
   whenBooted: ((replica: number) => void) | null = null;
   private readonly setup: ClusterSetup;
   private readonly random: RandomState;
@@ -152,7 +151,7 @@ export class Cluster {
     for (let index = 0; index < setup.nodes; index++) this.addMachine();
   }
 
-  /** One more machine, off and with an empty disk. */
+  /** Adds a machine that is off and has an empty disk. */
   private addMachine(): Machine {
     const { scheduler, watcher, setup } = this;
     const index = this.machines.length;
@@ -161,7 +160,7 @@ export class Cluster {
       schedule: (delayUs, run) => void scheduler.after(delayUs, run),
       random: scheduler.random(`disk ${index}`),
     });
-    // The storage itself is watched, below any broken part: what is told of it is what it did.
+    // Observers wrap the storage below any planted component, so they see what the storage really did.
     const told = watcher?.watchDisk(index, storage) ?? storage;
     const watched = this.observer.watchDisk(told, index);
     const disk = setup.options.plants?.disk?.(watched, index) ?? watched;
@@ -178,13 +177,13 @@ export class Cluster {
     return machine;
   }
 
-  /** The machine of that replica; a new one if it is the first with its number. */
+  /** The machine of a replica. It is created if the number has not been used yet. */
   machineFor(index: number): Machine {
     assert(index <= this.machines.length, 'machines are numbered without gaps');
     return this.machines[index] ?? this.addMachine();
   }
 
-  /** How many machines there are, running or not. */
+  /** The number of machines, running or not. */
   get nodes(): number {
     return this.machines.length;
   }
@@ -198,7 +197,7 @@ export class Cluster {
     return this.groups.at(-1) ?? foundingGroup(this.founded);
   }
 
-  /** The replica that serves, as far as any of them knows: the normal primary of the highest view. */
+  /** The primary of the highest view that is in normal status. */
   get primary(): Replica<KernelState> | null {
     let highest: Replica<KernelState> | null = null;
     for (const state of this.states) {
@@ -208,7 +207,7 @@ export class Cluster {
     return highest;
   }
 
-  /** Where clients reach whom: every machine there is. */
+  /** The client endpoint of every machine. */
   private get members(): readonly MemberAddress[] {
     return this.machines.map(({ replica }) => ({ replica, endpoint: endpointOf(replica), adminUrl: null }));
   }
@@ -234,7 +233,8 @@ export class Cluster {
     const nonce = randomHex128(this.random);
     const seed = randomU32(this.random);
     const { plants, timing } = this.setup.options;
-    // A crash in the middle of a turn leaves the rest of that turn running, unheard: a process that is gone says nothing.
+    // The code that handles an input runs to its end even if the machine crashes midway. Observers must ignore that
+    // part.
     const boot = machine.incarnation + 1;
     const alive = (): boolean => machine.incarnation === boot && machine.power !== 'off';
     const versions = this.releases.of(index);
@@ -362,7 +362,8 @@ export class Cluster {
         this.network.send(from, to, frame);
       },
       sendClient: (from, connection, frame) => {
-        // A wrong answer before the damage is found is beyond any protocol; what comes behind that is judged.
+        // No protocol can prevent a wrong answer before corruption is detected, so withhold a corrupted replica's
+        // answers.
         if (this.flips.has(from)) {
           this.links.withhold(connection);
           return this.observer.clientMuted(from);

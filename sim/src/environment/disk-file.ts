@@ -1,21 +1,21 @@
 import { assert, type RandomState, randomChance, randomInt } from '@kimberlite/base';
 import { zeroedBytes } from './slab.ts';
 
-/** The unit a disk writes whole: a torn write ends at one of its borders. */
+/** The unit that a disk writes atomically. A torn write ends at a sector boundary. */
 export const simSectorBytes = 512;
 const sectorsPerPage = 8;
 const pageBytes = simSectorBytes * sectorsPerPage;
 
 /**
- * Contents of one page, never changed in place but by `flipBit`: a write makes a new array. Null is all zeros,
- * so that a preallocated file costs nothing until it is written.
+ * The contents of one page. A write makes a new array, and only `flipBit` changes one in place. Null means all zeros,
+ * so a preallocated file costs no memory until it is written.
  */
 type Page = Uint8Array | null;
 
 interface PageVersion {
   readonly sequence: number;
   page: Page;
-  /** Bit per sector that this write touched; the first version, what was there before, has all of them. */
+  /** One bit per sector that this write touched. The first version holds the earlier contents and has every bit set. */
   readonly touched: number;
 }
 
@@ -40,8 +40,8 @@ interface DirtySector {
 const allSectors = (1 << sectorsPerPage) - 1;
 
 /**
- * One file as a page cache over a storage. Reads see the current pages. For every sector that was written and not
- * synced, all versions since the last durable one are kept, since a crash may leave any of them.
+ * One file, modelled as a page cache over durable storage. Reads see the current pages. An unsynced sector keeps every
+ * version since its last durable one, because a crash may leave any of them.
  */
 export class SimDiskFile {
   /** False until the first sync: a crash may leave a new file of any length. */
@@ -50,7 +50,7 @@ export class SimDiskFile {
   private lengths: { readonly sequence: number; readonly size: number }[];
   /** Sectors the drive cannot read until they are written again. */
   readonly unreadable = new Set<number>();
-  /** Sectors that a fault has changed, or kept from changing, since the machine booted. */
+  /** Sectors that a fault has corrupted, or whose write it has dropped, since the machine booted. */
   private readonly hurt = new Set<number>();
   private size: number;
   private readonly pages: Page[];
@@ -93,7 +93,7 @@ export class SimDiskFile {
     return bytes;
   }
 
-  /** A read there would give exactly these bytes. */
+  /** Whether a read at this offset would return exactly these bytes. */
   holds(offset: number, bytes: Uint8Array): boolean {
     if (offset < 0 || offset + bytes.length > this.size) return false;
     for (let i = 0; i < bytes.length; ) {
@@ -105,7 +105,7 @@ export class SimDiskFile {
     return true;
   }
 
-  /** `keep` chooses the sectors that are written at all. `bytes` belongs to the file from now on. */
+  /** `keep` selects the sectors that are written. The file takes ownership of `bytes`. */
   write(offset: number, bytes: Uint8Array, keep: ((sector: number) => boolean) | null = null): void {
     assert(offset >= 0 && offset + bytes.length <= this.size, 'a write stays within the file');
     if (bytes.length === 0) return;
@@ -148,7 +148,10 @@ export class SimDiskFile {
     }
   }
 
-  /** The system reads a page before it writes a part of it. Where the drive cannot, the write fails; one of whole pages heals. */
+  /**
+   * Whether a write would fail on an unreadable sector. The operating system reads a page before it writes part of it,
+   * so only a write of the full page repairs one.
+   */
   isUnreadableAround(offset: number, lengthBytes: number): boolean {
     if (this.unreadable.size === 0) return false;
     const end = offset + lengthBytes;
@@ -174,7 +177,7 @@ export class SimDiskFile {
     return this.sequence;
   }
 
-  /** A sync that started at `point` has ended well: later writes stay undecided. */
+  /** Completes a sync that started at `point`. Later writes stay unsynced. */
   synced(point: number): void {
     this.everSynced = true;
     const last = this.lengths.findLastIndex(({ sequence }) => sequence <= point);
@@ -182,7 +185,7 @@ export class SimDiskFile {
     for (const number of [...this.dirty.keys()]) this.syncedPage(number, point, 0, sectorsPerPage - 1);
   }
 
-  /** The same for the sectors of one write. */
+  /** Like `synced`, for the sectors of one write only. */
   syncedRange(point: number, offset: number, lengthBytes: number): void {
     const first = Math.floor(offset / simSectorBytes);
     const last = Math.floor((offset + lengthBytes - 1) / simSectorBytes);
@@ -202,7 +205,7 @@ export class SimDiskFile {
     if (dirty.since.every((since) => since === 0)) this.dirty.delete(number);
   }
 
-  /** No crash can change these bytes any more: they are the same in all that it might leave. */
+  /** Whether these bytes are the same in every state that a crash could leave. */
   isSynced(offset: number, lengthBytes: number): boolean {
     if (!this.everSynced) return false;
     const end = offset + lengthBytes;
@@ -220,7 +223,7 @@ export class SimDiskFile {
     return true;
   }
 
-  /** A fault has hit these bytes since the machine booted. */
+  /** Whether a fault has damaged these bytes since the machine booted. */
   isHurt(offset: number, lengthBytes: number): boolean {
     if (this.hurt.size === 0) return false;
     const last = Math.floor((offset + lengthBytes - 1) / simSectorBytes);
@@ -235,12 +238,12 @@ export class SimDiskFile {
     for (let sector = Math.floor(offset / simSectorBytes); sector <= last; sector++) this.hurt.add(sector);
   }
 
-  /** A boot reads everything: what was hurt before it can be seen. */
+  /** Called at boot, because recovery reads everything and can detect earlier damage. */
   forgetHurt(): void {
     this.hurt.clear();
   }
 
-  /** Flips a bit in the cache and in everything a crash may bring back. */
+  /** Flips a bit in the cache and in every version that a crash could restore. */
   flipBit(offset: number, bit: number): void {
     this.hurtAt(offset, 1);
     const number = Math.floor(offset / pageBytes);
@@ -256,7 +259,10 @@ export class SimDiskFile {
     this.pages[number] = versions.at(-1)?.page ?? flip(this.pages[number] ?? null);
   }
 
-  /** Power is gone: every sector that was not synced becomes one of its versions, or the oldest. */
+  /**
+   * Simulates power loss. Each unsynced sector takes a random one of its versions, or the oldest if `everything` is
+   * set.
+   */
   loseUnsynced(random: RandomState, everything = false): void {
     for (const { page, sector } of this.dirtySectors()) {
       const versions = this.versionsOf(page, sector);
@@ -271,7 +277,7 @@ export class SimDiskFile {
       const sectors = Math.floor(this.size / simSectorBytes);
       this.truncate(randomInt(random, 0, sectors) * simSectorBytes);
     } else if (this.everSynced && this.lengths.length > 1) {
-      // Any length since the durable one, and everything that was not synced behind it may be zeros.
+      // The file may end up with any length from the durable one to the current one.
       this.truncate(everything ? this.durableLength() : randomInt(random, this.durableLength(), this.size));
     }
     this.everSynced = true;
@@ -287,7 +293,7 @@ export class SimDiskFile {
     return found.sort((a, b) => a.since - b.since || a.page - b.page || a.sector - b.sector);
   }
 
-  /** What a crash may leave of a sector: what is durable, and every later write. */
+  /** The versions of a sector that a crash may leave: the durable one and every later write. */
   private versionsOf(page: number, sector: number): readonly PageVersion[] {
     const dirty = this.dirty.get(page);
     const touching = (dirty?.versions ?? []).filter(({ touched }) => (touched & (1 << sector)) !== 0);
@@ -305,14 +311,14 @@ export class SimDiskFile {
     this.pages.length = Math.ceil(size / pageBytes);
     const last = this.pages.at(-1) ?? null;
     if (last === null || size % pageBytes === 0) return;
-    // Should the file grow again, zeros come after its end.
+    // Zero the rest of the last page, in case the file grows again.
     const page = last.slice();
     page.fill(0, size % pageBytes);
     this.pages[this.pages.length - 1] = page;
   }
 }
 
-/** The page with the touched sectors of `part`, which starts at byte `at` of it. */
+/** Returns `before` with the touched sectors taken from `part`, which starts at byte `at` of the page. */
 function overlay(before: Page, touched: number, part: Uint8Array, at: number): Uint8Array {
   if (part.length === pageBytes && touched === allSectors) return part;
   const page = zeroedBytes(pageBytes);

@@ -3,41 +3,41 @@ import type { Completion, Disk, DiskError } from '@kimberlite/log';
 import { SimDiskFile, simSectorBytes } from './disk-file.ts';
 import { copyOf } from './slab.ts';
 
-/** What may go wrong, and how fast things are. May be changed while the disk runs. */
+/** Fault probabilities and latencies. They may be changed while the disk runs. */
 export interface DiskFaults {
-  /** Of reads, writes and directory operations. */
+  /** The latency of every call except syncs. */
   latencyUs: readonly [low: number, high: number];
   syncLatencyUs: readonly [low: number, high: number];
-  /** Chances per call. */
+  /** Probabilities per call. */
   readErrorChance: number;
   writeErrorChance: number;
   syncErrorChance: number;
-  /** The write lands whole at another sector of the same file, and is reported as done. */
+  /** The write lands intact at another sector of the same file, and reports success. */
   misdirectedWriteChance: number;
-  /** The write is reported as done and never happened. */
+  /** The write reports success but changes nothing. */
   lostWriteChance: number;
-  /** After a read, a bit somewhere in what was read is found to have flipped on the storage. */
+  /** A read finds one bit of its range silently and permanently flipped. */
   rotChance: number;
-  /** Bytes of all files; creating one beyond fails with `no-space`. */
+  /** The limit on the total size of all files. Exceeding it fails with `no-space`. */
   capacityBytes: number;
-  /** A quota: the file system tells of more room than there is. */
+  /** Makes the limit act like a quota: `free` reports unlimited space. */
   capacityUntold: boolean;
 }
 
-/** What becomes of a write that is reported as done. */
+/** What really happens to a write that reports success. */
 export type WriteFate = 'kept' | 'lost' | { readonly landsAt: number };
 
-/** Sees the calls of one disk as they arrive, and decides what becomes of a write. */
+/** Observes the calls of one disk as they arrive, and decides the fate of each write. */
 export interface DiskWatcher {
   readonly write: (file: string) => WriteFate;
   readonly sync: (file: string) => void;
-  /** With so many changes of names that are not durable. */
+  /** `changes` is the number of directory changes that are not durable yet. */
   readonly syncDirectory: (changes: number) => void;
-  /** Whether a read that was drawn to fail may do so. */
+  /** Whether a read that was randomly chosen to fail may do so. */
   readonly mayFailToRead: (file: string, offset: number, lengthBytes: number) => boolean;
-  /** Somebody asked how much room there is, and was told so. */
+  /** Called with the result of each `free` call. */
   readonly told: (freeBytes: number) => void;
-  /** A call fails, by a fault or for want of space. */
+  /** Called when a call fails. */
   readonly failed: (call: string, code: DiskError['code']) => void;
 }
 
@@ -55,11 +55,11 @@ export const noFaults: DiskFaults = {
 };
 
 export interface SimDiskOptions {
-  /** Runs `fn` that much simulated time later, never at once. */
+  /** Runs `fn` after a delay in virtual time, never synchronously. */
   readonly schedule: (delayUs: number, fn: () => void) => void;
   readonly random: RandomState;
   readonly faults?: Partial<DiskFaults>;
-  /** Contents to begin with, all durable. */
+  /** The initial files, all durable. */
   readonly contents?: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -77,16 +77,16 @@ interface FlyingWrite {
 
 type Outcome<T> = Result<T, DiskError['code']>;
 
-/** Whether a process ended for a call that a simulated disk failed; anything else is no fault of the disk's. */
+/** Whether an error comes from a failed call of a simulated disk. */
 export const isForDisk = (error: Error): boolean => error.message.includes('(simulated)');
 
 /**
- * A directory in memory that behaves as a disk may at worst: until a sync has ended, a crash keeps any subset of the
- * written sectors, and of the changes of names any first part. Deterministic: every choice comes from `random`.
+ * An in-memory directory with the worst behaviour that a real disk may have. Until a sync completes, a crash keeps any
+ * subset of the written sectors and any prefix of the directory changes. Every choice comes from `random`.
  */
 export class SimDisk implements Disk {
   readonly faults: DiskFaults;
-  /** Calls that were accepted and completed, by kind: tests count syncs and crash at every one. */
+  /** The number of completed calls of each kind. Tests use it to crash at every sync. */
   readonly completed: Record<string, number> = {};
   private readonly options: SimDiskOptions;
   private names = new Map<string, SimDiskFile>();
@@ -96,7 +96,7 @@ export class SimDisk implements Disk {
   private flying = new Set<FlyingWrite>();
   private boot = 0;
   watcher: DiskWatcher | null = null;
-  /** Of what was not synced, what survives the next crash; all of it when only the process ends. */
+  /** How much unsynced data survives the next crash. Use `everything` when only the process exits. */
   nextCrashKeeps: 'some' | 'nothing' | 'everything' = 'some';
 
   constructor(options: SimDiskOptions) {
@@ -111,11 +111,11 @@ export class SimDisk implements Disk {
   }
 
   private chance(probability: number): boolean {
-    // Without a draw when a fault is off, so that turning one on elsewhere does not change everything before it.
+    // A disabled fault draws nothing, so it does not shift the random stream.
     return probability > 0 && randomChance(this.random, probability);
   }
 
-  /** Completes later with what `act` returns then; a crash in between forgets it. */
+  /** Runs `act` after the disk's latency and completes with its result. A crash in between drops the call. */
   private later<T>(kind: string, file: string, done: Completion<T>, act: () => Outcome<T>): void {
     const { boot } = this;
     const [low, high] = kind === 'sync' || kind === 'syncDirectory' ? this.faults.syncLatencyUs : this.faults.latencyUs;
@@ -190,8 +190,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * The length grows with every append, also one whose bytes get lost or land elsewhere: those go another way than the
-   * file's length does. Where there is too little room, or the drive fails, a first part may be there.
+   * A lost or misdirected append still extends the file, because the length is stored separately from the data. An
+   * append that fails with `no-space` or `io` may leave a prefix.
    */
   append(file: string, bytes: Uint8Array, done: Completion<void>): void {
     const target = this.names.get(file);
@@ -221,7 +221,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** What an append that did not come to its end leaves: any first part of its length, and any of its sectors. */
+  /** Applies an interrupted append: a random part of its length, and a random subset of its sectors. */
   private appendPart({ file, bytes }: FlyingWrite, lengthBytesMax: number): void {
     const lengthBytes = randomInt(this.random, 0, Math.min(lengthBytesMax, bytes.length));
     const offset = file.length;
@@ -229,7 +229,7 @@ export class SimDisk implements Disk {
     file.write(offset, bytes.slice(0, lengthBytes), () => randomChance(this.random, 0.5));
   }
 
-  /** Where a write really goes. */
+  /** The offset at which a write lands, which differs from its own if it is misdirected. */
   private landing({ file, offset, bytes }: FlyingWrite & { readonly offset: number }, fate: WriteFate): number {
     if (typeof fate === 'object') return fate.landsAt;
     if (!this.chance(this.faults.misdirectedWriteChance)) return offset;
@@ -238,7 +238,7 @@ export class SimDisk implements Disk {
     return sectors < 0 ? offset : within + randomInt(this.random, 0, sectors) * simSectorBytes;
   }
 
-  /** A write, then a sync of its own sectors and no others: a crash in between leaves any of them. */
+  /** Writes, then syncs only the written sectors. A crash in between keeps any subset of them. */
   writeDurable(file: string, offset: number, bytes: Uint8Array, done: Completion<void>): void {
     this.write(file, offset, bytes, (written) => {
       if (!written.ok) return done(written);
@@ -264,7 +264,7 @@ export class SimDisk implements Disk {
     this.later('sync', file, done, () => {
       if (found === undefined) return err('missing');
       if (this.chance(this.faults.syncErrorChance)) {
-        // As Linux does it: the pages are dropped as if they were clean, and the next sync would succeed.
+        // As on Linux, the dirty pages are dropped and the next sync succeeds.
         found.loseUnsynced(this.random);
         return err('io');
       }
@@ -278,7 +278,7 @@ export class SimDisk implements Disk {
     this.watcher?.syncDirectory(this.changes.length);
     this.later('syncDirectory', '', done, () => {
       if (this.chance(this.faults.syncErrorChance)) return err('io');
-      // Another sync may have ended since, and taken a first part of these away.
+      // A concurrent sync may already have made some of these changes durable.
       const count = Math.max(0, covered - this.changesSynced);
       for (const change of this.changes.splice(0, count)) applyChange(this.durableNames, change);
       this.changesSynced += count;
@@ -315,7 +315,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** Power is gone. What was under way never completes; of what was not synced, any part is lost. */
+  /** Simulates power loss. Pending calls never complete, and `nextCrashKeeps` decides what unsynced data survives. */
   crash(): void {
     this.kill();
     const keeps = this.nextCrashKeeps;
@@ -330,7 +330,7 @@ export class SimDisk implements Disk {
     for (const file of new Set(survivors.values())) file.loseUnsynced(this.random, keeps === 'nothing');
   }
 
-  /** The process is gone and the machine goes on: its cache keeps every write that was done, and parts of those under way. */
+  /** Simulates a killed process. The page cache keeps every completed write, and parts of the pending ones. */
   kill(): void {
     this.boot += 1;
     for (const flying of this.flying) {
@@ -342,14 +342,14 @@ export class SimDisk implements Disk {
     this.flying = new Set();
   }
 
-  /** Flips one bit on the storage, silently. */
+  /** Silently flips one stored bit. */
   flipBit(file: string, offset: number, bit: number): void {
     const found = this.existing(file);
     assert(offset < found.length, 'the bit is within the file');
     found.flipBit(offset, bit);
   }
 
-  /** Other bytes are found on the storage, silently. */
+  /** Silently replaces stored bytes. */
   replaceBytes(file: string, offset: number, bytes: Uint8Array): void {
     const before = this.bytesAt(file, offset, bytes.length);
     assert(before !== undefined, 'the bytes are within the file');
@@ -359,7 +359,7 @@ export class SimDisk implements Disk {
     }
   }
 
-  /** Flips one bit anywhere; returns where. */
+  /** Silently flips one random bit, and returns its location. */
   rot(): { readonly file: string; readonly offset: number; readonly bit: number } {
     const file = randomPick(this.random, [...this.names.keys()].sort());
     const offset = randomInt(this.random, 0, this.existing(file).length - 1);
@@ -368,14 +368,14 @@ export class SimDisk implements Disk {
     return { file, offset, bit };
   }
 
-  /** The directory is empty, as if the disk was replaced by a new one. */
+  /** Removes every file, as if the disk had been replaced. */
   wipe(): void {
     this.names.clear();
     this.durableNames.clear();
     this.changes = [];
   }
 
-  /** The sector at that offset fails to read until it is written again. */
+  /** Makes the sector at this offset unreadable until it is written again. */
   breakSector(file: string, offset: number): void {
     const found = this.existing(file);
     found.unreadable.add(Math.floor(offset / simSectorBytes));
@@ -388,45 +388,45 @@ export class SimDisk implements Disk {
     return used;
   }
 
-  /** Names now, sorted. */
+  /** The current file names, sorted. */
   fileNames(): readonly string[] {
     return [...this.names.keys()].sort();
   }
 
-  /** Bytes of a file; 0 when there is none of that name. */
+  /** The size of a file in bytes, or 0 if it does not exist. */
   sizeOf(file: string): number {
     return this.names.get(file)?.length ?? 0;
   }
 
-  /** What a read would give at this moment, without one; undefined outside of any file. */
+  /** What a read would return now, without latency or faults. Undefined if the range is outside the file. */
   bytesAt(file: string, offset: number, lengthBytes: number): Uint8Array | undefined {
     const found = this.names.get(file);
     if (found === undefined || offset < 0 || offset + lengthBytes > found.length) return undefined;
     return found.read(offset, lengthBytes);
   }
 
-  /** All of a file as reads see it now. */
+  /** The current contents of a file. */
   contentsOf(file: string): Uint8Array | undefined {
     return this.bytesAt(file, 0, this.sizeOf(file));
   }
 
-  /** A read would give exactly these bytes. */
+  /** Whether a read would return exactly these bytes. */
   holds(file: string, offset: number, bytes: Uint8Array): boolean {
     return this.names.get(file)?.holds(offset, bytes) ?? false;
   }
 
-  /** The machine boots over it. */
+  /** Resets `isDamaged`. Called at boot, because recovery can detect earlier damage. */
   forgetDamage(): void {
     for (const file of this.names.values()) file.forgetHurt();
   }
 
-  /** A crash now would leave exactly these bytes under this name. */
+  /** Whether a crash now would leave this range and the file's name unchanged. */
   isSynced(file: string, offset: number, lengthBytes: number): boolean {
     const found = this.names.get(file);
     return found !== undefined && this.durableNames.get(file) === found && found.isSynced(offset, lengthBytes);
   }
 
-  /** The drive cannot read some of these bytes. */
+  /** Whether any sector of the range is unreadable. */
   isUnreadable(file: string, offset: number, lengthBytes: number): boolean {
     const unreadable = this.names.get(file)?.unreadable;
     if (unreadable === undefined || unreadable.size === 0) return false;
@@ -437,12 +437,12 @@ export class SimDisk implements Disk {
     return false;
   }
 
-  /** A fault has hit these bytes since the boot; whoever wrote them was told that all is well. */
+  /** Whether a fault has silently damaged this range since the last boot. */
   isDamaged(file: string, offset: number, lengthBytes: number): boolean {
     return this.names.get(file)?.isHurt(offset, lengthBytes) ?? false;
   }
 
-  /** Contents as reads see them now. */
+  /** The current contents of every file. */
   snapshot(): Map<string, Uint8Array> {
     return new Map([...this.names].map(([name, file]) => [name, file.read(0, file.length)]));
   }

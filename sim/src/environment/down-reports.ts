@@ -10,7 +10,7 @@ const reportRate = 0.8;
 /** The share of a flapping link's outages in which it refuses connections. */
 const refusalRate = 0.3;
 
-/** Tells replicas that a peer is down, as a node's probe does: truly or falsely, promptly or late, once or again. */
+/** Notifies replicas that a peer is down, as a node's probe does. A report may be false, late or repeated. */
 export class DownReports {
   private readonly cluster: Pick<Cluster, 'scheduler' | 'machines' | 'network' | 'note'>;
   private readonly random: RandomState;
@@ -20,7 +20,7 @@ export class DownReports {
     this.random = cluster.scheduler.random('down reports');
   }
 
-  /** The process has ended, and its machine refuses the replicas that can reach it. */
+  /** The process has exited, so its machine refuses connections from the replicas that can reach it. */
   exited(peer: number): void {
     const { machines, network } = this.cluster;
     for (const { replica } of machines) {

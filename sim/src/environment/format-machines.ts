@@ -11,17 +11,17 @@ import {
 import { simHeaderSlots } from '../checkers/durable-bytes.ts';
 import type { Cluster } from './cluster.ts';
 
-// What `kimberlite format`, `recover` and the adding of a member leave in an empty directory.
+// Formats empty directories as `kimberlite format`, `kimberlite recover` and adding a member do.
 
 export const simCluster = '51000000000000000000000000000051' as ClusterId;
 
-/** Until a directory that could not be formatted is tried again. */
+/** The delay before a failed format is retried. */
 const formatAgainUs = 300_000;
 
-/** The smallest files the log allows, so that runs reach their ends. */
+/** The smallest files that the log allows, so that runs fill them. */
 const geometry: Geometry = { segmentBytes: 1_228_800, headerSlots: simHeaderSlots };
 
-/** Formats every directory of a new cluster; `done` when all are. */
+/** Formats every directory of a new cluster, then calls `done`. */
 export function formatAll(cluster: Cluster, done: () => void): void {
   const { machines, hasher, checkpointInterval } = cluster;
   const superblock = encodeDurableState(initialDurableState(checkpointInterval));
@@ -35,7 +35,7 @@ export function formatAll(cluster: Cluster, done: () => void): void {
   }
 }
 
-/** An empty directory for a replica whose machine was lost; the answer of the primary says what it may know. */
+/** Formats the replacement of a lost machine. `fenced` is the primary's answer to the replacement request. */
 export function formatReplacement(
   cluster: Cluster,
   index: number,
@@ -50,7 +50,7 @@ export function formatReplacement(
   });
 }
 
-/** A new machine for a replica that was added; the one that had its number before is not needed any more. */
+/** Formats a machine for an added replica. Any earlier machine with that number is wiped. */
 export function formatJoining(cluster: Cluster, index: number, membership: Membership, done: () => void): void {
   const { checkpointInterval } = cluster;
   const machine = cluster.machineFor(index);
@@ -74,7 +74,7 @@ function formatEmpty(cluster: Cluster, index: number, durable: DurableState, don
   const superblock = encodeDurableState(durable);
   formatLog({ disk, hasher: cluster.hasher, crc32, cluster: simCluster, replica, superblock, geometry }, (result) => {
     if (result.ok) return done();
-    // The new machine's disk may have its faults too: an operator begins again.
+    // The new disk may have faults too. The operator starts over.
     disk.wipe();
     cluster.scheduler.after(formatAgainUs, () => formatEmpty(cluster, index, durable, done));
   });

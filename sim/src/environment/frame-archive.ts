@@ -1,8 +1,7 @@
 import { type RandomState, randomInt, randomPick } from '@kimberlite/base';
 
-/** The byte of a peer's frame that says what kind of message is in it: the first behind the frame's header. */
+/** The offset of the message type in a peer frame, directly after the frame header. */
 const messageTypeOffset = 16;
-/** Frames kept of each kind. */
 const framesPerTypeMax = 6;
 
 interface Kept {
@@ -11,8 +10,8 @@ interface Kept {
 }
 
 /**
- * Old frames of one link, a few of every kind of message and from all of the run so far, so that what is sent again may
- * be of an earlier view or of an earlier incarnation of its sender.
+ * A sample of one link's frames, a few per message type, from the entire run. A replayed frame may therefore come from
+ * an earlier view or an earlier incarnation of its sender.
  */
 export class FrameArchive {
   private readonly kept = new Map<number, Kept>();
@@ -29,12 +28,12 @@ export class FrameArchive {
       kept.frames.push(frame);
       return;
     }
-    // Each frame so far is among them with the same chance.
+    // Reservoir sampling: every frame so far is equally likely to be kept.
     const at = randomInt(random, 0, kept.seen - 1);
     if (at < framesPerTypeMax) kept.frames[at] = frame;
   }
 
-  /** Any kind of message with the same chance, however seldom it is sent; null when there is none. */
+  /** Draws a frame, or null if none is kept. Every message type is equally likely, however rarely it is sent. */
   draw(random: RandomState): Uint8Array | null {
     if (this.kept.size === 0) return null;
     const { frames } = randomPick(random, [...this.kept.values()]);

@@ -9,13 +9,13 @@ import type { Scheduled, Scheduler } from './scheduler.ts';
 
 /** A disk that survives its machine's crashes, except for what was not synced. */
 export interface CrashableDisk extends Disk {
-  /** Power is gone: completions that are due never come, and what was not synced may be lost, whole or in part. */
+  /** Simulates power loss. Pending calls never complete, and any unsynced data may be lost. */
   readonly crash: () => void;
-  /** The machine is gone, and another one with an empty disk is in its place. */
+  /** Replaces the disk with an empty one. */
   readonly wipe: () => void;
 }
 
-/** What a machine sends and tells goes here; the cluster routes it. */
+/** The outputs and notifications of a machine. The cluster routes them. */
 export interface MachineOutlets {
   readonly sendPeer: (from: ReplicaId, to: ReplicaId, frame: Uint8Array) => void;
   readonly sendClient: (from: ReplicaId, connection: number, frame: Uint8Array) => void;
@@ -37,18 +37,18 @@ export interface MachineOutlets {
 export type Power = 'off' | 'on' | 'paused';
 
 /**
- * One machine: a process that runs the host, and what outlives the process. Everything that reaches the host
- * passes through `input`, so that a pause holds it back and a crash forgets it; everything that leaves passes
- * through a port that can be the last one: a crash strikes between any two effects.
+ * One machine: a process that runs the host, plus the disk and clock that outlive it. Every input passes through
+ * `input`, so a pause delays it and a crash drops it. An armed crash can fire at a port call, so it may fall between
+ * any two effects.
  */
 export class Machine {
   readonly replica: ReplicaId;
   readonly disk: CrashableDisk;
-  /** The storage below `disk`, for faults. */
+  /** The simulated disk below any wrappers in `disk`. Faults are injected here. */
   readonly storage: SimDisk;
   readonly clock: SimClock;
   power: Power = 'off';
-  /** Counts boots. What was under way for an earlier one is dropped. */
+  /** Counts boots. Callbacks of an earlier boot are dropped. */
   incarnation = 0;
   host: Host<KernelState> | null = null;
   private readonly scheduler: Scheduler;
@@ -79,7 +79,7 @@ export class Machine {
     return this.storage;
   }
 
-  /** Starts a process. `createHost` gets the ports of this boot, which go dead with it. */
+  /** Starts a process. `createHost` receives ports that stop working when this process ends. */
   boot(monotonicOriginUs: number, createHost: (ports: Ports) => Host<KernelState>, opened: () => void): void {
     this.incarnation += 1;
     this.power = 'on';
@@ -90,7 +90,7 @@ export class Machine {
     this.input(() => host.start(opened));
   }
 
-  /** The process is gone, and with it everything it had not synced. */
+  /** Ends the process and crashes the disk. */
   crash(): void {
     if (this.power === 'off') return;
     this.power = 'off';
@@ -104,7 +104,7 @@ export class Machine {
     this.outlets.down(this.replica);
   }
 
-  /** Crashes after that many more calls of ports, which may be in the middle of one turn; then calls `struck`. */
+  /** Crashes after `calls` more port calls, possibly in the middle of an input, then calls `struck`. */
   armCrash(calls: number, struck: () => void = () => {}): void {
     this.crashAfterCalls = calls;
     this.whenArmedCrash = struck;
@@ -120,7 +120,7 @@ export class Machine {
     this.outlets.powered(this.replica, 'paused');
   }
 
-  /** Everything held back arrives at once, in order. */
+  /** Delivers the inputs that the pause delayed, in order. */
   resume(): void {
     if (this.power !== 'paused') return;
     this.power = 'on';
@@ -129,7 +129,7 @@ export class Machine {
     for (const run of this.held.splice(0)) if (this.incarnation === incarnation) this.input(run);
   }
 
-  /** Hands one input to the host; a fault it throws ends the run, as it would end the process. */
+  /** Passes one input to the host. An exception is fatal, as in a real process. */
   input(run: () => void): void {
     if (this.power === 'off') return;
     if (this.power === 'paused') {
@@ -147,7 +147,7 @@ export class Machine {
     if (this.host !== null && this.incarnation === incarnation) this.outlets.turned(this.replica);
   }
 
-  /** False when the process that asks is gone, or goes at this very call. */
+  /** Whether this boot may make a port call. Counts the call towards an armed crash, and fires it when due. */
   private live(incarnation: number): boolean {
     if (this.incarnation !== incarnation || this.power === 'off') return false;
     if (this.crashAfterCalls === null) return true;
@@ -197,7 +197,7 @@ export class Machine {
     this.cancelTimer(timer);
     const scheduled = this.scheduler.after(this.clock.trueDelayUs(delayMs * 1000), () => {
       if (this.incarnation !== incarnation) return;
-      // Held back by a pause, it may be set again or cancelled before it gets through.
+      // While a pause delays this input, the timer may be reset or cancelled.
       this.input(() => {
         if (this.timers.get(timer) !== scheduled) return;
         this.timers.delete(timer);

@@ -10,11 +10,11 @@ export interface LinkFaults {
   readonly latencyMeanUs: number;
   readonly lossRate: number;
   readonly duplicateRate: number;
-  /** Frames overtake each other; otherwise a link keeps their order, as a connection does. */
+  /** Whether frames may overtake each other. Otherwise a link keeps their order, as a connection does. */
   readonly reorder: boolean;
   /** Chance that sending a frame also delivers an old one of the same link again. */
   readonly replayRate: number;
-  /** Bytes a link carries a second; 0 for no limit. */
+  /** The bandwidth of a link, or 0 for no limit. */
   readonly bytesPerSecond: number;
 }
 
@@ -28,14 +28,14 @@ export const calmLink: LinkFaults = {
   bytesPerSecond: 0,
 };
 
-/** Frames under way on one link; more are dropped, as a bounded send queue does. */
+/** The most frames in flight on one link. More are dropped, as by a bounded send queue. */
 const linkFramesMax = 4096;
 
 interface Link {
   cut: boolean;
   clogged: boolean;
   lastArrivalUs: number;
-  /** Until then it carries what was sent before, where a link carries only so many bytes a second. */
+  /** With limited bandwidth, when the link finishes sending its earlier frames. */
   busyUntilUs: number;
   inFlight: number;
   readonly held: Uint8Array[];
@@ -60,8 +60,8 @@ export function randomLatencyUs(random: RandomState, faults: LinkFaults): number
 }
 
 /**
- * The links between replicas: bytes, the frames of the real codec. Each direction of a pair is a link of its
- * own, so partitions may be one-way. Sending never fails; what is lost is simply never delivered.
+ * The links between replicas. They carry the real codec's frames. Each direction is a separate link, so a partition may
+ * be one-way. Sending never fails: a lost frame is simply not delivered.
  */
 export class SimNetwork {
   readonly counts: NetworkCounts = {
@@ -75,7 +75,7 @@ export class SimNetwork {
     cut: 0,
     clogged: 0,
   };
-  /** Sees every frame before its link does; false takes it away. */
+  /** Called with every frame before it enters its link. Returning false drops the frame. */
   intercept: ((from: number, to: number, frame: Uint8Array) => boolean) | null = null;
   /** Each is called with every frame that arrives. */
   readonly taps = new Set<(to: number, frame: Uint8Array) => void>();
@@ -85,7 +85,7 @@ export class SimNetwork {
   private readonly links: Link[][];
   private readonly deliver: (from: number, to: number, frame: Uint8Array) => void;
   private faults: LinkFaults = calmLink;
-  /** Every link keeps some of what it carries, to send it again. */
+  /** Whether links keep a sample of their frames for replay. */
   keepsOld = false;
 
   constructor(options: {
@@ -159,7 +159,7 @@ export class SimNetwork {
     if (faults.replayRate > 0 && randomChance(random, faults.replayRate)) this.sendOld(from, to);
   }
 
-  /** One frame of long ago arrives once more; false when none was kept. */
+  /** Delivers an old frame again. Returns false if none was kept, or the link is cut or full. */
   sendOld(from: number, to: number): boolean {
     const link = this.links[from]?.[to];
     const old = link?.old.draw(this.random) ?? null;
@@ -185,7 +185,7 @@ export class SimNetwork {
     link.inFlight += 1;
     scheduler.after(at - scheduler.nowUs, () => {
       link.inFlight -= 1;
-      // A cut also loses what is under way: a broken connection does.
+      // Like a broken connection, a cut also drops the frames in flight.
       if (link.cut) {
         this.counts.cut += 1;
         return;
@@ -196,7 +196,7 @@ export class SimNetwork {
     });
   }
 
-  /** Cuts or mends one direction. */
+  /** Cuts or restores one direction. */
   cut(from: number, to: number, cut: boolean): void {
     const link = this.links[from]?.[to];
     if (link !== undefined) link.cut = cut;
@@ -206,7 +206,7 @@ export class SimNetwork {
     return this.links[from]?.[to]?.cut ?? false;
   }
 
-  /** Holds frames back on one direction; letting go sends them all at once. */
+  /** Holds back the frames of one direction. Unclogging sends them all at once. */
   clog(from: number, to: number, clogged: boolean): void {
     const link = this.links[from]?.[to];
     if (link === undefined) return;
@@ -215,7 +215,7 @@ export class SimNetwork {
     for (const frame of link.held.splice(0)) this.launch(from, to, link, frame);
   }
 
-  /** Both directions between every pair on different sides. */
+  /** Cuts every link between different sides, and restores all other links. */
   partition(sideOf: (node: number) => number): void {
     this.links.forEach((row, from) => {
       row.forEach((link, to) => {
@@ -224,7 +224,7 @@ export class SimNetwork {
     });
   }
 
-  /** Nothing is cut or clogged any more. */
+  /** Restores every cut or clogged link. */
   heal(): void {
     this.links.forEach((row, from) => {
       row.forEach((link, to) => {
@@ -234,7 +234,7 @@ export class SimNetwork {
     });
   }
 
-  /** A node went down: what was under way to and from it is lost with its connections. */
+  /** Drops the frames that clogged links hold for or from a node that went down. */
   reset(node: number): void {
     this.links.forEach((row, from) => {
       row.forEach((link, to) => {

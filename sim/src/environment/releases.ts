@@ -27,7 +27,7 @@ export class Releases {
   private readonly older: readonly VersionRange[];
   /** By machine: how many times it was upgraded. */
   private readonly upgrades = new Map<number, number>();
-  /** By op: the version in force behind it, as the first replica said. */
+  /** The protocol version in force after each op, according to the first replica that applied it. */
   private readonly inForce = new Map<number, number>();
 
   constructor(path: UpgradePath) {
@@ -49,20 +49,20 @@ export class Releases {
     this.upgrades.set(machine, (this.upgrades.get(machine) ?? 0) + 1);
   }
 
-  /** An older release would stop at once and say so. While the version has not risen a new machine joins with that one. */
+  /** Upgrades a joining machine just enough to support the version in force. An older release would refuse to run. */
   installToJoin(machine: number): void {
     const inForce = Math.max(...this.inForce.values());
     while (this.isOutdated(machine) && this.of(machine).newest < inForce) this.install(machine);
   }
 
-  /** As two nodes agree when they connect. */
+  /** The version that two nodes negotiate when they connect. */
   versionBetween(a: number, b: number): number {
     const version = commonVersion(this.of(a), this.of(b));
     assert(version !== null, 'all simulated releases have a version in common');
     return version;
   }
 
-  /** Equal logs put the same version in force at the same op. Says so where they did not. */
+  /** Replicas must have the same version in force at the same op. Describes a mismatch, or returns null. */
   compareInForce({ self, applied, versions }: Replica<KernelState>): string | null {
     const { inForce } = versions;
     const known = this.inForce.get(applied) ?? inForce;

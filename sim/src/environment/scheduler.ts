@@ -1,22 +1,22 @@
 import { assert, type RandomState, seedRandom } from '@kimberlite/base';
 import { digestText } from '../trace.ts';
 
-/** Something that will happen at a virtual time. Cancelled ones stay in the heap until their time. */
+/** An event due at a virtual time. A cancelled event stays in the heap until then. */
 export interface Scheduled {
   readonly timeUs: number;
   readonly sequence: number;
   run: (() => void) | null;
 }
 
-/** Events that may wait at once; more means that something multiplies without end. */
+/** The most events that may be pending. Reaching it means that events multiply without bound. */
 export const pendingEventsMax = 1_000_000;
 
 const before = (a: Scheduled, b: Scheduled): boolean =>
   a.timeUs < b.timeUs || (a.timeUs === b.timeUs && a.sequence < b.sequence);
 
 /**
- * Virtual time in microseconds and everything that waits for it. Events at one time run in the order in
- * which they were scheduled, so a run is a function of its seed alone.
+ * Virtual time in microseconds, and the queue of pending events. Events due at the same time run in the order in which
+ * they were scheduled, so a run depends only on its seed.
  */
 export class Scheduler {
   readonly seed: number;
@@ -40,7 +40,10 @@ export class Scheduler {
     return this.heap.length;
   }
 
-  /** A generator of its own for one purpose: draws for one do not shift the draws for another. */
+  /**
+   * A separate random stream for each purpose, so that draws from one do not shift another. The name seeds the stream:
+   * changing it changes trace hashes.
+   */
   random(purpose: string): RandomState {
     return seedRandom(digestText(`${this.seed} ${purpose}`));
   }
@@ -74,7 +77,7 @@ export class Scheduler {
     }
   }
 
-  /** Runs everything due up to and including that time, or until `stop` is true after an event; says whether it was. */
+  /** Runs every event due by `timeUs`. Stops early, and returns true, if `stop` holds after an event. */
   runUntil(timeUs: number, stop: () => boolean = () => false): boolean {
     while (this.step(timeUs)) if (stop()) return true;
     if (this.now < timeUs) this.now = timeUs;
@@ -89,7 +92,7 @@ export class Scheduler {
     while (at > 0) {
       const parent = (at - 1) >> 1;
       const above = heap[parent] as Scheduled;
-      // A new item has the highest sequence: at its own time it comes last.
+      // A new item has the highest sequence, so it comes last among events due at the same time.
       if (above.timeUs <= timeUs) break;
       heap[at] = above;
       at = parent;
@@ -97,7 +100,7 @@ export class Scheduler {
     heap[at] = item;
   }
 
-  /** Takes the first item away: the last one sinks from its place. */
+  /** Removes the root of the heap and sifts the last item down. */
   private pop(): void {
     const heap = this.heap;
     const last = heap.pop();

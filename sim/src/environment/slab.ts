@@ -1,14 +1,14 @@
-/** Large enough that making one is rare, small enough that one that is kept alive by a single page does not hurt. */
+/** Large enough that allocation is rare, and small enough that a single live page does not retain much memory. */
 const slabBytes = 262_144;
-/** Longer ones get an array of their own. */
+/** Longer arrays are allocated separately. */
 const cutBytesMax = 32_768;
 
 let slab = new Uint8Array(slabBytes);
 let used = 0;
 
 /**
- * A zeroed array, cut from a large one that nobody else has a part of: an array with memory of its own costs the engine
- * more than all that is done with its bytes. No part is ever handed out twice.
+ * Returns a zeroed slice of a shared slab. Allocating a separate buffer would cost more than all the work done on its
+ * bytes. No slice is ever reused.
  */
 export function zeroedBytes(length: number): Uint8Array {
   if (length > cutBytesMax) return new Uint8Array(length);

@@ -2,10 +2,10 @@ import type { KernelState } from '@kimberlite/kernel';
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
 import type { Cluster } from './cluster.ts';
 
-/** Until a process that ended by itself is started again. */
+/** The delay before a process that exited is restarted. */
 export const restartUs = 150_000;
 
-/** What systemd, or an operator, does about processes that are not where they should be: no fault, and always there. */
+/** Restarts and retires processes, as systemd or an operator would. It is not a fault, and is active in every run. */
 export class Supervisor {
   private readonly cluster: Cluster;
 
@@ -13,7 +13,7 @@ export class Supervisor {
     this.cluster = cluster;
   }
 
-  /** What a wrong state leads to may be an assertion that fails: the end of that process, and no more. */
+  /** Corrupted memory may trip an assertion. That restarts the process without failing the run. Returns true if so. */
   restartsAfter(index: number, error: Error): boolean {
     const { cluster } = this;
     if (!cluster.flips.has(index) || error.name !== 'AssertionError') return false;
@@ -23,7 +23,7 @@ export class Supervisor {
     return true;
   }
 
-  /** A node that was removed from the cluster ends its process by itself. */
+  /** A node exits after its removal from the cluster. Returns true if this one just did. */
   endRemoved(index: number): boolean {
     const { cluster } = this;
     const host = cluster.machines[index]?.host;
@@ -35,8 +35,8 @@ export class Supervisor {
   }
 
   /**
-   * A primary with a wrong state that only a comparison shows: clients do not hear it, so there would be little to
-   * compare. Somebody starts it again, and it is a backup.
+   * Restarts a primary whose corruption only a state comparison can reveal, so that it becomes a backup. As primary its
+   * answers are withheld, so too few ops would commit for a comparison.
    */
   unseatWrong(index: number, state: Replica<KernelState>): void {
     const { cluster } = this;

@@ -13,23 +13,23 @@ export interface Outage {
   readonly forUs: number;
 }
 
-/** Where on which disk. */
+/** A byte on a replica's disk. */
 interface Spot {
   readonly replica: number;
   readonly file: string;
   readonly offset: number;
 }
 
-/** Of a prepare or of a header record. */
+/** Selects a replica's prepares (`segment`) or its header records (`headers`). */
 interface Patch {
   readonly replica: number;
   readonly target: 'segment' | 'headers';
 }
 
 /**
- * One thing that is done to a running cluster, with everything about it spelled out: no draw is left to make when
- * it strikes. A list of them is plain JSON; it can be kept, replayed, cut down and written by hand. Each kind has
- * one shape; `atUs` counts from the beginning of the phase of faults, and what lasts is mended after `forUs`.
+ * One fault to inject, fully specified so that applying it needs no further choice. A list of actions is plain JSON,
+ * and can be saved, replayed, shrunk or written by hand. `atUs` counts from the start of the fault phase. A lasting
+ * fault ends after `forUs`.
  */
 export type FaultAction =
   | { readonly atUs: number; readonly kind: 'loss' | 'duplication' | 'replay'; readonly rate: number }
@@ -47,7 +47,7 @@ export type FaultAction =
       readonly links: readonly LinkEnds[];
       readonly forUs: number;
     }
-  /** Cut and whole in turn. */
+  /** The links alternate between cut and working. */
   | {
       readonly atUs: number;
       readonly kind: 'flapping';
@@ -55,11 +55,11 @@ export type FaultAction =
       readonly periodUs: number;
       readonly forUs: number;
     }
-  /** So many frames of long ago arrive once more, of every type and from every view and incarnation so far. */
+  /** Delivers `count` old frames again. They may be of any type, view or incarnation. */
   | { readonly atUs: number; readonly kind: 'old-messages'; readonly count: number }
   /**
-   * crash: the machine loses its power. kill: only the process ends. stop: it is asked to, and hands over. upgrade: it
-   * comes back with the newer release.
+   * `crash`: the machine loses power. `kill`: only the process ends. `stop`: the process hands over and exits.
+   * `upgrade`: it restarts with the next release.
    */
   | {
       readonly atUs: number;
@@ -67,7 +67,7 @@ export type FaultAction =
       readonly replica: number;
       readonly forUs: number;
     }
-  /** After that many more calls of its ports: in the middle of a turn, between any two effects. */
+  /** Crashes after `calls` more port calls, which may be between any two effects of one input. */
   | {
       readonly atUs: number;
       readonly kind: 'crash-mid-turn' | 'crash-in-view-change';
@@ -76,7 +76,7 @@ export type FaultAction =
       readonly forUs: number;
     }
   | { readonly atUs: number; readonly kind: 'crash-all'; readonly outages: readonly Outage[] }
-  /** Everybody's power goes while this replica writes to such a file. */
+  /** The `outages` begin when this replica next writes to a file of the target kind. */
   | {
       readonly atUs: number;
       readonly kind: 'power-cut-while-writing';
@@ -93,7 +93,10 @@ export type FaultAction =
       readonly byUs: number;
       readonly forUs: number;
     }
-  /** At the next write, or sync, of such a file the power goes. lost-writes: and nothing that was not synced survives. */
+  /**
+   * Power fails at the next write (`torn-write`) or sync (`lost-writes`) of a file of the target kind. With
+   * `lost-writes`, no unsynced data survives.
+   */
   | {
       readonly atUs: number;
       readonly kind: 'torn-write' | 'lost-writes';
@@ -101,9 +104,9 @@ export type FaultAction =
       readonly target: FileTarget;
       readonly forUs: number;
     }
-  /** At the next sync of the directory the power goes, and with it every name that was not synced. */
+  /** Power fails at the next directory sync, and every unsynced directory change is lost. */
   | { readonly atUs: number; readonly kind: 'lost-names'; readonly replica: number; readonly forUs: number }
-  /** The next one fails: the process has to stop, and is started again. */
+  /** The next sync or write fails. The process must exit, and is then restarted. */
   | {
       readonly atUs: number;
       readonly kind: 'failed-sync' | 'failed-write';
@@ -111,7 +114,7 @@ export type FaultAction =
       readonly forUs: number;
     }
   | { readonly atUs: number; readonly kind: 'full-disk'; readonly replica: number; readonly forUs: number }
-  /** That many times the latency of a healthy disk. */
+  /** Multiplies the disk's latency by `factor`. */
   | {
       readonly atUs: number;
       readonly kind: 'slow-disk';
@@ -119,7 +122,7 @@ export type FaultAction =
       readonly factor: number;
       readonly forUs: number;
     }
-  /** One bit of a prepare, or of a header record; `everyBit`: all of that record. `op` says whose. */
+  /** Flips one bit of the prepare or header record of `op`. If `bit` is `everyBit`, overwrites the header record. */
   | ({ readonly atUs: number; readonly kind: 'rot' | 'rot-header'; readonly op: number; readonly bit: number } & Spot)
   | ({
       readonly atUs: number;
@@ -128,7 +131,7 @@ export type FaultAction =
     } & Spot)
   /** The sector cannot be read until it is written again. */
   | ({ readonly atUs: number; readonly kind: 'bad-sector'; readonly op: number } & Spot)
-  /** Reads fail at that rate, and may succeed the next time. */
+  /** Reads fail at this rate. A retry may succeed. */
   | {
       readonly atUs: number;
       readonly kind: 'read-errors';
@@ -136,10 +139,10 @@ export type FaultAction =
       readonly rate: number;
       readonly forUs: number;
     }
-  /** As if the op's last write had landed where another op's is, or nowhere: what was there before is there again. */
+  /** Makes the stored write of `op` look misdirected to the place of `toOp`, or lost. Its own place is zeroed. */
   | ({ readonly atUs: number; readonly kind: 'misdirected-write'; readonly op: number; readonly toOp: number } & Patch)
   | ({ readonly atUs: number; readonly kind: 'lost-write'; readonly op: number } & Patch)
-  /** The next write of a copy of the superblock lands elsewhere in it, or nowhere, and is reported as done. */
+  /** The next write of a superblock copy is lost or misdirected within the file, but reports success. */
   | {
       readonly atUs: number;
       readonly kind: 'superblock-astray';
@@ -148,11 +151,11 @@ export type FaultAction =
     }
   /** A backup loses the acknowledged end of its log and gets an old start_view; then its primary is down for `forUs`. */
   | { readonly atUs: number; readonly kind: 'lose-head'; readonly replica: number; readonly forUs: number }
-  /** The machine and its disk are gone for good; an operator has an empty one take its place. */
+  /** The machine and its disk are lost permanently. An operator replaces it with an empty one. */
   | { readonly atUs: number; readonly kind: 'lose-machine'; readonly replica: number }
   /**
-   * An operator who goes on until it is done, or it is too late: `joins` is added and gets a vote, `leaves` is removed,
-   * or both in one step. Null: nobody does.
+   * An operator adds and promotes `joins`, removes `leaves`, or replaces one by the other, and retries until success or
+   * a timeout. Either may be null.
    */
   | {
       readonly atUs: number;
@@ -160,7 +163,7 @@ export type FaultAction =
       readonly joins: number | null;
       readonly leaves: number | null;
     }
-  /** One value of that part of the replica's state changes in memory. `pick` says which. */
+  /** Corrupts one value in this part of the replica's memory. `pick` selects the value. */
   | {
       readonly atUs: number;
       readonly kind: 'flip-state';
@@ -181,9 +184,9 @@ export type FaultAction =
       readonly replica: number;
       readonly forUs: number;
     }
-  /** A client that breaks every rule of a session, at that replica. */
+  /** A client violates the session rules at this replica. */
   | { readonly atUs: number; readonly kind: 'rude-client'; readonly replica: number }
-  /** Sessions with a full window of requests each, sent at once after `leadUs`: together more than the queue takes. */
+  /** After `leadUs`, each session sends a full window of requests. Together they overflow the primary's queue. */
   | {
       readonly atUs: number;
       readonly kind: 'flood';
@@ -191,14 +194,14 @@ export type FaultAction =
       readonly sessions: number;
       readonly leadUs: number;
     }
-  /** More registrations than the session table has room for. */
+  /** Registers more sessions than the session table holds. */
   | { readonly atUs: number; readonly kind: 'session-flood'; readonly replica: number; readonly sessions: number }
-  /** From here on damage may take more than the protocol can do without: it may stop, and must not lie. */
+  /** From now on damage may exceed what the protocol tolerates. The cluster may stop, but not answer wrongly. */
   | { readonly atUs: number; readonly kind: 'exceed' }
-  /** The end of the phase of faults: nothing later in the list is done. */
+  /** Ends the fault phase. Later actions in the list are ignored. */
   | { readonly atUs: number; readonly kind: 'calm' };
 
-/** The shape that these kinds share: all kinds of one shape are named together. */
+/** The action type of these kinds. Kinds that share a type must all be named. */
 export type ActionOf<Kind extends FaultAction['kind']> = Extract<FaultAction, { readonly kind: Kind }>;
 
 /** One line for the trace. */

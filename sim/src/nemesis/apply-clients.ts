@@ -24,7 +24,7 @@ export function disturbClient(
   }
 }
 
-/** Clients of their own, whose commands change nothing: what they do to the others is the point. */
+/** Starts extra clients whose commands change nothing, to test their effect on the workload's clients. */
 export function overrun(
   { cluster, struck }: FaultWorld,
   action: ActionOf<'rude-client' | 'flood' | 'session-flood'>,

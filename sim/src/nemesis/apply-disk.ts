@@ -3,13 +3,13 @@ import type { ActionOf } from './action.ts';
 import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } from './damage-budget.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
-/** Outages of one machine that wait for a call of its disk. */
+/** The most outages of one machine that may be waiting for a disk call. */
 const outagesMax = 3;
-/** From the call that a trap waits for until the power goes: within the shortest latency of a disk. */
+/** The delay from the trapped call to the power loss. It is shorter than any disk latency. */
 const trapDelayUs = 1;
-/** Until a process that ended while its disk was unreadable is tried again. */
+/** The delay before restarting a process that exited on a read error. */
 const rebootUs = 150_000;
-/** Until a process that has met a failure of its disk must be gone. */
+/** A process must exit within this time of a failed write or sync. */
 const stopWithinUs = 1_000_000;
 
 export function loseUnsynced(
@@ -29,7 +29,7 @@ export function loseUnsynced(
   return 'waiting';
 }
 
-/** Until it is called off, the process may end for what its disk does; each time it is started again. */
+/** Allows the process to exit on disk errors, and restarts it each time. Returns a function that ends this. */
 function excuseStops({ cluster, excuses, later }: FaultWorld, replica: number, forUs: number): () => void {
   const excuse = (error: Error): boolean => {
     if (!isForDisk(error)) return false;
@@ -41,7 +41,7 @@ function excuseStops({ cluster, excuses, later }: FaultWorld, replica: number, f
   return () => all.delete(excuse);
 }
 
-/** A failed sync, or write, is final: a process that goes on after it is wrong (pitfall 27). */
+/** Fails the next sync or write. The process must exit, because a retried sync can succeed without saving the data. */
 export function failCall(
   world: FaultWorld,
   { kind, replica, forUs }: ActionOf<'failed-sync' | 'failed-write'>,
@@ -67,14 +67,16 @@ export function failCall(
   return 'waiting';
 }
 
-/** Nobody stops for it. On every other machine it is a quota, of which the file system does not tell. */
+/**
+ * A full disk must not stop the process. On even-numbered replicas the limit is a quota, which `free` does not report.
+ */
 export function fillDisk(world: FaultWorld, { kind, replica, forUs }: ActionOf<'full-disk'>): ActionEffect {
   const storage = world.cluster.machines[replica]?.storage;
   const traps = world.traps(replica);
   if (storage === undefined || traps === null) return 'nothing';
   storage.faults.capacityBytes = storage.usedBytes();
   storage.faults.capacityUntold = replica % 2 === 0;
-  // A file that is begun empty has room; what is appended to it then has not.
+  // Creating an empty file still succeeds, so the first failure may be an append.
   const callsOff = (['create', 'append'] as const).map((call) =>
     traps.set({ on: 'failure', call, spring: () => strike() }),
   );
@@ -114,7 +116,7 @@ export function destroyRecord(storage: SimDisk, { file, offset, sizeBytes, heade
 
 type Damaging = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';
 
-/** As far as the atlas lets it: also when a list of faults is replayed in part, and other things lie there. */
+/** Damages stored bytes if the budget allows it. Check again here: a shrunk run may store other data at this offset. */
 export function damage({ cluster, atlas }: FaultWorld, action: ActionOf<Damaging>): ActionEffect {
   const { replica, file, offset } = action;
   const storage = cluster.machines[replica]?.storage;
@@ -137,13 +139,13 @@ export function failReads(world: FaultWorld, { kind, replica, rate, forUs }: Act
   const callOff = excuseStops(world, replica, rebootUs);
   world.later(forUs, () => {
     storage.faults.readErrorChance = 0;
-    // A read that failed just now may be what ends it.
+    // The process may still exit because of a read that has just failed.
     world.later(rebootUs, callOff);
   });
   return 'waiting';
 }
 
-/** Nothing that was reported as done is there. */
+/** Zeroes a prepare or header record, as if its acknowledged write had been lost. */
 export function loseWrite({ cluster, atlas }: FaultWorld, action: ActionOf<'lost-write'>): ActionEffect {
   const { replica, op, target } = action;
   const storage = cluster.machines[replica]?.storage;
@@ -172,8 +174,9 @@ export function misdirectWrite(world: FaultWorld, action: ActionOf<'misdirected-
 }
 
 /**
- * One at a time: four equal copies bear it. The write is that of the first copy; elsewhere is where the second one lies,
- * so that what it costs is in the half that the next write begins with, which may be torn.
+ * Loses or misdirects a write only while four equal copies exist, so the superblock survives. The write is that of the
+ * first copy, and a misdirected one lands on the second. The damage thus stays in the half that the next update writes
+ * first, which may be torn anyway.
  */
 export function strayFromSuperblock(
   { atlas, traps, struck }: FaultWorld,

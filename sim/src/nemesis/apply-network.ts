@@ -22,7 +22,7 @@ function faultsOf(action: ActionOf<Ambient>): Partial<LinkFaults> {
   }
 }
 
-/** What every link does from now on. Its frames decide later whether the fault has struck. */
+/** Changes the behaviour of every link. Most of these faults count as injected only once they affect a frame. */
 export function shapeNetwork({ cluster }: FaultWorld, action: ActionOf<Ambient>): ActionEffect {
   const { network, links } = cluster;
   network.setFaults({ ...network.linkFaults, ...faultsOf(action) });

@@ -37,10 +37,10 @@ function pause({ cluster, later }: FaultWorld, replica: number, forUs: number): 
   return 'struck';
 }
 
-/** A hand-over takes 1.5 s at most, and a pause may have come in between. */
+/** A handover takes at most 1.5 seconds, but a pause may delay it. */
 const stopWithinUs = 8_000_000;
 
-/** As an operator does it: the process hands over, closes its log and ends. */
+/** Stops gracefully: the process hands over, closes its log and exits. */
 function stop(world: FaultWorld, replica: number, forUs: number): ActionEffect {
   const { cluster, later, struck } = world;
   const machine = cluster.machines[replica];
@@ -75,13 +75,13 @@ export function crashMidTurn(world: FaultWorld, { replica, calls, forUs }: Armed
   return 'waiting';
 }
 
-/** The next time that replica is in a view change. */
+/** Arms a crash when the replica is next in a view change. */
 export function crashInViewChange(world: FaultWorld, { replica, calls, forUs }: Armed): ActionEffect {
   const { cluster, later, struck } = world;
   const machine = cluster.machines[replica];
   if (machine === undefined) return 'nothing';
   const before = cluster.whenTurned;
-  // It may lie below others that were armed after it, and so stay there when it is over.
+  // A later hook may wrap this one. It then cannot be removed, so it disarms itself.
   let isArmed = true;
   const hook: NonNullable<typeof before> = (who, state) => {
     before?.(who, state);

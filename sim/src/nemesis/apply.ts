@@ -27,7 +27,7 @@ import { loseHead } from './lose-head.ts';
 import { loseMachine } from './replacement.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
-/** Does one action. Total on purpose: what remains of a list after half of it was cut away must still run. */
+/** Applies one action. It accepts any action in any state, because a shrunk list of faults must still run. */
 export function applyAction(world: FaultWorld, action: FaultAction): ActionEffect {
   switch (action.kind) {
     case 'loss':

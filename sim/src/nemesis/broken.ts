@@ -2,7 +2,7 @@ import { replicasMax, unreachable } from '@kimberlite/base';
 import type { Cluster } from '../environment/cluster.ts';
 import type { BrokenWay } from '../plan.ts';
 
-/** A replica that stays broken while a quorum is well again. */
+/** Breaks a replica for the liveness phase, in which the remaining quorum must make progress. */
 export function breakFor(cluster: Cluster, replica: number, how: BrokenWay): void {
   const { network } = cluster;
   const machine = cluster.machines[replica];
@@ -20,7 +20,7 @@ export function breakFor(cluster: Cluster, replica: number, how: BrokenWay): voi
         network.cut(replica, other, true);
       }
       return;
-    // It hears nobody and keeps asking everybody for another view (pitfall 31).
+    // It receives nothing and keeps voting for a view change, which must not disrupt its peers.
     case 'deaf':
       for (const other of others) network.cut(other, replica, true);
       return;

@@ -5,7 +5,7 @@ import type { Cluster } from '../environment/cluster.ts';
 import { isCheckpoint } from './kinds.ts';
 import { peekDisk } from './peek-disk.ts';
 
-/** Damage that somebody would like to do. `op` says whose prepare or header record is there. */
+/** Proposed damage. `op` is the op whose prepare or header record is at that offset. */
 export interface Damage {
   readonly replica: number;
   readonly file: string;
@@ -17,40 +17,41 @@ export interface Damage {
 export interface KeptRecord {
   readonly op: number;
   readonly id: string;
-  /** Of the prepare. */
+  /** `file`, `offset` and `sizeBytes` locate the prepare. */
   readonly file: string;
   readonly offset: number;
   readonly sizeBytes: number;
   readonly headerAt: { readonly file: string; readonly offset: number };
-  /** The prepare is whole, and no crash can take it away. */
+  /** Whether the prepare is undamaged and synced. */
   readonly isIntact: boolean;
 }
 
-/** The first block of every file of the log holds only what is known otherwise, and is written again. */
+/** The first block of every log file holds only redundant information, and is rewritten if damaged. */
 const fileHeaderBytes = 4096;
 const blockBytes = 4096;
 const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
 export const headerRecordBytes = 256;
-/** For the number of a bit: the whole header record is garbage, and whether there was one no more to be seen. */
+/** A `bit` value that overwrites the entire header record, leaving no sign of whether the slot was used. */
 export const everyBit = 8;
 export const superblockCopyBytes = 16_384;
 const frameBytes = 64;
 
 /**
- * What must stay intact, and where. The protocol does with less than one would think: it needs one copy of each op on
- * a replica that will be there in the end, and a quorum of replicas that know where their logs end. So a fixed minority
- * (the weak) may be damaged in every way that leaves a trace, while elsewhere a prepare is touched only when another
- * replica that is not weak has it too; its header record, which tells rot from a torn write, is not touched there at all,
- * only slots that were never used.
+ * Limits disk damage to what the protocol tolerates. The protocol needs one copy of each op on a replica that survives,
+ * and a quorum of replicas that know where their logs end.
  *
- * Groups change: another replica's copy counts only if it votes now, and did before, until the new group has committed
- * something; and the group never becomes one of which more than a minority is weak.
+ * A fixed minority, the weak replicas, may therefore be damaged in any detectable way. On other replicas a prepare may
+ * be damaged only if another non-weak replica has it intact. Their header records distinguish corruption from a torn
+ * write, so only unused slots may be damaged.
  *
- * No replica may lose body and header record of one op without a trace: then it would deny an acknowledgement it gave,
- * and no protocol of this kind survives that.
+ * During a membership change, a copy counts only if its replica votes in both the old and the new group, until the new
+ * group commits an op. No change may leave more than a minority of the voters weak.
+ *
+ * No replica may lose both the prepare and the header record of an op undetectably. It would then nack an op that it
+ * had acknowledged, which no protocol of this kind survives.
  */
 export class Atlas {
-  /** Set for good once a run has chosen to do more than that. */
+  /** Set permanently once a run chooses to exceed these limits. */
   exceeded = false;
   private readonly cluster: Cluster;
   private readonly weak: readonly number[];
@@ -64,21 +65,21 @@ export class Atlas {
     return this.weak.includes(replica);
   }
 
-  /** Its machine may be lost with all that is on it. */
+  /** Whether the replica's machine may be lost with all of its data. */
   maySpare(replica: number): boolean {
-    // Somebody else may still be fetching what only it and those who leave have.
+    // During a membership change, a new member may still need data that only this replica and the leaving ones have.
     return this.isWeak(replica) && this.groups().length === 1;
   }
 
-  /** No more of its voters are weak than it can do without, whichever way they are hurt. */
+  /** Whether the group keeps a quorum even if all of its weak voters fail. */
   canLive({ voters }: Pick<Group, 'voters'>): boolean {
     const weak = voters.filter((replica) => this.isWeak(replica)).length;
     return this.exceeded || weak <= Math.ceil(voters.length / 2) - 1;
   }
 
   /**
-   * The groups that are needed: the newest, and until that is known to have committed something, the one before it,
-   * which alone may have all that was acknowledged.
+   * The groups that must stay intact: the newest, and its predecessor until the newest has committed an op. Until then
+   * only the predecessor may hold every acknowledged op.
    */
   private groups(): readonly Group[] {
     const { states, group, groups } = this.cluster;
@@ -89,12 +90,12 @@ export class Atlas {
     return settled || before === undefined ? [group] : [group, before];
   }
 
-  /** Whether it is there in the end, and counts. */
+  /** Whether the replica votes in every group that must stay intact. */
   private stays(replica: number): boolean {
     return this.groups().every(({ voters }) => voters.includes(replica));
   }
 
-  /** The op as its own log code finds it on that disk now; null when there is no such disk or superblock. */
+  /** Reads an op from the replica's disk with the log's own code. Null if there is no such disk or superblock. */
   inspect(replica: number, op: number): OpInspection | null {
     const storage = this.cluster.machines[replica]?.storage;
     if (storage === undefined) return null;
@@ -110,11 +111,11 @@ export class Atlas {
     const storage = this.cluster.machines[replica]?.storage;
     if (storage === undefined || offset >= storage.sizeOf(file)) return false;
     if (file === 'superblock') return this.exceeded || this.hasFourCopies(replica);
-    // Only those who may lose everything: nobody else's has a copy of which one knows that it is whole.
+    // Only weak replicas may lose a checkpoint, because no other copy is known to be intact.
     if (isCheckpoint(file)) return this.exceeded || this.isWeak(replica);
     if (offset < fileHeaderBytes) return true;
     if (file.startsWith('headers')) {
-      // One that was never used looks like none also with a bit in it.
+      // An unused slot is still recognised as unused with one bit flipped.
       const slot = storage.bytesAt(file, offset - (offset % headerRecordBytes), headerRecordBytes);
       return this.exceeded || this.isWeak(replica) || (slot !== undefined && isZero(slot));
     }
@@ -123,15 +124,15 @@ export class Atlas {
     return offset >= record.offset && offset < record.offset + record.sizeBytes && this.canSpare(replica, record);
   }
 
-  /** A whole prepare, or header record, may be lost there, or overwritten. */
+  /** Whether the op's entire prepare or header record may be lost or overwritten on this replica. */
   allowsLoss(replica: number, op: number, target: 'segment' | 'headers'): boolean {
     const record = this.recordOf(replica, op);
     if (record === null || !this.canSpare(replica, record)) return false;
-    // Without a trace of it a damaged prepare would look like a torn write.
+    // Without its header record, a damaged prepare would look like a torn write.
     return target === 'segment' || (this.isWeak(replica) && record.isIntact);
   }
 
-  /** Losing any one copy loses nothing, so one is lost only when the others are there and equal. */
+  /** Whether all four superblock copies are intact, equal and synced. Only then may one of them be damaged. */
   hasFourCopies(replica: number): boolean {
     const storage = this.cluster.machines[replica]?.storage;
     if (storage === undefined || !storage.isSynced('superblock', 0, storage.sizeOf('superblock'))) return false;
@@ -145,9 +146,9 @@ export class Atlas {
   }
 
   /**
-   * A prepare whose header record is durable. Before that its damage could not be told from a torn write after a crash:
-   * the window in the fault model, a few milliseconds long, which is left alone. Null also where the log was let go of:
-   * a file of header records may outlive the segments that its first ones lead to.
+   * Locates a prepare whose header record is durable. Before that, damage is indistinguishable from a torn write, so
+   * the fault model excludes that window of a few milliseconds. Also null for a trimmed op, because a headers file may
+   * outlive the segments that its first records point to.
    */
   recordOf(replica: number, op: number): KeptRecord | null {
     const found = op < 1 ? null : this.inspect(replica, op);
@@ -164,12 +165,12 @@ export class Atlas {
   }
 
   /**
-   * A read may fail where that looks like damage. The one block of a prepare whose header record a crash has cut off
-   * would look like a torn write, and be cleared away.
+   * Whether a read may fail here, which requires that the failure looks like damage. An unreadable one-block prepare
+   * whose header record was lost in a crash would look like a torn write, and be discarded.
    */
   mayBeUnreadable(replica: number, file: string, offset: number, sizeBytes: number): boolean {
     const storage = this.cluster.machines[replica]?.storage;
-    // Of a longer range each block is read by itself next.
+    // After a longer read fails, the log reads each block separately.
     if (storage === undefined || !file.startsWith('segment') || sizeBytes > blockBytes) return true;
     const bytes = storage.bytesAt(file, offset, sizeBytes);
     if (bytes === undefined || isZero(bytes)) return true;

@@ -2,15 +2,15 @@ import type { DiskError } from '@kimberlite/log';
 import type { DiskWatcher, SimDisk, WriteFate } from '../environment/disk.ts';
 import { type FileTarget, isOfTarget } from './kinds.ts';
 
-/** Of those that a log makes; its headers files may be smaller, but come with a segment. */
+/** The smallest file that a log creates. A headers file may be smaller, but is created along with a segment. */
 const smallestFileBytes = 4096;
 
-/** What a trap waits for on one disk. Each springs once. */
+/** A disk call that a fault waits for. Each trap triggers once. */
 export type DiskTrap =
   | { readonly on: 'write' | 'sync'; readonly target: FileTarget; readonly spring: () => void }
-  /** A sync of the directory while names are not durable. */
+  /** A directory sync with unsynced changes. */
   | { readonly on: 'names'; readonly spring: () => void }
-  /** A write that is to be lost or to land elsewhere; `fate` says what becomes of one now. */
+  /** A write to lose or misdirect. `fate` decides for each write, and the trap stays set while it returns `kept`. */
   | {
       readonly on: 'fate';
       readonly target: FileTarget;
@@ -24,7 +24,7 @@ export type DiskTrap =
       readonly spring: () => void;
     };
 
-/** Faults of one disk that lie in wait for the call that they fit. */
+/** The faults of one disk that wait for a matching call. */
 export class DiskTraps implements DiskWatcher {
   mayFailToRead: DiskWatcher['mayFailToRead'] = () => true;
   private traps: DiskTrap[] = [];
@@ -33,7 +33,7 @@ export class DiskTraps implements DiskWatcher {
     storage.watcher = this;
   }
 
-  /** Takes the trap away again if it has not sprung. */
+  /** Sets a trap. Returns a function that removes it. */
   set(trap: DiskTrap): () => void {
     this.traps.push(trap);
     return () => {
@@ -41,12 +41,12 @@ export class DiskTraps implements DiskWatcher {
     };
   }
 
-  /** A write of such a file is already to be lost or to go elsewhere. */
+  /** Whether a trap is already waiting to lose or misdirect a write to this kind of file. */
   hasFateFor(target: FileTarget): boolean {
     return this.traps.some((trap) => trap.on === 'fate' && trap.target === target);
   }
 
-  /** Traps that take the machine down. Many would leave one that is alone no time for its clients. */
+  /** The number of traps that will crash the machine. Too many would leave a single node no time to serve clients. */
   get outagesAhead(): number {
     return this.traps.filter(({ on }) => on === 'write' || on === 'sync' || on === 'names').length;
   }
@@ -83,13 +83,13 @@ export class DiskTraps implements DiskWatcher {
     if (this.traps.length > 0 && changes > 0) this.take((trap) => trap.on === 'names');
   }
 
-  /** Whoever has no room for the smallest file of a log does not try to make one. */
+  /** A log does not try to create a file when too little space is reported, so count that as a failed `create`. */
   told(freeBytes: number): void {
     if (freeBytes < smallestFileBytes) this.failed('create', 'no-space');
   }
 
   failed(call: string, error: DiskError['code']): void {
-    // A drive that fails makes no difference between them; a full one does.
+    // An I/O error in an append counts as a failed write. Running out of space does not.
     const isWrite = call === 'append' && error !== 'no-space';
     const kind = call === 'syncDirectory' ? 'sync' : isWrite ? 'write' : call;
     if (this.traps.length > 0) this.take((trap) => trap.on === 'failure' && trap.call === kind);

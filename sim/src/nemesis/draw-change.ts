@@ -5,12 +5,12 @@ import type { ActionOf } from './action.ts';
 import type { Atlas } from './damage-budget.ts';
 import { mayJoin } from './membership.ts';
 
-/** Voters below which a group is made only now and then: one that is lost stops it. */
+/** A group rarely shrinks below this many voters, because losing one would then stop it. */
 const votersMin = 3;
-/** And above which it mostly shrinks. */
+/** A group with at least this many voters usually shrinks. */
 const votersMax = 5;
 
-/** A change of the group, as an operator might want it now; none while another one is at work. */
+/** Draws a membership change. Returns none while another is in progress. */
 export function drawChange(
   cluster: Cluster,
   atlas: Atlas,
@@ -28,7 +28,7 @@ export function drawChange(
   const leaves = randomPick(random, randomChance(random, 0.15) ? members : voters);
   const wanted = ((): Pick<ActionOf<'change-members'>, 'joins' | 'leaves'> => {
     const roll = randomInt(random, 0, 9);
-    // The only one with a vote is the primary, which cannot be replaced.
+    // A sole voter is the primary, which cannot be replaced.
     if (joins !== null && roll < 3 && voters.length > 1) return { joins, leaves };
     const floor = randomChance(random, 0.2) ? 1 : votersMin;
     const grows = voters.length < floor || (voters.length < votersMax ? roll < 7 : roll < 4);

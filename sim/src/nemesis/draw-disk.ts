@@ -8,11 +8,11 @@ import { isCheckpoint } from './kinds.ts';
 export type DamageKind = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';
 
 const fileHeaderBytes = 4096;
-/** Of a copy of the superblock, the part that is not zero. */
+/** The non-zero part of a superblock copy. */
 const superblockUsedBytes = 1024;
-/** Places tried until the atlas lets one be damaged. */
+/** How many locations to try before giving up on finding one that the budget allows. */
 const attemptsMax = 6;
-/** Ops at the end of the log: what the next view change is about. */
+/** Damage favours this many ops at the end of the log, because the next view change depends on them. */
 const recentOps = 8;
 
 export interface DamageDraw {
@@ -22,7 +22,7 @@ export interface DamageDraw {
   readonly atUs: number;
 }
 
-/** A place of that kind that may be damaged now; null when none was found. */
+/** Draws damage of this kind that the budget allows now. Null if none was found. */
 export function drawDamage(draw: DamageDraw, kind: DamageKind): FaultAction | null {
   const { cluster, random } = draw;
   const replicas = shuffled(
@@ -71,7 +71,7 @@ function placeOn(draw: DamageDraw, kind: DamageKind, replica: number): FaultActi
     }
     case 'rot-checkpoint': {
       const storage = draw.cluster.machines[replica]?.storage;
-      // One that a crash has cut off may be empty.
+      // A crash may have left a checkpoint file empty.
       const files = storage?.fileNames().filter((file) => isCheckpoint(file) && storage.sizeOf(file) > 0) ?? [];
       if (storage === undefined || files.length === 0) return null;
       const file = randomPick(random, files);
@@ -80,7 +80,7 @@ function placeOn(draw: DamageDraw, kind: DamageKind, replica: number): FaultActi
   }
 }
 
-/** An op of the log so far, often one of the last. Of a replica that runs: of what its own log has. */
+/** Draws an op, often a recent one. For a running replica, the op is within that replica's log. */
 export function drawOp({ cluster, random }: DamageDraw, replica?: number): number {
   const own = replica === undefined ? undefined : cluster.state(replica);
   const known = own?.head ?? Math.max(cluster.progress.counts.commits, ...cluster.states.map((state) => state.head));
@@ -91,7 +91,7 @@ export function drawOp({ cluster, random }: DamageDraw, replica?: number): numbe
     : randomInt(random, low, head);
 }
 
-/** A byte of an op's frame or prepare on that disk. */
+/** Draws a byte of an op's frame or prepare on the replica's disk. */
 export function prepareSpot(
   draw: DamageDraw,
   replica: number,
@@ -103,8 +103,8 @@ export function prepareSpot(
 }
 
 /**
- * More than the protocol can do without: some prepare on every disk, or most superblocks. The cluster may stop for
- * good then, and may not go on as if nothing were missing.
+ * Draws more damage than the protocol tolerates: the same prepares on every disk, or every superblock copy of some
+ * replicas. The cluster may then stop permanently, but must not continue as if nothing were missing.
  */
 export function drawExcess(draw: DamageDraw): readonly FaultAction[] {
   const { cluster, random, atUs } = draw;

@@ -3,7 +3,7 @@ import type { LinkEnds } from './action.ts';
 
 export type LinkShape = 'partition' | 'isolate' | 'one-way' | 'bridge' | 'flapping' | 'clog';
 
-/** Which directions between which replicas a fault of that kind breaks, around one of them. */
+/** Draws the links that a fault of this kind breaks. Every kind except `partition` centres on `victim`. */
 export function drawLinks(random: RandomState, kind: LinkShape, nodes: number, victim: number): readonly LinkEnds[] {
   const everyone = Array.from({ length: nodes }, (_, index) => index);
   const pairs = everyone.flatMap((from) => everyone.filter((to) => to !== from).map((to): LinkEnds => [from, to]));
@@ -18,7 +18,7 @@ export function drawLinks(random: RandomState, kind: LinkShape, nodes: number, v
       const deaf = randomChance(random, 0.5);
       return pairs.filter(([from, to]) => (deaf ? to : from) === victim);
     }
-    // Two halves that only one node sees both of.
+    // Two sides that only the victim connects.
     case 'bridge': {
       const sides = everyone.map(() => randomInt(random, 0, 1));
       return pairs.filter(([from, to]) => from !== victim && to !== victim && sides[from] !== sides[to]);

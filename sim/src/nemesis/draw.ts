@@ -11,15 +11,15 @@ import { flipPartsWithin } from './flip-state.ts';
 import { drawLinks, type LinkShape } from './draw-links.ts';
 import { type FaultKind, faultKinds, faultTraits, type FileTarget, isAmbient } from './kinds.ts';
 
-/** Kinds of which a run has at least so many. */
+/** The fewest kinds of fault in a run. */
 const kindsMin = 2;
 
-/** Swarm testing: each run draws which kinds are on, so that rare ones are not always drowned by common ones. */
+/** Swarm testing: each run enables a random subset of the kinds, so that common faults do not always mask rare ones. */
 export function drawFaults(random: RandomState, nodes: number): readonly FaultKind[] {
   const rate = randomPick(random, [0.05, 0.1, 0.2, 0.35]);
   const possible = faultKinds.filter((kind) => nodes >= (faultTraits[kind].nodesMin ?? 1));
   const drawn = new Set(possible.filter((kind) => randomChance(random, rate * (faultTraits[kind].weight ?? 1))));
-  // Most of what goes wrong goes wrong in a view change.
+  // Most bugs involve a view change.
   if (randomChance(random, 0.7))
     drawn.add(
       randomPick(
@@ -29,18 +29,18 @@ export function drawFaults(random: RandomState, nodes: number): readonly FaultKi
     );
   const common = possible.filter((kind) => faultTraits[kind].weight === undefined);
   while (drawn.size < kindsMin) drawn.add(randomPick(random, common));
-  // A read that fails for once and a record that was lost could together make an acknowledged op look torn.
+  // A transient read error plus a lost record could make an acknowledged op look torn.
   if (drawn.has('misdirected-write') || drawn.has('lost-write') || drawn.has('superblock-astray'))
     drawn.delete('read-errors');
-  // On such lines the view changes before a queue is full.
+  // With little bandwidth, the view changes before the queue fills.
   if (drawn.has('narrow-network')) drawn.delete('flood');
   return faultKinds.filter((kind) => drawn.has(kind));
 }
 
-/** Prepares and parts of checkpoints that a new session may have to wait behind. */
+/** The bytes of prepares and checkpoint parts that may be queued ahead of a new session's registration. */
 const bytesAhead = 200_000;
 
-/** Draws the faults of one run from a stream of its own, with an eye on the cluster as it is. */
+/** Draws the faults of one run, based on the current state of the cluster. */
 export class FaultDraws {
   private readonly cluster: Cluster;
   private readonly atlas: Atlas;
@@ -62,12 +62,12 @@ export class FaultDraws {
     this.hasStruck = options.hasStruck;
   }
 
-  /** What holds from the beginning. */
+  /** The faults that last for the entire phase. */
   ambient(): readonly FaultAction[] {
     return this.plan.faults.filter(isAmbient).flatMap((kind) => this.strike(kind, 0));
   }
 
-  /** One strike of that kind, and what goes with it, which may be due later; nothing when it can do nothing now. */
+  /** Draws one fault of this kind and its accompanying actions, which may be due later. Empty if none is possible now. */
   strike(kind: FaultKind, atUs: number): readonly FaultAction[] {
     const { random } = this;
     const forUs = this.durationUs();
@@ -131,7 +131,7 @@ export class FaultDraws {
       case 'failed-sync':
       case 'failed-write':
         return [{ kind, atUs, replica, forUs }];
-      // Long enough for a file to be wanted.
+      // Long enough for the log to need a new file.
       case 'full-disk':
         return [{ kind, atUs, replica, forUs: 3_000_000 + 2 * forUs }];
       case 'slow-disk':
@@ -143,7 +143,7 @@ export class FaultDraws {
       case 'rot-checkpoint':
       case 'bad-sector':
         return this.damage(kind, atUs, forUs);
-      // A restart reads some 20 pieces: lower rates may strike none in a whole run.
+      // A restart makes about 20 reads, so a lower rate might fail none in an entire run.
       case 'read-errors':
         return this.onWeak((weak) => [
           { kind, atUs, replica: weak, rate: randomPick(random, [0.01, 0.03, 0.1]), forUs: 500_000 + forUs },
@@ -206,7 +206,7 @@ export class FaultDraws {
     return this.cluster.primary?.self ?? null;
   }
 
-  /** Mostly the primary: that is where it hurts. */
+  /** Favours the primary, where faults have the most effect. */
   private victim(): number {
     const primary = this.primary();
     if (primary !== null && randomChance(this.random, 0.5)) return primary;
@@ -226,14 +226,14 @@ export class FaultDraws {
     return [{ kind, atUs, links, periodUs, forUs: Math.max(forUs, 4 * periodUs) }];
   }
 
-  /** Half of the strikes go on through all outdated machines, because the version rises only after the last one. */
+  /** Half of the time, upgrades every outdated machine, because the version rises only after the last one. */
   private upgrade(atUs: number, first: number, forUs: number): readonly FaultAction[] {
     const rest = this.everyone().filter((replica) => replica !== first && this.cluster.releases.isOutdated(replica));
     const replicas = randomChance(this.random, 0.5) ? [first, ...rest] : [first];
     return replicas.map((replica, index) => ({ kind: 'upgrade', atUs: atUs + index * forUs, replica, forUs }));
   }
 
-  /** The primary goes away, and one of those who replace it falls as they do. */
+  /** Takes the primary down, and crashes a backup during the resulting view change. */
   private crashInViewChange(atUs: number): readonly FaultAction[] {
     const { random } = this;
     const primary = this.primary() ?? 0;
@@ -250,7 +250,7 @@ export class FaultDraws {
     return [arm, ...this.unseat(atUs)];
   }
 
-  /** The primary goes away for long enough. */
+  /** Pauses or crashes the primary for long enough to cause a view change. */
   private unseat(atUs: number): readonly FaultAction[] {
     const replica = this.primary();
     const kind = randomPick(this.random, ['pause', 'crash'] as const);
@@ -265,7 +265,7 @@ export class FaultDraws {
     }));
   }
 
-  /** The last weak member, and as many voters as it takes, stay until whatever needs them has struck. */
+  /** Keeps the last weak member, and enough voters, until every fault that needs them has been injected. */
   private changeMembers(atUs: number): readonly FaultAction[] {
     const { cluster, atlas, random, plan } = this;
     const { voters } = cluster.group;
@@ -284,7 +284,7 @@ export class FaultDraws {
     return weak.length === 0 ? [] : make(randomPick(this.random, weak));
   }
 
-  /** Mostly the replica finds out by a restart. */
+  /** Usually adds a restart, so that recovery finds the damage. */
   private damage(kind: DamageKind, atUs: number, forUs: number): readonly FaultAction[] {
     const { cluster, atlas, random } = this;
     const action = drawDamage({ cluster, atlas, random, atUs }, kind);
@@ -309,11 +309,11 @@ export class FaultDraws {
     return randomChance(random, 0.5) ? [action, restart] : [action];
   }
 
-  /** Commits stop while it comes in, or the queue would empty as fast as it fills. */
+  /** Isolates the primary during the flood. Otherwise the queue would drain as fast as it fills. */
   private flood(atUs: number): readonly FaultAction[] {
     const replica = this.primary();
     if (replica === null) return [];
-    // Time for the sessions to be there, however slow the network is, and what it carries before them.
+    // Allow time for the sessions to register, given the network's latency and the data queued ahead of them.
     const { latencyMeanUs } = this.cluster.links.linkFaults;
     const { bytesPerSecond } = this.cluster.network.linkFaults;
     const aheadUs = bytesPerSecond === 0 ? 0 : Math.ceil((bytesAhead * 1_000_000) / bytesPerSecond);

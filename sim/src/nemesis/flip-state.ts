@@ -6,7 +6,7 @@ import { simTenant } from '../workloads/workload.ts';
 import type { ActionOf } from './action.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
-/** Parts of a replica's state in which a value may change by itself. */
+/** The parts of a replica's memory that can be corrupted. */
 export const flipParts = [
   'tenant',
   'schema',
@@ -16,17 +16,17 @@ export const flipParts = [
   'remembered-outcome',
   'bytes-in-use',
   'session',
-  // No damage to memory: as if a bug had let this replica do something else, with every hash in order.
+  // Not memory corruption: the replica diverges as if by a bug, and its hashes stay consistent.
   'other-row',
 ] as const;
 export type FlipPart = (typeof flipParts)[number];
 
 type State = Replica<KernelState>;
 
-/** Damaged memory knows nothing of what is readonly: a value is changed where it is. */
+/** Changes values in place, ignoring `readonly` as real corruption does. */
 const change = (target: object, values: Readonly<Record<string, unknown>>): void => void Object.assign(target, values);
 
-/** So many steps into a map that may be shorter. */
+/** The value at index `n` modulo the size, or null if the map is empty. */
 function nth<V>(
   map: { readonly size: number; ascend(): { key: string | undefined; value: V; next(): void } },
   n: number,
@@ -51,7 +51,10 @@ const hashBytes = 16;
 
 type Gone = NonNullable<Flip['isGone']>;
 
-/** Changes one value, and says how to see that it is gone. Null: there is nothing of that kind. */
+/**
+ * Corrupts one value and returns a test for whether the corruption is gone, or `in-another-state` if only loading
+ * another state removes it. Returns null if the state has no such value.
+ */
 function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-state' | null {
   const { state } = replica;
   switch (part) {
@@ -91,7 +94,7 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
       const entry = { position: position + 1, op, timestamp, session: 0, command };
       const other = applyBatch(state, [entry]).state;
       change(replica, { state: { ...other, position, op, timestamp } });
-      // Written over, it is as if it had never been.
+      // Once the row is overwritten, no trace of the divergence remains.
       return () => true;
     }
     default:
@@ -133,7 +136,7 @@ interface FlippedOutcome {
   readonly body: Uint8Array;
 }
 
-/** One bit of an outcome that a client may still ask for. */
+/** Flips one bit of an outcome that a client may still request. */
 function flipSession({ clientTable: { sessions } }: State, pick: number): Gone | null {
   const kept = [...sessions].flatMap(([client, { outcomes }]) => [...outcomes].map(([number]) => ({ client, number })));
   const chosen = kept[pick % Math.max(1, kept.length)];
@@ -147,21 +150,21 @@ function flipSession({ clientTable: { sessions } }: State, pick: number): Gone |
   return (now) => sessionIsGone(now, { client, number, body });
 }
 
-/** What a session's outcome was changed to is still there, in this boot or in one that read it from a checkpoint. */
+/** Whether the corrupted outcome is gone. Compares contents, because it may have been reloaded from a checkpoint. */
 function sessionIsGone(replica: State, flipped: FlippedOutcome): boolean {
   const entry = [...replica.clientTable.sessions].find(([client]) => client === flipped.client)?.[1];
   const body = entry?.outcomes.get(flipped.number)?.body;
   return body === undefined || body.length !== flipped.body.length || body.some((byte, i) => byte !== flipped.body[i]);
 }
 
-/** Found by a replica that looks through its memory; the others only by comparison, so there must be calls to compare. */
+/** Whether the replica's own memory check finds the corruption. Otherwise only a comparison with its peers does. */
 const isSeenAlone = (part: FlipPart): boolean => part !== 'other-row';
-/** What a call may write over. */
+/** Parts that a later command may overwrite. */
 const vanishing: ReadonlySet<FlipPart> = new Set(['row', 'row-version', 'row-hash', 'session', 'other-row']);
-/** Of these something may be left that only a comparison shows, which a replica that is broken to the end has not. */
+/** These may leave damage that only a comparison reveals. A replica that stays broken takes part in none. */
 const comparedOnly: ReadonlySet<FlipPart> = new Set(['other-row', 'row-hash']);
 
-/** In fewer virtual seconds of faults too few ops are executed for a comparison, which is made at every 64th and at rest. */
+/** A shorter fault phase executes too few ops for a comparison, which happens at every 64th op and when idle. */
 const comparisonSeconds = 10;
 
 export const flipPartsWithin = (seconds: number): readonly FlipPart[] =>
@@ -172,12 +175,12 @@ export function flipState(
   { replica, part, pick }: ActionOf<'flip-state'>,
 ): ActionEffect {
   const state = cluster.state(replica);
-  // A majority has to know better; and one wrong replica at a time is enough to judge by.
+  // A majority must stay correct, and the checkers handle one corrupted replica at a time.
   if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !atlas.isWeak(replica)) return 'nothing';
   const isWell = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
   if (!isWell || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
   if (comparedOnly.has(part) && isLeftBroken(replica)) return 'nothing';
-  // A primary of which clients hear nothing commits little, and little is compared.
+  // A corrupted primary's answers are withheld, so too few ops would commit for a comparison.
   if (part === 'other-row' && replicaStatus(state).role === 'primary') return 'nothing';
   const found = flip(state, part, pick);
   if (found === null) return 'nothing';

@@ -1,6 +1,6 @@
 /** Kinds of fault a run may draw. */
 export const faultKinds = [
-  // What every link does all the time.
+  // Continuous link behaviour.
   'loss',
   'duplication',
   'reordering',
@@ -9,7 +9,7 @@ export const faultKinds = [
   'narrow-network',
   // Memory.
   'flip-state',
-  // What strikes links now and then.
+  // Temporary link failures.
   'partition',
   'isolate',
   'one-way',
@@ -31,7 +31,7 @@ export const faultKinds = [
   'skew',
   'drift',
   'clock-jump',
-  // Disks, as far as nothing that was synced is touched.
+  // Disk faults that leave synced data intact.
   'torn-write',
   'lost-writes',
   'lost-names',
@@ -39,7 +39,7 @@ export const faultKinds = [
   'failed-write',
   'full-disk',
   'slow-disk',
-  // Disks that lose or change what was synced.
+  // Disk faults that lose or corrupt synced data. `rot` is silent corruption.
   'rot',
   'rot-header',
   'rot-superblock',
@@ -59,26 +59,26 @@ export const faultKinds = [
   'rude-client',
   'flood',
   'session-flood',
-  // Who the replicas are.
+  // Membership.
   'change-members',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 interface Traits {
-  /** Holds for the whole phase, rather than strikes now and then. */
+  /** Lasts for the entire fault phase. */
   readonly ambient?: true;
-  /** Means nothing in a smaller group. */
+  /** The smallest cluster in which the fault has an effect. */
   readonly nodesMin?: number;
-  /** Of the chance that other kinds have of being drawn: what costs much is drawn seldom. */
+  /** Scales the probability of being enabled. Expensive faults are drawn less often. */
   readonly weight?: number;
-  /** Likely to cost the primary its view. */
+  /** Likely to cause a view change. */
   readonly unseats?: true;
-  /** Strikes replicas that may be damaged at will, and no others: there have to be some. */
+  /** Targets only weak replicas, so the group must have one. */
   readonly needsWeak?: true;
 }
 
 const peers: Traits = { nodesMin: 2 };
-/** Where a quorum does without one. */
+/** Needs a group that tolerates one failure. */
 const weak: Traits = { nodesMin: 3, needsWeak: true };
 const ambientPeers: Traits = { ambient: true, nodesMin: 2 };
 
@@ -142,7 +142,7 @@ export const isAmbient = (kind: FaultKind): boolean => faultTraits[kind].ambient
 /** Files of a data directory by what they hold. */
 export type FileTarget = 'segment' | 'headers' | 'superblock';
 
-/** Written, received, or on the way to either. */
+/** Matches written and received checkpoints, including unfinished ones. */
 export const isCheckpoint = (file: string): boolean => file.endsWith('.ckp');
 
 export const isOfTarget = (file: string, target: FileTarget): boolean => file.startsWith(target);

@@ -10,7 +10,7 @@ import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
 const rebootUs = 1_000;
 const pollUs = 5_000;
-/** Other faults may prevent a step for good, so the wait for each is bounded. */
+/** Other faults may block a step permanently, so the wait for each is bounded. */
 const waitUsMax = 2_000_000;
 /** Time for the replayed start_view to arrive and be installed by a backup that wrongly accepts it. */
 const installUs = 30_000;

@@ -7,15 +7,15 @@ import type { ActionOf } from './action.ts';
 import type { Atlas } from './damage-budget.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
-// Other replicas, on other machines (VRR section 7), by the door of the primary's host: as an operator does it, who reads
-// what the answer says, looks at the group as it is, and goes on from there.
+// Membership changes (Viewstamped Replication Revisited, section 7). A simulated operator calls the primary's host,
+// reads the answer and the current group, and chooses the next step.
 
-/** Between two attempts; and how long he waits for an answer before he asks again, perhaps another primary. */
+/** The delay between attempts, and the wait for an answer before retrying, possibly at another primary. */
 const attemptUs = 200_000;
 const answerUs = 2_000_000;
-/** Then he gives up: a change that a guard refuses for good is left undone. */
+/** The operator gives up after this long, because a guard may refuse the change permanently. */
 const patienceUs = 6_000_000;
-/** Refusals of a change of the primary itself before it is asked to hand over. */
+/** After this many refusals to remove the primary itself, the operator asks it to hand over. */
 const refusalsBeforeTransfer = 2;
 
 const isUnderWay = <S>({ members }: Replica<S>): boolean =>
@@ -23,7 +23,7 @@ const isUnderWay = <S>({ members }: Replica<S>): boolean =>
 
 const addressOf = (replica: number): string => `machine-${replica}:7400`;
 
-/** There is no such replica any more, or there never was: its number is free, and no older machine has it. */
+/** Whether the number is free: it is the next unused one, or its replica was removed and has exited. */
 export const mayJoin = ({ machines, gone, lost }: Cluster, replica: number): boolean =>
   replica < replicasMax && (replica === machines.length || (gone.has(replica) && !lost.has(replica)));
 
@@ -62,7 +62,7 @@ class Operator {
     this.goOn();
   }
 
-  /** The next step towards the group that is wanted; null: there is none. */
+  /** The next step towards the wanted group, or null if it has been reached. */
   private next(group: Group): MemberChange | null {
     const { joins, leaves } = this.wanted;
     const { voters } = group;
@@ -76,7 +76,7 @@ class Operator {
     return null;
   }
 
-  /** What the voters would be; the group may have become another one than when the change was drawn. */
+  /** Whether the resulting voters tolerate their weak replicas. The group may have changed since the draw. */
   private mayLive(change: MemberChange, { voters }: Group): boolean {
     switch (change.type) {
       case 'add':
@@ -99,13 +99,13 @@ class Operator {
     const machine = primary === null ? undefined : cluster.machines[primary.self];
     const host = machine?.host ?? null;
     if (primary === null || machine?.power !== 'on' || host === null) return this.goOnLater(question, attemptUs);
-    // Whoever was added has a machine, also when the answer that said so was lost.
+    // An added replica needs a machine even if the answer to the `add` was lost.
     const without = primary.group.standbys.find((replica) => this.hasNoMachine(primary.group, replica));
     if (without !== undefined && primary.boundary !== null) {
       return this.provide(without, { ok: true, membership: { group: primary.group, boundary: primary.boundary } });
     }
     const change = this.next(primary.group);
-    // What is under way may be his own change: a machine that it adds is waited for.
+    // A change in progress may be this operator's own and may add a replica that needs a machine, so do not time out.
     const isLate = cluster.scheduler.nowUs >= this.untilUs && !isUnderWay(primary);
     if (change === null || isLate || !this.mayLive(change, primary.group)) return this.end();
     if (this.refusals >= refusalsBeforeTransfer && this.wanted.leaves === primary.self) {
@@ -140,7 +140,7 @@ class Operator {
     return (this.cluster.incarnations[replica] ?? 0) < (incarnations[replica] ?? 0);
   }
 
-  /** An empty machine for the new replica, which may be where one was that had its number before. */
+  /** Formats and boots an empty machine for the new replica, replacing any earlier machine with that number. */
   private provide(replica: number, { membership }: Extract<MembersChanged, { readonly ok: true }>): void {
     const { cluster } = this;
     cluster.note('operator', `a machine for replica ${replica}, epoch ${membership.group.epoch}`);
@@ -152,7 +152,7 @@ class Operator {
     this.cluster.changing = false;
   }
 
-  /** Unless another question has been asked, or answered, by then. */
+  /** Retries after a delay, unless a newer attempt or an answer has come first. */
   private goOnLater(question: number, us: number): void {
     this.cluster.scheduler.after(us, () => {
       if (question === this.question) this.goOn();

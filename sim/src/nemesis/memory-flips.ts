@@ -1,39 +1,40 @@
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
 
-/** A change of a replica's state in memory, behind its back. */
+/** An injected corruption of a replica's in-memory state. */
 export interface Flip {
   readonly part: string;
-  /** Found by the replica itself, by looking through its memory; otherwise by comparison with the others. */
+  /** Whether the replica's own memory check finds it. Otherwise only a comparison with its peers does. */
   readonly isSeenAlone: boolean;
-  /** It may be written over in the course of things; otherwise nothing but another state takes it away. */
+  /** Whether a later command may overwrite it. Otherwise only loading another state removes it. */
   readonly vanishes: boolean;
-  /** Whether what was changed is no longer there. Null: only another state is without it. */
+  /** Tests whether the corrupted value is gone. Null if only loading another state removes it. */
   readonly isGone: ((state: Replica<KernelState>) => boolean) | null;
 }
 
 interface Open extends Flip {
-  /** Since when the process has had time to find it; null: it went down since, and its disk may have it now. */
+  /** When the process began to have time to detect it. Null after a crash, when it may be in a checkpoint. */
   sinceUs: number | null;
-  /** It went on since from a state that is the others' too. */
+  /** The replica has since loaded a state that matches its peers'. */
   isRestored: boolean;
-  /** What it executed last gave what it gave the others. */
+  /** The replica's last execution gave the same result as on its peers. */
   isLikeOthers: boolean;
-  /** What was changed is not there any more, though what was made of it may be. */
+  /** The corrupted value is gone, although values derived from it may remain. */
   isGoneNow: boolean;
 }
 
-/** Longer than it takes a replica to look through all of its state. */
+/** Longer than a replica takes to check all of its state. */
 const findsWithinUs = 3_000_000;
 
 /**
- * Which replicas have a wrong state just now, by a fault of ours: what they execute and report is not judged, and
- * clients do not hear them. From when they should know it, they must not speak for the cluster either.
+ * Tracks the replicas whose memory is currently corrupted by an injected fault. The checkers ignore their executions
+ * and reports, and their answers to clients are withheld. Once a replica should have detected the corruption, it must
+ * not act for the cluster either.
  */
 export class Flips {
   private readonly open = new Map<number, Open>();
   private readonly ever = new Set<number>();
-  /** By replica: what it had applied when a wrong value was last gone. */
+  /** For each replica, the op that it had applied when its last corruption ended. */
   private readonly goneSince = new Map<number, number>();
   private readonly listeners: ((replica: number) => void)[] = [];
 
@@ -45,12 +46,12 @@ export class Flips {
     return this.open.has(replica);
   }
 
-  /** Called when a replica's state is no longer wrong. */
+  /** Registers a listener for the end of a replica's corruption. */
   onEnded(listener: (replica: number) => void): void {
     this.listeners.push(listener);
   }
 
-  /** Its checkpoints may have been taken ahead of everybody whose word counts. */
+  /** Whether the replica was ever corrupted. If so, it may have a checkpoint ahead of every trusted replica. */
   wasEver(replica: number): boolean {
     return this.ever.has(replica);
   }
@@ -60,14 +61,14 @@ export class Flips {
     this.open.set(replica, { ...flip, sinceUs: nowUs, isRestored: false, isLikeOthers: false, isGoneNow: false });
   }
 
-  /** Written over in the state, it may have got into a checkpoint before. False: there never was anything. */
+  /** Reopens a corruption that reached a checkpoint before it was overwritten. False if the replica never had one. */
   leftInCheckpoint(replica: number, nowUs: number): boolean {
     if (!this.ever.has(replica)) return false;
     this.begin(replica, { part: 'checkpoint', isSeenAlone: false, vanishes: false, isGone: null }, nowUs);
     return true;
   }
 
-  /** The replica goes on from a state that the others had too, at its op. */
+  /** Records that the replica loaded a state that matches its peers' at that op. */
   restored(replica: number): void {
     const flip = this.open.get(replica);
     if (flip !== undefined) flip.isRestored = true;
@@ -79,8 +80,8 @@ export class Flips {
   }
 
   /**
-   * It goes on from a checkpoint that has the damage in it: read back it fits its hash, and is not the very thing that was
-   * changed, so that it would seem to be gone.
+   * Records that the replica loaded a checkpoint that contains the corruption. The loaded value matches its hash and is
+   * a new object, so the corruption would otherwise seem to be gone.
    */
   restoredWrong(replica: number): void {
     const flip = this.open.get(replica);
@@ -89,12 +90,12 @@ export class Flips {
     this.open.set(replica, { ...flip, ...inCheckpoint, isRestored: false });
   }
 
-  /** A pause gives no time to find anything; and what was written in the meantime may be read back after a crash. */
+  /** A pause restarts the detection deadline. A crash cancels it, because the corruption may return from a checkpoint. */
   powered(replica: number, power: 'off' | 'on' | 'paused', nowUs: number): void {
     const flip = this.open.get(replica);
     if (flip === undefined || flip.sinceUs === null) return;
     flip.sinceUs = power === 'off' ? null : nowUs;
-    // What was executed before says nothing of the state that the next boot reads from a checkpoint.
+    // Earlier executions say nothing about the state that the next boot loads from a checkpoint.
     if (power === 'off') flip.isLikeOthers = false;
   }
 
@@ -108,12 +109,12 @@ export class Flips {
     for (const listener of this.listeners) listener(replica);
   }
 
-  /** What it said of its state at that op may have been wrong, though by now all is well. */
+  /** Whether a current or past corruption explains a wrong state at this op. */
   explains(replica: number, op: number): boolean {
     return this.open.has(replica) || op <= (this.goneSince.get(replica) ?? -1);
   }
 
-  /** The replica should know by now, and act on it. */
+  /** Whether the replica should have detected the corruption by now. */
   isOverdue(replica: number, nowUs: number): boolean {
     const flip = this.open.get(replica);
     if (flip === undefined || !flip.isSeenAlone || flip.isRestored || flip.isGoneNow) return false;
@@ -121,13 +122,13 @@ export class Flips {
     return nowUs - flip.sinceUs > findsWithinUs;
   }
 
-  /** What was changed is still there. */
+  /** Whether the corrupted value is still present. */
   isThere(replica: number): boolean {
     const flip = this.open.get(replica);
     return flip !== undefined && !flip.isGoneNow;
   }
 
-  /** The replica cannot see by itself, or no more, that something is wrong: a comparison has to show it. */
+  /** Whether only a comparison with its peers can still reveal the replica's corruption. */
   needsOthers(replica: number): boolean {
     const flip = this.open.get(replica);
     if (flip === undefined || flip.isRestored) return false;
@@ -138,7 +139,7 @@ export class Flips {
     return this.open.get(replica)?.part ?? 'nothing';
   }
 
-  /** The machine is gone, and its memory with it. */
+  /** Forgets the corruption of a machine that was lost. */
   wiped(replica: number): void {
     this.open.delete(replica);
   }

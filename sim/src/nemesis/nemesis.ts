@@ -17,13 +17,13 @@ import { type FaultKind, isAmbient } from './kinds.ts';
 import type { Excuse, FaultWorkload, FaultWorld } from './world.ts';
 
 /**
- * The one who breaks things: draws what to do from a stream of its own of the seed, or does what a list says. Both
- * ways the same things happen at the same moments, so a run's list replays it event for event.
+ * The fault injector. It draws faults from its own random stream, or follows a script. Both paths inject at the same
+ * points in the event order, so a run's `executed` list replays it exactly.
  */
 export class Nemesis {
-  /** How often each kind struck. */
+  /** How often each kind of fault took effect. */
   readonly fired = new Map<FaultKind, number>();
-  /** What was done, in order. */
+  /** The applied actions, in order. */
   readonly executed: FaultAction[] = [];
   readonly atlas: Atlas;
   private readonly cluster: Cluster;
@@ -31,13 +31,13 @@ export class Nemesis {
   private readonly world: FaultWorld;
   private readonly random: RandomState;
   private readonly draws: FaultDraws;
-  /** By replica; of those whose machines came later, made when they are asked for. */
+  /** Indexed by replica. Created on demand for machines that are added later. */
   private readonly traps: DiskTraps[] = [];
   private readonly excuses: Set<Excuse>[] = [];
   private readonly script: readonly FaultAction[] | null;
-  /** Of the script: how many are behind us. */
+  /** The index of the script's next action. */
   private done = 0;
-  /** Drawn already, and due later. */
+  /** Actions that have been drawn and are due later. */
   private pending: FaultAction[] = [];
   private meanIntervalUs: number;
   private startUs = 0;
@@ -68,7 +68,7 @@ export class Nemesis {
       plan,
       hasStruck: (kind) => this.fired.has(kind),
     });
-    // Short enough for every drawn kind to have its turn.
+    // Short enough for every enabled kind to be injected.
     const longest = (plan.seconds * 1_000_000) / (2 + 1.3 * plan.faults.length);
     this.meanIntervalUs = Math.min(longest, plan.meanIntervalUs);
     this.world = {
@@ -81,7 +81,7 @@ export class Nemesis {
       isLeftBroken: (replica) => plan.broken.some((broken) => broken.replica === replica),
       struck: (kind) => this.count(kind),
     };
-    // From the first frame on, or there would be none of the first view.
+    // Archive frames from the start, so that those of the first view can be replayed.
     const sendsOld = (kind: string): boolean => kind === 'old-messages' || kind === 'replay';
     cluster.network.keepsOld = plan.faults.some(sendsOld) || (script?.some(({ kind }) => sendsOld(kind)) ?? false);
   }
@@ -100,7 +100,7 @@ export class Nemesis {
     this.wait();
   }
 
-  /** Virtual time of the next thing it does; it comes after every event due by then. */
+  /** The virtual time of the next action. The action runs after every event due by then. */
   get nextAtUs(): number {
     if (!this.on) return Number.POSITIVE_INFINITY;
     const next = this.script === null ? this.pending[0] : this.script[this.done];
@@ -108,12 +108,12 @@ export class Nemesis {
     return this.script === null ? Math.min(this.drawAtUs, nextUs) : nextUs;
   }
 
-  /** The list, or the run, has said that the faults are over. */
+  /** Whether the script or the run has ended the fault phase. */
   get isCalm(): boolean {
     return this.executed.at(-1)?.kind === 'calm';
   }
 
-  /** Does what is due. */
+  /** Applies the action that is due, or draws the next fault. */
   act(): void {
     if (this.script !== null) {
       const next = this.script[this.done++];
@@ -130,7 +130,7 @@ export class Nemesis {
     this.wait();
   }
 
-  /** Records that the faults stop now, so that they stop at the same moment when the list is replayed. */
+  /** Records the end of the faults, so that a replay ends them at the same moment. */
   calm(): void {
     if (this.isCalm) return;
     const atUs = this.sinceStartUs();
@@ -141,7 +141,7 @@ export class Nemesis {
     this.execute({ kind: 'calm', atUs });
   }
 
-  /** No more faults, and everything is mended but for what the plan leaves broken. */
+  /** Ends all faults and restores everything, except the replicas that the plan leaves broken. */
   stop(): void {
     const { cluster, plan } = this;
     this.collectAmbient();
@@ -157,16 +157,16 @@ export class Nemesis {
       machine.disarm();
     }
     cluster.excuse = (replica, error) => {
-      // Where too much was lost a replica may refuse to run, in words. A broken invariant is no such refusal.
+      // If damage exceeded the budget, a replica may refuse to run with an error. A failed assertion is still a bug.
       if (this.atlas.exceeded) return !(error instanceof AssertionError);
       if (!isForDisk(error)) return false;
-      // The call failed before the disks were well again, and the process ends for it only now.
+      // The disk call failed before the faults ended, and the process exits only now.
       cluster.scheduler.after(restartUs, () => cluster.boot(replica));
       return true;
     };
     this.mend();
     for (const { replica } of plan.broken) this.leaveBroken(replica);
-    // A machine that was lost is replaced later, and whoever takes its place is as broken.
+    // A lost machine may be replaced later. Its replacement must be broken in the same way.
     cluster.whenBooted = (replica) => this.leaveBroken(replica);
   }
 
@@ -175,7 +175,7 @@ export class Nemesis {
     if (broken !== undefined) breakFor(this.cluster, replica, broken.how);
   }
 
-  /** Everything runs and hears everybody. */
+  /** Restores every link and runs every machine. */
   mend(): void {
     const { cluster } = this;
     cluster.whenBooted = null;
@@ -183,13 +183,13 @@ export class Nemesis {
     cluster.links.heal();
     cluster.machines.forEach((machine, index) => {
       machine.resume();
-      // One that was asked to stop would do so still, and nobody would start it again.
+      // A process that is stopping would exit later and never be restarted.
       if (machine.host?.phase === 'stopping' || machine.host?.phase === 'stopped') cluster.crash(index);
       cluster.boot(index);
     });
   }
 
-  /** Every drawn kind has struck. A list says itself when the faults are over. */
+  /** Whether every enabled kind has taken effect. Always false with a script, which ends the phase itself. */
   get struckAll(): boolean {
     return this.script === null && this.unfired().length === 0;
   }
@@ -200,8 +200,8 @@ export class Nemesis {
   }
 
   /**
-   * The phase goes on, for so many seconds, for want of answers or of a kind that has not struck: from now on only such
-   * kinds strike. They leave the clients more and more air, but not so much that fewer than two come in all that time.
+   * Extends the phase because too few calls were answered or some kind has not taken effect. Only such kinds are
+   * injected from now on. If the clients lag, faults become rarer, but at least two should still fit into `seconds`.
    */
   extend(seconds: number): void {
     this.extended = true;
@@ -214,7 +214,7 @@ export class Nemesis {
     return this.cluster.scheduler.nowUs - this.startUs;
   }
 
-  /** Too little gets through for a run of this length to prove anything. */
+  /** Whether commands are being acknowledged too slowly to reach the plan's minimum. */
   private isBehind(): boolean {
     const { plan, world } = this;
     const passed = Math.min(1, this.sinceStartUs() / (plan.seconds * 1_000_000));
@@ -228,10 +228,10 @@ export class Nemesis {
     this.drawAtUs = this.cluster.scheduler.nowUs + Math.floor(delay);
   }
 
-  /** Goes through the drawn kinds in shuffled rounds, so that each gets its turn even in a short run. */
+  /** Cycles through the enabled kinds in shuffled rounds, so that each is injected even in a short run. */
   private strikeNext(): void {
     if (this.round.length === 0) {
-      // What costs much does it once; the others go on.
+      // Expensive kinds are injected once. The rest repeat until the phase is extended.
       const goesOn = (kind: FaultKind): boolean => !this.extended && !onceOnly(kind);
       const kinds = this.plan.faults.filter((kind) => !isAmbient(kind) && (!this.fired.has(kind) || goesOn(kind)));
       this.round = shuffled(this.random, kinds);
@@ -251,13 +251,13 @@ export class Nemesis {
     return struck;
   }
 
-  /** False when it could do nothing: then it is not on the list either. */
+  /** Applies and records an action. Returns false, and records nothing, if it had no effect. */
   private execute(action: FaultAction): boolean {
     const { cluster } = this;
-    // A list has no order numbers of events, so what is due at this moment always comes first: also what the action
-    // before this one has set off.
+    // A script has times but no event numbers. So events due now always run first, including those that the previous
+    // action caused.
     if (cluster.scheduler.runUntil(cluster.scheduler.nowUs, () => cluster.failure !== null)) return false;
-    // Noted first: where doing it ends the run by an assertion, the list must lead to the same end.
+    // Record it first: if applying it trips an assertion, the script must reproduce that failure.
     this.executed.push(action);
     const effect = applyAction(this.world, action);
     if (effect === 'nothing') {
@@ -274,7 +274,7 @@ export class Nemesis {
     this.fired.set(kind, (this.fired.get(kind) ?? 0) + 1);
   }
 
-  /** Kinds that count as fired only if a frame met them: how many did. */
+  /** For the kinds that count only if they affect a frame, the number of frames affected. */
   private ambientCounts(): ReadonlyMap<FaultKind, number> {
     const { lost, duplicated, reordered, replayed } = this.cluster.network.counts;
     return new Map<FaultKind, number>([
@@ -294,7 +294,7 @@ export class Nemesis {
   }
 }
 
-/** How many times longer it waits while too little gets through. */
+/** Multiplies the interval between faults while too few commands are acknowledged. */
 const airFactor = 3;
 
 const onceOnly = (kind: FaultKind): boolean => kind === 'flood' || kind === 'session-flood';

@@ -5,7 +5,7 @@ import type { SimDisk } from '../environment/disk.ts';
 const missing = (file: string): DiskError => ({ code: 'missing', file, message: `${file} does not exist` });
 const refuse = (): never => assert(false, 'an inspected disk is read-only') as never;
 
-/** A simulated disk as it is at this moment, to be read by the log's own code at once and without a trace. */
+/** A read-only, synchronous view of a simulated disk for the log's inspection code. It does not affect the run. */
 export const peekDisk = (storage: SimDisk): Disk => ({
   list: (done) => done(ok(storage.fileNames())),
   size: (file, done) => {

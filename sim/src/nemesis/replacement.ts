@@ -4,10 +4,10 @@ import type { Cluster } from '../environment/cluster.ts';
 import { formatReplacement } from '../environment/format-machines.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
-// A machine that is lost with its disk, and the operator who has an empty one take its place (Table H). He goes on when
-// the faults are over: until he is done the replica is down.
+// Loses a machine with its disk, and simulates the operator who replaces the replica. The operator continues after the
+// faults end, because the replica is down until the replacement is done.
 
-/** Between two attempts; and how long he waits for an answer before he asks again, perhaps another primary. */
+/** The delay between attempts, and the wait for an answer before retrying, possibly at another primary. */
 const attemptUs = 300_000;
 const answerUs = 2_000_000;
 
@@ -17,7 +17,7 @@ export function loseMachine({ cluster, atlas }: FaultWorld, replica: number): Ac
   const { group } = cluster;
   if (!membersOf(group).includes(replica) || (group.voters.includes(replica) && group.voters.length < 3))
     return 'nothing';
-  // Elsewhere it might take the last copy of something.
+  // Losing any other machine might destroy the last copy of an op.
   if (!atlas.exceeded && !atlas.maySpare(replica)) return 'nothing';
   machine.storage.nextCrashKeeps = 'nothing';
   cluster.crash(replica);
@@ -31,7 +31,7 @@ export function loseMachine({ cluster, atlas }: FaultWorld, replica: number): Ac
 class Operator {
   private readonly cluster: Cluster;
   private readonly replica: number;
-  /** Only the latest answer counts: an older one is of a fence that a later one may have followed. */
+  /** Only the answer to the latest attempt counts, because a later fence may have superseded an earlier one. */
   private question = 0;
 
   constructor(cluster: Cluster, replica: number) {
@@ -43,7 +43,7 @@ class Operator {
     const { cluster, replica } = this;
     const { primary } = cluster;
     if (!cluster.lost.has(replica) || cluster.failure !== null) return;
-    // It was removed meanwhile: nobody has to take its place.
+    // The replica has been removed in the meantime, so it needs no replacement.
     if (primary !== null && !membersOf(primary.group).includes(replica)) {
       cluster.lost.delete(replica);
       cluster.gone.add(replica);
@@ -66,7 +66,7 @@ class Operator {
     this.askLater(question, answerUs);
   }
 
-  /** Unless another question has been asked, or answered, by then. */
+  /** Retries after a delay, unless a newer attempt or an answer has come first. */
   private askLater(question: number, us: number): void {
     this.cluster.scheduler.after(us, () => {
       if (question === this.question) this.ask();

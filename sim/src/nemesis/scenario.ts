@@ -10,21 +10,21 @@ import { Atlas, headerRecordBytes } from './damage-budget.ts';
 import { peekDisk } from './peek-disk.ts';
 import type { Workload } from '../workloads/workload.ts';
 
-/** What becomes of a message between replicas: it goes on, is lost, or is kept until `release`. */
+/** Whether a message between replicas is delivered, dropped, or held until `release`. */
 export type MessageVerdict = 'pass' | 'lose' | 'hold';
 
 export type Judge = (from: number, to: number, message: Message, frame: Uint8Array) => MessageVerdict;
 
 /**
- * A schedule with eyes: a generator that yields what it waits for, and goes on once that holds after an event. For
- * bugs that hurt only in one order of events, which random faults would take very many seeds to meet.
+ * A scripted fault scenario: a generator that yields conditions, and resumes after the first event at which the
+ * condition holds. Use it for bugs that need an order of events that random faults would rarely produce.
  */
 export type Scenario = (stage: Stage) => Generator<() => boolean, void, void>;
 
 /** @deprecated Use `Scenario`. */
 export type Ploy = Scenario;
 
-/** What a scenario sees of a running cluster, and what it can do to it. */
+/** A scenario's access to the running cluster. */
 export class Stage {
   readonly cluster: Cluster;
   readonly workload: Workload;
@@ -32,7 +32,7 @@ export class Stage {
   private verdict: Judge | null = null;
   private readonly excused = new Set<number>();
   private watchers: (() => boolean)[] = [];
-  /** By replica: how much slower files of that prefix are. */
+  /** For each replica, the latency factor of each file name prefix. */
   private readonly slow = new Map<number, Map<string, number>>();
   private readonly held: { readonly from: number; readonly to: number; readonly frame: Uint8Array }[] = [];
 
@@ -44,7 +44,7 @@ export class Stage {
     this.excuse();
   }
 
-  /** Whoever stops for what was done to it here is excused; said again where somebody else may have said otherwise. */
+  /** Excuses the exits that this stage causes. Call it again after other code has replaced `cluster.excuse`. */
   excuse(): void {
     const { excuse } = this.cluster;
     this.cluster.excuse = (replica, error) => this.excused.has(replica) || excuse?.(replica, error) === true;
@@ -68,12 +68,12 @@ export class Stage {
     return this.held.length;
   }
 
-  /** What was held goes on its way now. */
+  /** Sends every held message. */
   release(): void {
     for (const { from, to, frame } of this.held.splice(0)) this.send(from, to, frame);
   }
 
-  /** Puts a frame onto a link, one seen before for instance; `judge` is not asked. */
+  /** Sends a frame, such as a recorded one, without consulting the judge. */
   send(from: number, to: number, frame: Uint8Array): void {
     const { verdict } = this;
     this.verdict = null;
@@ -81,21 +81,21 @@ export class Stage {
     this.verdict = verdict;
   }
 
-  /** A condition: that much virtual time has passed since this call. */
+  /** Returns a condition that holds once `us` of virtual time have passed. */
   after(us: number): () => boolean {
     const { scheduler } = this.cluster;
     const at = scheduler.nowUs + us;
-    // The conditions are looked at after events; without one there would be no look.
+    // Conditions are checked only after events, so schedule one.
     scheduler.after(us, () => {});
     return () => scheduler.nowUs >= at;
   }
 
-  /** A number of microseconds up to that many, drawn from the seed. */
+  /** Draws a number of microseconds from 0 to `us`. */
   chance(us: number): number {
     return randomInt(this.random, 0, us);
   }
 
-  /** A condition: `reached` holds. It has so many virtual seconds; then the run fails, for want of liveness. */
+  /** Returns `reached` with a deadline in virtual seconds. Missing the deadline fails the run as `liveness`. */
   within(seconds: number, what: string, reached: () => boolean): () => boolean {
     const late = this.after(seconds * 1_000_000);
     return () => {
@@ -114,7 +114,7 @@ export class Stage {
     return this.cluster.primary?.self;
   }
 
-  /** Whether it is the normal primary of the view it is in. */
+  /** Whether the replica is the primary of its own view, in normal status. */
   isPrimary(replica: number): boolean {
     const state = this.state(replica);
     return state?.status === 'normal' && primaryIn(state.group, state.view) === replica;
@@ -134,13 +134,13 @@ export class Stage {
     }
   }
 
-  /** As `crash`, and nothing that was not synced survives. */
+  /** Like `crash`, but no unsynced data survives. */
   powerCut(...replicas: readonly number[]): void {
     for (const replica of replicas) this.keep(replica, 'nothing');
     this.crash(...replicas);
   }
 
-  /** Only the process ends: everything that was written can be read again, synced or not. */
+  /** Ends only the process, so every completed write survives, synced or not. */
   kill(...replicas: readonly number[]): void {
     for (const replica of replicas) this.keep(replica, 'everything');
     this.crash(...replicas);
@@ -155,7 +155,7 @@ export class Stage {
     for (const replica of replicas) this.cluster.boot(replica);
   }
 
-  /** Nothing goes between these replicas and the others, either way; among themselves they talk. */
+  /** Partitions these replicas from the rest, in both directions. */
   part(...replicas: readonly number[]): void {
     this.note(`part ${replicas.join(' ')}`);
     this.cluster.network.partition((node) => (replicas.includes(node) ? 1 : 0));
@@ -166,7 +166,7 @@ export class Stage {
     this.cluster.network.heal();
   }
 
-  /** The op as the log code finds it on that disk now. */
+  /** Reads an op from the replica's disk with the log's own code. */
   private inspect(replica: number, op: number): OpInspection | null {
     const { machines, hasher } = this.cluster;
     const storage = machines[replica]?.storage;
@@ -178,12 +178,12 @@ export class Stage {
     return found;
   }
 
-  /** Flips a bit in the body of a prepare on that disk; false when there is none of that op. */
+  /** Flips a bit in the body of a stored prepare. Returns false if the replica does not have the op. */
   rot(replica: number, op: number): boolean {
     const found = this.inspect(replica, op);
     if (found === null || found.header.state !== 'header') return false;
     const { segment, offset } = found.header.place;
-    // Behind the frame and the header of the prepare: also the shortest has a body there.
+    // This offset is after the frame and the header, and within the body of even the shortest prepare.
     this.cluster.machines[replica]?.storage.flipBit(fileName('segment', segment), offset + 200, 0);
     this.note(`rot of op ${op} at ${replica}`);
     return true;
@@ -197,7 +197,7 @@ export class Stage {
     this.note(`op ${op} destroyed at ${replica}`);
   }
 
-  /** The header record of one op lies in the slot of another: whole bytes in the wrong place. */
+  /** Copies the intact header record of `op` into the slot of `into`, like a misdirected write. */
   misplaceHeader(replica: number, op: number, into: number): boolean {
     const from = this.inspect(replica, op);
     const to = this.inspect(replica, into);
@@ -210,7 +210,7 @@ export class Stage {
     return true;
   }
 
-  /** The next sync of that disk fails, if it ends within the given time; whoever stops for it is excused. */
+  /** Fails the next sync of the replica's disk, and excuses the resulting exit. */
   failNextSync(replica: number): void {
     const { cluster } = this;
     const storage = cluster.machines[replica]?.storage;
@@ -226,24 +226,24 @@ export class Stage {
     });
   }
 
-  /** The directory of a machine that is down is gone; whoever refuses to start for it is excused. */
+  /** Empties the directory of a machine that is down, and excuses its refusal to start. */
   wipe(replica: number): void {
     this.cluster.machines[replica]?.storage.wipe();
     this.excused.add(replica);
     this.note(`wipe ${replica}`);
   }
 
-  /** A new machine for a replica that was added; it starts once it has its directory. */
+  /** Formats and boots a machine for an added replica. */
   join(replica: number, membership: Membership): void {
     formatJoining(this.cluster, replica, membership, () => this.boot(replica));
   }
 
-  /** What waits for an event. Called after each. */
+  /** Runs the stage's pending checks. Called after every event. */
   look(): void {
     this.watchers = this.watchers.filter((isDone) => !isDone());
   }
 
-  /** That many times the latency of a healthy disk; 1 heals it. */
+  /** Multiplies the latency of a healthy disk by `factor`. A factor of 1 restores it. */
   slowDisk(replica: number, factor: number): void {
     this.setLatency(replica, factor);
     this.note(`disk of ${replica} slower by ${factor}`);
@@ -257,7 +257,7 @@ export class Stage {
     faults.syncLatencyUs = slower(noFaults.syncLatencyUs);
   }
 
-  /** The same for writes and syncs of files whose names begin so, from now on. */
+  /** Like `slowDisk`, for writes and syncs of files whose names start with `prefix`. */
   slowFiles(replica: number, prefix: string, factor: number): void {
     const storage = this.cluster.machines[replica]?.storage;
     if (storage === undefined) return;
@@ -298,11 +298,10 @@ export class Stage {
   }
 }
 
-/** Plays a scenario along a run. */
+/** Advances a scenario during a run. */
 export class ScenarioRunner {
-  /** It has come to its end. */
   ended = false;
-  /** Conditions that came true. */
+  /** The number of conditions that the scenario has yielded. */
   acts = 0;
   readonly stage: Stage;
   private readonly steps: Generator<() => boolean, void, void>;
@@ -313,7 +312,7 @@ export class ScenarioRunner {
     this.steps = scenario(stage);
   }
 
-  /** After an event: goes on for as long as what it waits for holds. */
+  /** Called after every event. Resumes the scenario for as long as its current condition holds. */
   goOn(): void {
     this.stage.look();
     while (!this.ended && this.waiting()) {

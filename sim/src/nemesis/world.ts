@@ -4,38 +4,38 @@ import type { Atlas } from './damage-budget.ts';
 import type { DiskTraps } from './disk-traps.ts';
 import type { FaultKind } from './kinds.ts';
 
-/** Whether an error with which a process ended is the fault of what was done to it. */
+/** Whether an injected fault explains the error with which a process exited. */
 export type Excuse = (error: Error) => boolean;
 
-/** The clients, as far as faults concern them. */
+/** The part of the workload that faults use. */
 export type FaultWorkload = Pick<Workload, 'hasClient' | 'crashClient'> & {
   readonly history: { readonly acknowledged: number };
 };
 
-/** What faults are done to. */
+/** What applying a fault needs. */
 export interface FaultWorld {
   readonly cluster: Cluster;
   readonly workload: FaultWorkload;
   readonly atlas: Atlas;
-  /** What lies in wait at that replica's disk; null when there is no such replica. */
+  /** The traps of a replica's disk, or null if there is no such replica. */
   readonly traps: (replica: number) => DiskTraps | null;
-  /** Runs `then` so much later, unless the faults have stopped by then: what was to be mended is mended already. */
+  /** Runs `then` after a delay, unless the faults have stopped by then, which restores everything anyway. */
   readonly later: (us: number, then: () => void) => void;
-  /** Asked when the process gives up: all of them, and each may see to it that it starts again. */
+  /** The excuses of a replica. All are called when its process fails, and each may schedule a restart. */
   readonly excuses: (replica: number) => Set<Excuse>;
-  /** It stays broken when the faults stop for the others. */
+  /** Whether the replica stays broken after the faults stop. */
   readonly isLeftBroken: (replica: number) => boolean;
-  /** A fault that lay in wait has struck. */
+  /** Reports that a waiting fault has taken effect. */
   readonly struck: (kind: FaultKind) => void;
 }
 
 /**
- * struck: it is done. waiting: it lies in wait for its moment. nothing: it could do nothing and left no trace, as with a
- * replica or file that is not there.
+ * `struck`: the action took effect. `waiting`: it takes effect later, when its trigger occurs. `nothing`: it changed
+ * nothing, for example because the replica or file does not exist.
  */
 export type ActionEffect = 'struck' | 'waiting' | 'nothing';
 
-/** The machine loses its power, or only its process, and starts again after a while. False when it was off. */
+/** Crashes a machine and restarts it after `forUs`. Returns false if it was already off. */
 export function takeDown(
   { cluster, later }: FaultWorld,
   replica: number,

@@ -5,7 +5,7 @@ import type { ClusterClient } from '../clients/cluster-client.ts';
 /** The topic that the run's subscribers read. */
 export const followedTopic = 'news';
 
-/** Short enough that every timer has finished when a calm cluster is expected to be idle. */
+/** Short enough that every timer has finished by the time the cluster must be idle. */
 const delayMsMax = 300;
 
 /** Whether a row has yet to expire or a timer to run. Finished timers stay for longer than a run lasts. */

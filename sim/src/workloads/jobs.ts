@@ -6,7 +6,7 @@ export const jobTable = 'jobs';
 /** A guarded increment stops at this many attempts. */
 export const attemptsMax = 3;
 
-/** Share of turns that use an idempotency id, which the next turn of any client repeats. */
+/** The share of steps that use an idempotency key. The next step, by any client, repeats the command. */
 const repeatedRate = 0.15;
 
 const table = jobTable;

@@ -3,7 +3,7 @@ import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
 
-/** Rows that expire: whoever inserts one holds it. */
+/** A table of expiring rows. The client that inserts a row holds that lease. */
 export const leaseTable = 'leases';
 
 const ttlMsMin = 30;
@@ -11,8 +11,8 @@ const ttlMsMax = 400;
 const pauseUsMax = 200_000;
 
 /**
- * Clients that fight over leases beside all else they do: each takes one, gives it more time, gives it back or lets it run
- * out, and tries again. What came of it is read from the log.
+ * Clients compete for leases alongside their other calls. Each acquires a lease, renews it, releases it or lets it
+ * expire, and starts over. The checkers read the outcomes from the log.
  */
 export class Leases {
   private readonly scheduler: Scheduler;
@@ -27,7 +27,7 @@ export class Leases {
     this.random = options.scheduler.random('leases');
   }
 
-  /** Until `goesOn` says no, after which the client is not called any more. */
+  /** Keeps competing while `isActive` returns true. After that the client is not used again. */
   compete(client: ClusterClient, holder: string, goesOn: () => boolean): void {
     this.scheduler.after(randomInt(this.random, 1, pauseUsMax), () => {
       if (!goesOn()) return;
@@ -45,7 +45,7 @@ export class Leases {
     return randomInt(this.random, ttlMsMin, ttlMsMax);
   }
 
-  /** After each answer: once more, if the lease is this client's and it wants to; else from the beginning. */
+  /** Handles an answer. A holder renews, releases or abandons its lease. Any other client starts over. */
   private hold(
     client: ClusterClient,
     { id, holder, end }: { readonly id: number; readonly holder: string; readonly end: CommandEnd },

@@ -7,7 +7,7 @@ interface Projection {
   readonly aggregates: Aggregates;
 }
 
-/** One group of all rows, and one for each value: every write makes a group and takes another away. */
+/** One projection with a single group, and one with a group per value, so that writes create and remove groups. */
 const projections: readonly Projection[] = [
   {
     projection: 'together',
@@ -21,7 +21,7 @@ const projections: readonly Projection[] = [
 export const createProjections = (tenantId: number): readonly CommandInput[] =>
   projections.map((each) => ({ type: 'CreateProjection', tenantId, ...each }));
 
-/** What each projection shows, and the same reckoned of the rows by the one who asks. */
+/** For each projection, a query that reads it and one that computes the same result from the table. */
 export const comparisons = (tenantId: number): readonly (readonly [kept: QueryInput, reckoned: QueryInput])[] =>
   projections.map(({ projection, table, groupBy, aggregates }) => [
     { tenantId, table: projection },

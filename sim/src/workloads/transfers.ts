@@ -8,7 +8,7 @@ const accounts = 4;
 const each = 100;
 const together = accounts * each;
 
-/** Once there are accounts, their amounts change together only. */
+/** Creates all accounts in one transaction, so that the total is correct from the start. */
 export const openAccounts = (tenantId: number): readonly CommandInput[] => [
   { type: 'CreateTable', tenantId, table, columns: { id: 'int', amount: 'int' }, primaryKey: ['id'] },
   {
@@ -32,14 +32,14 @@ const accountOf = (row: Row): Account => ({
 });
 
 /**
- * Amounts that move between rows: what all have together never changes, so a transaction of which only a part took
- * effect, or of which somebody saw a part, shows in the next answer.
+ * Transfers amounts between accounts. The total never changes, so a read exposes any transaction that was partly
+ * applied or partly visible.
  */
 export class Transfers {
   private readonly tenantId: number;
   private readonly random: RandomState;
   private readonly fail: Fail;
-  /** What somebody read a while ago: a transfer made of it is rejected, mostly in its second half. */
+  /** The result of an earlier read. A transfer based on it is usually rejected at its second update. */
   private stale: readonly Account[] = [];
 
   constructor(options: { readonly tenantId: number; readonly random: RandomState; readonly fail: Fail }) {
@@ -48,7 +48,7 @@ export class Transfers {
     this.fail = options.fail;
   }
 
-  /** Reads all accounts and, unless the client only reads, moves something from one to another. */
+  /** Reads all accounts and, unless the client only reads, makes a transfer. */
   turn(client: ClusterClient, onlyReads: boolean, done: () => void): void {
     const query: Query = { tenantId: this.tenantId, table, select: ['id', 'amount', '$version'] };
     client.ask(query, (end) => {
@@ -69,7 +69,7 @@ export class Transfers {
     this.fail('transactions', `at position ${position} the accounts have ${sum} together, not ${together}: ${seen}`);
   }
 
-  /** From a row as it is to one as it was, perhaps a while ago. */
+  /** Transfers from a current account to one whose version may be stale. */
   private transfer(found: readonly Account[], old: readonly Account[]): CommandInput {
     const from = randomPick(this.random, found);
     const to = randomPick(

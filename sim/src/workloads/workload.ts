@@ -12,36 +12,36 @@ import type { Fail } from '../checkers/checker.ts';
 import { openAccounts, Transfers } from './transfers.ts';
 
 export interface WorkloadOptions {
-  /** Rows the clients fight over, in each of two tables. */
+  /** The number of contended rows in each of two tables. */
   readonly keys: number;
   /** Calls each client keeps in flight. */
   readonly window: number;
   /** Mean pause between the end of one call and the next. */
   readonly thinkUs: number;
-  /** Acknowledged commands after which the clients take their time: what a run costs, it costs in calls. */
+  /** After this many acknowledged commands the clients slow down, because calls dominate the cost of a run. */
   readonly plenty: number;
   readonly readRate: number;
-  /** Share of writes that carry an idempotency id which another client then uses for the same command. */
+  /** The share of writes with an idempotency key that a later call, by any client, reuses for the same command. */
   readonly sharedRate: number;
-  /** Everybody calls at the same moments, as often as the pauses say; left out: each in its own time. */
+  /** Whether all clients call at the same moments instead of independently. @default false */
   readonly bursts?: boolean;
-  /** How many times longer a client that only reads waits between two calls; left out: as long as all others. */
+  /** Multiplies the pause of a client that only reads. @default 1 */
   readonly readerPauses?: number;
-  /** Share of turns in which a client moves something between accounts instead; left out: there are none. */
+  /** The share of steps that are transfers between accounts. If omitted, there are no accounts. */
   readonly transferRate?: number;
-  /** Share of turns in which a client that writes works on a job queue instead; left out: none. */
+  /** The share of a writing client's steps that work on a job queue. @default 0 */
   readonly jobRate?: number;
-  /** The same for messages and timers. The run then also has subscribers. */
+  /** The share of a writing client's steps that publish messages or set timers. If set, the run also has subscribers. */
   readonly deliveryRate?: number;
-  /** Leases that the clients fight over beside all that; left out: none. */
+  /** The number of leases that the clients also compete for. @default 0 */
   readonly leases?: number;
-  /** Projections are kept of one of the tables; left out: none. */
+  /** Whether one of the tables has projections. @default false */
   readonly projections?: boolean;
-  /** Share of turns in which a client does an operator's chores instead: an extra checkpoint, or a shorter log; left out: none. */
+  /** The share of steps that are maintenance commands, such as a checkpoint or a compaction. @default 0 */
   readonly choresRate?: number;
-  /** Some of the chores create a tenant and erase it; left out: none. */
+  /** Whether some maintenance steps create a tenant and erase it. @default false */
   readonly erasures?: boolean;
-  /** Calls of all clients together, after which nobody makes another; left out: no such end. */
+  /** The limit on the total number of calls. If omitted, there is none. */
   readonly callsMax?: number;
 }
 
@@ -61,20 +61,23 @@ const setup: readonly CommandInput[] = [
   ...tables.map((table) => tableOf(table, 'value')),
 ];
 
-/** The last is refused each time alike: first as it is applied, then as it is remembered, perhaps by a checkpoint. */
+/**
+ * The last command must always get the same rejection: first by executing, then from the stored outcome, which may have
+ * passed through a checkpoint.
+ */
 const chores: readonly CommandInput[] = [
   { type: 'Checkpoint' },
   { type: 'Compact' },
   tableOf('rows', 'value', { idempotencyId: 'there already' }),
 ];
 
-/** Share of chores that erase a tenant. */
+/** The share of maintenance steps that erase a tenant. */
 const erasureRate = 0.25;
 
-/** How many times longer clients think once enough was acknowledged. */
+/** Multiplies the pause between calls once `plenty` commands are acknowledged. */
 const slowdown = 4;
 
-/** Every third client: a write that waits at a primary cut off must not keep it from asking there. */
+/** Every third client only reads, so that no stuck write keeps it from querying an isolated primary. */
 const onlyReads = (index: number): boolean => index % 3 === 2;
 
 interface Shared {
@@ -84,8 +87,8 @@ interface Shared {
 }
 
 /**
- * What the clients do: inserts, updates, upserts, deletes and gets on few rows, so that they meet. Every write
- * stores a value of its own, so that a value read names the write it came from.
+ * Drives the clients: inserts, updates, upserts, deletes and gets on a few contended rows. Every write stores a unique
+ * value, so a read identifies the write that it saw.
  */
 export class Workload {
   readonly history = new History();
@@ -151,7 +154,7 @@ export class Workload {
     return this.clients[index] !== undefined;
   }
 
-  /** The client's process dies with its calls; another starts in its place after a while. */
+  /** Kills a client's process with its calls, and starts a new one after `downUs`. */
   crashClient(index: number, downUs: number): void {
     const client = this.clients[index];
     if (client === undefined) return;
@@ -174,7 +177,7 @@ export class Workload {
         made += 1;
         if (end.type !== 'outcome') failed = true;
         if (made < this.setup.length) return;
-        // A client that gave up has another go: a table that is there already does no harm.
+        // Retry after a timeout. A table that already exists does no harm.
         if (failed) return void this.scheduler.after(50_000, () => this.createTables());
         this.ready = true;
         this.clients.forEach((_, index) => this.startLanes(index));
@@ -203,7 +206,7 @@ export class Workload {
     return bursts ? pauseUs - (this.scheduler.nowUs % pauseUs) : randomInt(this.random, 0, 2 * pauseUs);
   }
 
-  /** Every call that may be made was made, and has ended. */
+  /** Whether `callsMax` calls have been made and have all ended. */
   get exhausted(): boolean {
     return !this.mayCall && this.open === 0;
   }
@@ -317,7 +320,7 @@ function commandOf(call: Call): CommandInput {
       return { type: 'Upsert', ...target, row: { id: key, value: marker } };
     case 'update':
       return { type: 'Update', ...target, key: { id: key }, set: { value: marker } };
-    // The id is what tells one delete from another; nobody uses it twice.
+    // A delete stores no value, so a unique idempotency key identifies it.
     case 'delete':
       return { type: 'Delete', ...target, key: { id: key }, idempotencyId: marker };
     case 'get':
