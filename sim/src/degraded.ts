@@ -115,7 +115,7 @@ function load(cluster: Cluster): Workload {
     scheduler,
     clients: Array.from({ length: clientCount }, (_, index) => new PlainClient({ ...shared, index })),
     options: { keys: 100, window: 2, thinkUs: 15_000, plenty: Number.POSITIVE_INFINITY, readRate: 0.3, sharedRate: 0 },
-    returned: (call) => cluster.tellReturned(call),
+    returned: (call) => cluster.notifyReturned(call),
     fail: (kind, message) => cluster.fail(kind, message),
   });
 }

@@ -37,7 +37,7 @@ function runPhases(harness: Harness, options: RunOptions): void {
   harness.viewChangesBefore = cluster.progress.counts.viewChanges;
   const scenario = runFaultPhase(harness, options.ploy);
   if (cluster.failure !== null) return;
-  if (options.endsWhenCalm === true) return cluster.tellEnded({ history: workload.history, replicas: [] });
+  if (options.endsWhenCalm === true) return cluster.notifyEnded({ history: workload.history, replicas: [] });
   nemesis.stop();
   scenario?.stage.excuse();
   runLivenessPhase(harness);

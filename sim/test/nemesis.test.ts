@@ -6,7 +6,7 @@ import { formatAll, simCluster } from '../src/environment/format-machines.ts';
 import { FrameArchive } from '../src/environment/frame-archive.ts';
 import { describeAction, type FaultAction } from '../src/nemesis/action.ts';
 import { applyAction } from '../src/nemesis/apply.ts';
-import { Atlas } from '../src/nemesis/damage-budget.ts';
+import { DamageBudget } from '../src/nemesis/damage-budget.ts';
 import { DiskTraps } from '../src/nemesis/disk-traps.ts';
 import { drawFaults } from '../src/nemesis/draw.ts';
 import { drawDamage } from '../src/nemesis/draw-disk.ts';
@@ -51,51 +51,51 @@ function grownCluster(
 }
 
 function worldOf(cluster: Cluster, workload: Workload, weak: readonly number[]) {
-  const atlas = new Atlas(cluster, weak);
+  const budget = new DamageBudget(cluster, weak);
   const traps = cluster.machines.map(({ storage }) => new DiskTraps(storage));
   const struck: FaultKind[] = [];
   const world: FaultWorld = {
     cluster,
     workload,
-    atlas,
+    budget,
     traps: (replica) => traps[replica] ?? null,
     excuses: () => new Set(),
     later: (us, then) => void cluster.scheduler.after(us, then),
     isLeftBroken: () => false,
     struck: (kind) => void struck.push(kind),
   };
-  return { world, atlas, struck };
+  return { world, budget, struck };
 }
 
 describe('the atlas', () => {
   const weak = 2;
   const op = 20;
   let cluster: Cluster;
-  let atlas: Atlas;
+  let budget: DamageBudget;
   const prepareAt = (replica: number) => {
-    const header = atlas.inspect(replica, op)?.header;
+    const header = budget.inspect(replica, op)?.header;
     if (header?.state !== 'header') throw new Error('the op is there');
     const file = `segment-0000000${header.place.segment}.wal`;
     return { replica, op, file, offset: header.place.offset + 100 };
   };
   const headerAt = (replica: number) => {
-    const found = atlas.inspect(replica, op);
+    const found = budget.inspect(replica, op);
     if (found === null) throw new Error('the op is there');
     return { replica, op, file: found.file, offset: found.offset + 80 };
   };
 
   beforeAll(() => {
     ({ cluster } = grownCluster(3));
-    atlas = new Atlas(cluster, [weak]);
+    budget = new DamageBudget(cluster, [weak]);
   });
 
   test('a prepare may rot where another replica that is not weak has it, and then nowhere else but at the weak one', () => {
-    expect([0, 1, weak].map((replica) => atlas.allows(prepareAt(replica)))).toEqual([true, true, true]);
+    expect([0, 1, weak].map((replica) => budget.allows(prepareAt(replica)))).toEqual([true, true, true]);
     const { file, offset } = prepareAt(0);
     cluster.machines[0]?.storage.flipBit(file, offset, 3);
-    expect([0, 1, weak].map((replica) => atlas.allows(prepareAt(replica)))).toEqual([true, false, true]);
+    expect([0, 1, weak].map((replica) => budget.allows(prepareAt(replica)))).toEqual([true, false, true]);
     cluster.machines[0]?.storage.flipBit(file, offset, 3);
-    expect(atlas.allows(prepareAt(1))).toBe(true);
+    expect(budget.allows(prepareAt(1))).toBe(true);
   });
 
   test('a copy that a crash could still take away does not count', () => {
@@ -107,27 +107,27 @@ describe('the atlas', () => {
       storage?.write(file, offset, written, () => {});
       cluster.scheduler.runUntil(cluster.scheduler.nowUs + 1_000);
     }
-    expect(atlas.allows(prepareAt(1))).toBe(false);
+    expect(budget.allows(prepareAt(1))).toBe(false);
     storage?.sync(file, () => {});
     cluster.scheduler.runUntil(cluster.scheduler.nowUs + 10_000);
-    expect(atlas.allows(prepareAt(1))).toBe(true);
+    expect(budget.allows(prepareAt(1))).toBe(true);
   });
 
   test('header records are touched at the weak replica alone, and the op that is named must be there', () => {
-    expect([0, 1, weak].map((replica) => atlas.allows(headerAt(replica)))).toEqual([false, false, true]);
-    expect(atlas.allows({ ...prepareAt(0), op: op + 1 })).toBe(false);
-    expect(atlas.allows({ ...prepareAt(0), replica: 7 })).toBe(false);
+    expect([0, 1, weak].map((replica) => budget.allows(headerAt(replica)))).toEqual([false, false, true]);
+    expect(budget.allows({ ...prepareAt(0), op: op + 1 })).toBe(false);
+    expect(budget.allows({ ...prepareAt(0), replica: 7 })).toBe(false);
   });
 
   test('an op whose segment is gone is nowhere, though its header record may be there still', () => {
     const { cluster: trimmed, workload } = grownCluster(1);
     const { world } = worldOf(trimmed, workload, [0]);
     const lost = { kind: 'lost-write', atUs: 0, replica: 0, target: 'segment', op } as const;
-    const file = world.atlas.recordOf(0, op)?.file ?? '';
+    const file = world.budget.recordOf(0, op)?.file ?? '';
     trimmed.machines[0]?.storage.remove(file, () => {});
     trimmed.scheduler.runUntil(trimmed.scheduler.nowUs + 1_000);
-    expect(world.atlas.inspect(0, op)?.header.state).toBe('header');
-    expect(world.atlas.recordOf(0, op)).toBeNull();
+    expect(world.budget.inspect(0, op)?.header.state).toBe('header');
+    expect(world.budget.recordOf(0, op)).toBeNull();
     expect(applyAction(world, lost)).toBe('nothing');
   });
 
@@ -135,18 +135,23 @@ describe('the atlas', () => {
     const { cluster: young } = grownCluster(1);
     young.machines[0]?.storage.create('checkpoint-0000000000000012.ckp', 0, () => {});
     young.scheduler.runUntil(young.scheduler.nowUs + 1_000);
-    const draw = { cluster: young, atlas: new Atlas(young, [0]), random: young.scheduler.random('damage'), atUs: 0 };
+    const draw = {
+      cluster: young,
+      budget: new DamageBudget(young, [0]),
+      random: young.scheduler.random('damage'),
+      atUs: 0,
+    };
     expect(drawDamage(draw, 'rot-checkpoint')).toBeNull();
   });
 
   test('one copy of a superblock at a time', () => {
     const at = (copy: number) => ({ replica: 1, file: 'superblock', offset: copy * 16_384 + 40 });
-    expect(atlas.allows(at(0))).toBe(true);
+    expect(budget.allows(at(0))).toBe(true);
     cluster.machines[1]?.storage.flipBit('superblock', at(0).offset, 1);
-    expect(atlas.allows(at(3))).toBe(false);
-    atlas.exceeded = true;
-    expect(atlas.allows(at(3))).toBe(true);
-    atlas.exceeded = false;
+    expect(budget.allows(at(3))).toBe(false);
+    budget.exceeded = true;
+    expect(budget.allows(at(3))).toBe(true);
+    budget.exceeded = false;
   });
 });
 
@@ -263,14 +268,14 @@ describe('actions', () => {
     const { scheduler, machines } = cluster;
     const primary = cluster.primary?.self ?? 0;
     const replica = (primary + 1) % 3;
-    const { world, atlas, struck } = worldOf(cluster, workload, [replica]);
+    const { world, budget, struck } = worldOf(cluster, workload, [replica]);
     expect(applyAction(world, { kind: 'superblock-astray', atUs: 0, replica, fate: 'misdirected' })).toBe('waiting');
     // The next boot writes that copy again, and has to get it there.
     machines[replica]?.storage.flipBit('superblock', 3 * 16_384 + 40, 1);
     cluster.crash(replica);
     cluster.boot(replica);
     scheduler.runUntil(scheduler.nowUs + 100_000);
-    expect([struck, atlas.hasFourCopies(replica)]).toEqual([[], true]);
+    expect([struck, budget.hasFourCopies(replica)]).toEqual([[], true]);
     cluster.crash(primary);
     scheduler.runUntil(scheduler.nowUs + 3_000_000);
     expect(struck).toEqual(['superblock-astray']);
@@ -296,7 +301,7 @@ test('a value that changed in memory is gone only when the boot that is without 
   const state = grownCluster(3).cluster.state(0);
   if (state === undefined) throw new Error('the replica runs');
   const flips = new Flips();
-  flips.begin(0, { part: 'row', isSeenAlone: true, vanishes: true, isGone: () => true }, 0);
+  flips.begin(0, { part: 'row', isSelfDetected: true, mayBeOverwritten: true, isGone: () => true }, 0);
   flips.executed(0, true);
   // Its next boot reads a checkpoint that may have the value in it.
   flips.powered(0, 'off', 1);

@@ -11,7 +11,7 @@ import type { Applied, AppliedRequest, Effect, Membership, Message, Replica } fr
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
-import type { ToldChanges } from '../clients/watcher.ts';
+import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
 
 /** A failure's `kind` is a checker's name, or one of the further kinds in `failureKinds`. */
@@ -182,7 +182,7 @@ export interface Checker {
   readonly journaled?: (replica: number, line: LogLine) => void;
   readonly returned?: (call: Call) => void;
   /** A watcher has received a batch of changes, which may be empty. */
-  readonly watched?: (batch: ToldChanges) => void;
+  readonly watched?: (batch: ReceivedBatch) => void;
   readonly ended?: (ending: Ending) => void;
 }
 

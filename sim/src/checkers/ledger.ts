@@ -191,7 +191,7 @@ export class Ledger {
     const isAhead = state.position > (this.entries.at(-1)?.positionAfter ?? 0);
     if (isAhead && this.flips.wasEver(replica)) {
       // The checkpoint may contain the corruption, so the replica is muted until the ledger catches up.
-      if (this.flips.has(replica)) this.flips.restoredWrong(replica);
+      if (this.flips.has(replica)) this.flips.restoredCorrupted(replica);
       else this.flips.leftInCheckpoint(replica, this.nowUs());
       this.deferred.set(replica, { state, executions: [] });
       return;
@@ -203,7 +203,7 @@ export class Ledger {
       return this.flips.restored(replica);
     }
     if (this.flips.has(replica) || this.flips.leftInCheckpoint(replica, this.nowUs())) {
-      return this.flips.restoredWrong(replica);
+      return this.flips.restoredCorrupted(replica);
     }
     this.fail(
       'state-hash',

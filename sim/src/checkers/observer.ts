@@ -2,7 +2,7 @@ import type { KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
-import type { ToldChanges } from '../clients/watcher.ts';
+import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
 import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
@@ -245,7 +245,7 @@ export class Observer {
     for (const listener of this.listeners.returned) listener(call);
   }
 
-  watched(batch: ToldChanges): void {
+  watched(batch: ReceivedBatch): void {
     for (const listener of this.listeners.watched) listener(batch);
   }
 

@@ -1,9 +1,9 @@
 import { type Effect, showRow, toJson } from '@kimberlite/kernel';
-import type { ToldChanges } from '../clients/watcher.ts';
+import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger } from './ledger.ts';
 
-type ReceivedChange = Pick<ToldChanges['changes'][number], 'position' | 'change' | 'after'>;
+type ReceivedChange = Pick<ReceivedBatch['changes'][number], 'position' | 'change' | 'after'>;
 
 export const describe = ({ position, change, after }: ReceivedChange): string =>
   `${change} at position ${position} to ${JSON.stringify(toJson(after))}`;
@@ -37,8 +37,8 @@ export function watches(ledger: Ledger, tenantId: number, fail: Fail): Checker {
 
 /** Compares what the watchers of a topic received with `due`. A null topic selects the watchers of rows. */
 export function followers(name: 'watch' | 'topics', topic: string | null, due: readonly Due[], fail: Fail): Checker {
-  const received = new Map<number, ToldChanges[]>();
-  const check = (watcher: number, batches: readonly ToldChanges[]): void => {
+  const received = new Map<number, ReceivedBatch[]>();
+  const check = (watcher: number, batches: readonly ReceivedBatch[]): void => {
     const who = `watcher ${watcher}`;
     let next = 0;
     let before = 0;

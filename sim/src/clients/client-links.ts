@@ -50,7 +50,7 @@ export class ClientLinks {
   private readonly connections = new Map<number, Connection>();
   private readonly cuts = new Set<string>();
   /** Clients that have stopped reading. */
-  private readonly deaf = new Set<number>();
+  private readonly notReading = new Set<number>();
   private faults: LinkFaults = calmLink;
   private nextId = 1;
 
@@ -89,7 +89,7 @@ export class ClientLinks {
     };
     this.connections.set(connection.id, connection);
     this.note('dial', connection, 0);
-    this.tell(connection, 'dialled');
+    this.notifyObserver(connection, 'dialled');
     this.scheduler.after(this.latencyUs(), () => {
       if (connection.state !== 'dialling') return;
       if (this.isCut(connection)) {
@@ -97,12 +97,12 @@ export class ClientLinks {
         return;
       }
       if (!this.nodeEnd.opened(node, connection.id)) {
-        this.tell(connection, 'refused');
+        this.notifyObserver(connection, 'refused');
         this.scheduler.after(this.latencyUs(), () => this.endAtClient(connection));
         return;
       }
       connection.state = 'open';
-      this.tell(connection, 'opened');
+      this.notifyObserver(connection, 'opened');
       this.toClient(connection, () => end.opened());
     });
     return connection.id;
@@ -172,14 +172,14 @@ export class ClientLinks {
 
   heal(): void {
     this.cuts.clear();
-    for (const client of [...this.deaf]) this.deafen(client, false);
+    for (const client of [...this.notReading]) this.deafen(client, false);
   }
 
   /** Stops a client from reading, or resumes it and delivers everything that has arrived. */
-  deafen(client: number, deaf: boolean): void {
-    if (deaf) this.deaf.add(client);
-    else this.deaf.delete(client);
-    if (deaf) return;
+  deafen(client: number, paused: boolean): void {
+    if (paused) this.notReading.add(client);
+    else this.notReading.delete(client);
+    if (paused) return;
     for (const connection of this.connections.values()) {
       if (connection.client !== client) continue;
       for (const { run } of connection.unread.splice(0)) if (connection.state === 'open') run();
@@ -207,7 +207,7 @@ export class ClientLinks {
     this.scheduler.after(at - this.scheduler.nowUs, () => {
       if (connection.state !== 'open') return;
       if (this.isCut(connection)) this.breakAcross(connection);
-      else if (this.deaf.has(connection.client)) connection.unread.push({ run, sizeBytes });
+      else if (this.notReading.has(connection.client)) connection.unread.push({ run, sizeBytes });
       else run();
     });
   }
@@ -228,7 +228,7 @@ export class ClientLinks {
   }
 
   private forget(connection: Connection): void {
-    this.tell(connection, 'closed');
+    this.notifyObserver(connection, 'closed');
     connection.state = 'closed';
     this.connections.delete(connection.id);
   }
@@ -237,7 +237,7 @@ export class ClientLinks {
     return randomLatencyUs(this.random, this.faults);
   }
 
-  private tell({ client, node, id }: Connection, what: 'dialled' | 'opened' | 'refused' | 'closed'): void {
+  private notifyObserver({ client, node, id }: Connection, what: 'dialled' | 'opened' | 'refused' | 'closed'): void {
     this.observer?.connection(client, node, id, what);
   }
 

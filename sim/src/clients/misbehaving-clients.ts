@@ -136,8 +136,8 @@ const lateRequests = (client: RawClient, session: number): readonly ClientMessag
 ];
 
 /** Requests sent one at a time to fill the pipeline, before the flood fills the queue. */
-const firstDrops = 12;
-const dropIntervalUs = 1_000;
+const pipelineFillers = 12;
+const fillerIntervalUs = 1_000;
 
 /** Sends more requests than the primary's queue holds. Refused requests are not retried. */
 export function flood(setup: RudeSetup, what: { readonly sessions: number; readonly leadUs: number }): void {
@@ -162,14 +162,14 @@ export function flood(setup: RudeSetup, what: { readonly sessions: number; reado
     if (session > 0) client.send(numbers.map((number) => client.request({ session, number, body })));
   };
   scheduler.after(what.leadUs, () => {
-    for (let drop = 1; drop <= firstDrops; drop++) {
-      scheduler.after(drop * dropIntervalUs, () => {
+    for (let filler = 1; filler <= pipelineFillers; filler++) {
+      scheduler.after(filler * fillerIntervalUs, () => {
         if (first === undefined || first.session === 0) return;
-        first.send([first.request({ session: first.session, number: drop, body })]);
+        first.send([first.request({ session: first.session, number: filler, body })]);
       });
     }
-    scheduler.after((firstDrops + 1) * dropIntervalUs, () => {
-      if (first !== undefined) window(first, firstDrops + 1);
+    scheduler.after((pipelineFillers + 1) * fillerIntervalUs, () => {
+      if (first !== undefined) window(first, pipelineFillers + 1);
       for (const client of others) window(client, 1);
     });
   });

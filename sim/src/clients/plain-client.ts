@@ -90,7 +90,7 @@ export class PlainClient implements ClusterClient {
   private ticking: Scheduled | null = null;
   private lastProgressUs = 0;
   /** Nodes tried without success since the last progress. Every other node is tried before these are retried. */
-  private readonly useless = new Set<number>();
+  private readonly unresponsive = new Set<number>();
   private stopped = false;
   private retrying = false;
   /** The client resends after this long without an answer, and changes node after three times as long. */
@@ -216,7 +216,7 @@ export class PlainClient implements ClusterClient {
       case 'welcome':
         this.version = message.protocolVersion;
         if (message.primary !== message.replica && randomInt(this.random, 0, 3) > 0) {
-          this.useless.add(this.node);
+          this.unresponsive.add(this.node);
           this.moveTo(message.primary);
         } else this.onReady();
         return;
@@ -227,7 +227,7 @@ export class PlainClient implements ClusterClient {
         // A refusal is not progress: an isolated primary keeps refusing while the cluster continues without it.
         if (!('refusal' in message.reply)) {
           this.lastProgressUs = this.options.scheduler.nowUs;
-          this.useless.clear();
+          this.unresponsive.clear();
         }
         this.onReply(message.reply);
         return;
@@ -355,18 +355,18 @@ export class PlainClient implements ClusterClient {
     this.giveUpOldest(nowUs);
     const waits = this.session === 0 || this.inFlight > 0;
     if (!waits || this.connection === null) return;
-    if (nowUs - this.lastProgressUs > 3 * this.resendUs) this.leaveSilence();
+    if (nowUs - this.lastProgressUs > 3 * this.resendUs) this.tryAnotherNode();
     else this.resendAll();
   }
 
   /** Connects to another node. With a single node it reconnects, because the connection may be dead. */
-  private leaveSilence(): void {
-    const { nodes, useless } = this;
+  private tryAnotherNode(): void {
+    const { nodes, unresponsive } = this;
     this.hangUp();
-    useless.add(this.node);
-    if (useless.size >= nodes) useless.clear();
+    unresponsive.add(this.node);
+    if (unresponsive.size >= nodes) unresponsive.clear();
     let next = (this.node + 1 + randomInt(this.random, 0, Math.max(0, nodes - 2))) % nodes;
-    while (useless.has(next)) next = (next + 1) % nodes;
+    while (unresponsive.has(next)) next = (next + 1) % nodes;
     this.moveTo(next);
   }
 

@@ -11,14 +11,14 @@ type LinkOutput = Extract<SessionOutput, { readonly type: 'connect' | 'disconnec
 export class SessionLinks {
   private readonly links: ClientLinks;
   private readonly client: number;
-  private readonly tell: (input: LinkInput) => void;
+  private readonly onInput: (input: LinkInput) => void;
   private readonly isStream: boolean;
   private readonly connections = new Map<number, number>();
 
-  constructor(links: ClientLinks, client: number, tell: (input: LinkInput) => void, isStream = false) {
+  constructor(links: ClientLinks, client: number, onInput: (input: LinkInput) => void, isStream = false) {
     this.links = links;
     this.client = client;
-    this.tell = tell;
+    this.onInput = onInput;
     this.isStream = isStream;
   }
 
@@ -44,12 +44,12 @@ export class SessionLinks {
     let link = -1;
     const current = (): boolean => this.connections.get(connection) === link;
     link = this.links.dial(this.client, node, {
-      opened: () => current() && this.tell({ type: 'connected', connection }),
-      received: (frame) => current() && this.tell({ type: 'frame', connection, frame }),
+      opened: () => current() && this.onInput({ type: 'connected', connection }),
+      received: (frame) => current() && this.onInput({ type: 'frame', connection, frame }),
       closed: () => {
         if (!current()) return;
         this.connections.delete(connection);
-        this.tell({ type: 'disconnected', connection, reason: 'closed' });
+        this.onInput({ type: 'disconnected', connection, reason: 'closed' });
       },
       isStream: this.isStream,
     });

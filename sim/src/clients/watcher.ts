@@ -7,7 +7,7 @@ import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { endpointOf, SessionLinks } from './session-links.ts';
 
 /** One batch that a watcher received: every new change up to position `through`. */
-export interface ToldChanges {
+export interface ReceivedBatch {
   readonly watcher: number;
   readonly topic?: string | undefined;
   readonly through: number;
@@ -24,7 +24,7 @@ export interface WatcherOptions {
   readonly index: number;
   /** Subscribes to this topic instead of watching rows. */
   readonly topic?: string | undefined;
-  readonly told: (told: ToldChanges) => void;
+  readonly onBatch: (batch: ReceivedBatch) => void;
   /** Called if the watch ends, which must not happen in a run. */
   readonly failed: (message: string) => void;
 }
@@ -67,7 +67,7 @@ export class Watcher {
   }
 
   private input(input: WatchInput): void {
-    const { scheduler, index, topic, told, failed } = this.options;
+    const { scheduler, index, topic, onBatch, failed } = this.options;
     for (const output of this.session.step(input, scheduler.nowUs / 1000)) {
       if (output.type === 'connect') this.tried.add(output.endpoint);
       if (output.type === 'watch-failed') failed(output.failure.message);
@@ -75,7 +75,7 @@ export class Watcher {
       else {
         this.through = output.through;
         this.tried.clear();
-        told({ watcher: index, topic, through: output.through, changes: output.changes });
+        onBatch({ watcher: index, topic, through: output.through, changes: output.changes });
         // Every other watcher is slow.
         scheduler.after(index % 2 === 0 ? 0 : slowUs, () => this.input({ type: 'taken', watch: 1 }));
       }

@@ -127,7 +127,7 @@ class MachineRun {
     if (!this.expect('calls never complete', () => workload.isIdle)) return;
     // Every replica restarts, and so rebuilds its state from a checkpoint and the log.
     cluster.machines.forEach((_, index) => cluster.crash(index));
-    nemesis.mend();
+    nemesis.restoreAll();
     this.expect('the replicas do not converge on the acknowledged commands', () => this.hasConverged());
   }
 
@@ -161,7 +161,7 @@ class MachineRun {
   /** A cluster whose disks have lost more than the protocol tolerates may stop. */
   private expect(problem: string, isReached: () => boolean): boolean {
     const reached = this.within(this.plan.patienceSeconds, isReached);
-    if (!reached && !this.nemesis.atlas.exceeded) this.fail('liveness', problem);
+    if (!reached && !this.nemesis.budget.exceeded) this.fail('liveness', problem);
     return reached;
   }
 

@@ -48,7 +48,7 @@ import { Scheduler } from './scheduler.ts';
 import { endpointOf } from '../clients/session-links.ts';
 import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
-import type { ToldChanges } from '../clients/watcher.ts';
+import type { ReceivedBatch } from '../clients/watcher.ts';
 
 export type SimulatedStateMachine = StateMachine<KernelState> &
   Pick<KernelStateMachine, 'admit' | 'watch' | 'routing' | 'messages'>;
@@ -84,7 +84,7 @@ export class Cluster {
   readonly hasher: Hasher;
   /** The number of replicas that the cluster started with. */
   readonly founded: number;
-  readonly watcher: RunObserver | undefined;
+  readonly runObserver: RunObserver | undefined;
   readonly progress = new Progress();
   private readonly supervisor = new Supervisor(this);
   /** The coverage marks that any replica has reached. */
@@ -115,7 +115,7 @@ export class Cluster {
     this.setup = setup;
     this.founded = setup.nodes;
     this.groups = [foundingGroup(setup.nodes)];
-    this.watcher = setup.options.observer;
+    this.runObserver = setup.options.observer;
     this.scheduler = new Scheduler(setup.seed);
     this.trace = createTrace(setup.options.recordTrace ?? false);
     this.random = this.scheduler.random('cluster');
@@ -124,8 +124,8 @@ export class Cluster {
     const drawn = setup.upgrades === true ? drawUpgradePath(this.scheduler.random('releases')) : [];
     this.releases = new Releases(startVersion === undefined ? drawn : [startVersion, ...upgradesVia]);
     this.codec = createCodec({ hasher: this.hasher });
-    const { scheduler, trace, hasher, codec, watcher, flips } = this;
-    watcher?.watch({ codec, nowUs: () => scheduler.nowUs });
+    const { scheduler, trace, hasher, codec, runObserver, flips } = this;
+    runObserver?.watch({ codec, nowUs: () => scheduler.nowUs });
     const storage = (replica: number): SimDisk => {
       const machine = this.machines[replica];
       assert(machine !== undefined, 'a replica has a machine');
@@ -142,18 +142,18 @@ export class Cluster {
       nodes: replicasMax,
       deliver: (from, to, frame) => {
         const machine = this.machines[to];
-        if (machine?.power !== 'off') watcher?.peerReceived(from, to, frame);
+        if (machine?.power !== 'off') runObserver?.peerReceived(from, to, frame);
         machine?.input(() => machine.host?.receivePeer(from as ReplicaId, frame));
       },
     });
-    this.links = new ClientLinks({ scheduler, trace, observer: watcher, nodeEnd: this.nodeEnd() });
+    this.links = new ClientLinks({ scheduler, trace, observer: runObserver, nodeEnd: this.nodeEnd() });
     this.downReports = new DownReports(this);
     for (let index = 0; index < setup.nodes; index++) this.addMachine();
   }
 
   /** Adds a machine that is off and has an empty disk. */
   private addMachine(): Machine {
-    const { scheduler, watcher, setup } = this;
+    const { scheduler, runObserver, setup } = this;
     const index = this.machines.length;
     assert(index < replicasMax, 'a cluster has no more replicas');
     const storage = new SimDisk({
@@ -161,8 +161,8 @@ export class Cluster {
       random: scheduler.random(`disk ${index}`),
     });
     // Observers wrap the storage below any planted component, so they see what the storage really did.
-    const told = watcher?.watchDisk(index, storage) ?? storage;
-    const watched = this.observer.watchDisk(told, index);
+    const observed = runObserver?.watchDisk(index, storage) ?? storage;
+    const watched = this.observer.watchDisk(observed, index);
     const disk = setup.options.plants?.disk?.(watched, index) ?? watched;
     const clock = new SimClock(scheduler);
     const machine = new Machine({
@@ -215,13 +215,13 @@ export class Cluster {
   fail(kind: FailureKind, message: string): void {
     if (this.failure !== null) return;
     this.failure = { kind, message, atUs: this.scheduler.nowUs };
-    this.watcher?.failed(this.failure);
+    this.runObserver?.failed(this.failure);
     this.note('FAILURE', `${kind}: ${message}`);
   }
 
   note(kind: string, text: string): void {
     this.trace.event(this.scheduler.nowUs, kind, digestText(text), () => text);
-    this.watcher?.noted(kind, text);
+    this.runObserver?.noted(kind, text);
   }
 
   boot(index: number): void {
@@ -242,9 +242,9 @@ export class Cluster {
     const codec = this.observer.watchCodec(shared, index, alive);
     const machineOf = this.setup.createStateMachine?.() ?? createKernelStateMachine();
     const planted = plants?.stateMachine?.(machineOf, index) ?? machineOf;
-    const told = this.tellExecuted(planted, index, alive);
+    const observed = this.observeExecution(planted, index, alive);
     const { admit, watch, routing, messages } = machineOf;
-    const stateMachine = { ...this.observer.watchMachine(told, index, alive), admit, watch, routing, messages };
+    const stateMachine = { ...this.observer.watchMachine(observed, index, alive), admit, watch, routing, messages };
     machine.storage.forgetDamage();
     this.observer.booted(index);
     machine.boot(
@@ -279,7 +279,7 @@ export class Cluster {
         }),
       () => {
         this.note('opened', `replica ${index}`);
-        this.watcher?.powered(index, 'opened');
+        this.runObserver?.powered(index, 'opened');
       },
     );
     this.whenBooted?.(index);
@@ -302,16 +302,16 @@ export class Cluster {
     return this.machines.flatMap((_, index) => this.state(index) ?? []);
   }
 
-  tellReturned(call: Call): void {
-    this.watcher?.returned(call);
+  notifyReturned(call: Call): void {
+    this.runObserver?.returned(call);
     this.observer.returned(call);
   }
 
-  tellWatched(told: ToldChanges): void {
-    this.observer.watched(told);
+  notifyWatched(batch: ReceivedBatch): void {
+    this.observer.watched(batch);
   }
 
-  tellEnded(ending: Ending): void {
+  notifyEnded(ending: Ending): void {
     this.observer.ended(ending);
   }
 
@@ -337,28 +337,28 @@ export class Cluster {
     };
   }
 
-  private tellExecuted(
+  private observeExecution(
     machine: StateMachine<KernelState>,
     replica: number,
     alive: () => boolean,
   ): StateMachine<KernelState> {
-    const { watcher } = this;
-    if (watcher === undefined) return machine;
+    const { runObserver } = this;
+    if (runObserver === undefined) return machine;
     return {
       ...machine,
       apply: (state, request) => {
         const applied = machine.apply(state, request);
-        if (alive()) watcher.executed({ replica, request, applied });
+        if (alive()) runObserver.executed({ replica, request, applied });
         return applied;
       },
     };
   }
 
   private outlets(): MachineOutlets {
-    const { watcher } = this;
+    const { runObserver } = this;
     return {
       sendPeer: (from, to, frame) => {
-        watcher?.peerSent(from, to, frame);
+        runObserver?.peerSent(from, to, frame);
         this.network.send(from, to, frame);
       },
       sendClient: (from, connection, frame) => {
@@ -375,8 +375,9 @@ export class Cluster {
       closeClient: (_from, connection) => this.links.closeFromNode(connection),
       applied: (from, applied) => this.observer.handedOn(from, applied),
       mark: (name) => this.marks.add(name),
-      journal: (from, level, message, fields) => {
+      log: (from, level, message, fields) => {
         this.observer.journaled(from, { message, fields });
+        // The event kind and its text are part of the trace hash.
         this.note('journal', `replica ${from} ${level}: ${message} ${JSON.stringify(fields)}`);
       },
       fatal: (from, error) => {
@@ -393,10 +394,10 @@ export class Cluster {
         this.observer.down(from);
       },
       turned: (from) => this.turned(from),
-      timerFired: (from, timer) => watcher?.timerFired(from, timer),
+      timerFired: (from, timer) => runObserver?.timerFired(from, timer),
       powered: (from, power) => {
         this.flips.powered(from, power, this.scheduler.nowUs);
-        watcher?.powered(from, power);
+        runObserver?.powered(from, power);
       },
     };
   }
@@ -407,12 +408,12 @@ export class Cluster {
     this.setup.options.plants?.turned?.(state, index);
     this.observer.observeState(index, state.state);
     this.flips.turned(index, state);
-    this.supervisor.unseatWrong(index, state);
+    this.supervisor.restartCorruptedPrimary(index, state);
     this.whenTurned?.(index, state);
     this.groups[state.group.epoch] ??= state.group;
     const problem = state.execution.stateLoaded ? this.releases.compareInForce(state) : null;
     if (problem !== null) this.fail('replica', problem);
     this.progress.turned(index, state);
-    this.watcher?.turned(index, state);
+    this.runObserver?.turned(index, state);
   }
 }

@@ -51,7 +51,7 @@ export class SimDiskFile {
   /** Sectors the drive cannot read until they are written again. */
   readonly unreadable = new Set<number>();
   /** Sectors that a fault has corrupted, or whose write it has dropped, since the machine booted. */
-  private readonly hurt = new Set<number>();
+  private readonly damaged = new Set<number>();
   private size: number;
   private readonly pages: Page[];
   private readonly dirty = new Map<number, DirtyPage>();
@@ -224,28 +224,28 @@ export class SimDiskFile {
   }
 
   /** Whether a fault has damaged these bytes since the machine booted. */
-  isHurt(offset: number, lengthBytes: number): boolean {
-    if (this.hurt.size === 0) return false;
+  isDamaged(offset: number, lengthBytes: number): boolean {
+    if (this.damaged.size === 0) return false;
     const last = Math.floor((offset + lengthBytes - 1) / simSectorBytes);
     for (let sector = Math.floor(offset / simSectorBytes); sector <= last; sector++) {
-      if (this.hurt.has(sector)) return true;
+      if (this.damaged.has(sector)) return true;
     }
     return false;
   }
 
-  hurtAt(offset: number, lengthBytes: number): void {
+  markDamaged(offset: number, lengthBytes: number): void {
     const last = Math.floor((offset + lengthBytes - 1) / simSectorBytes);
-    for (let sector = Math.floor(offset / simSectorBytes); sector <= last; sector++) this.hurt.add(sector);
+    for (let sector = Math.floor(offset / simSectorBytes); sector <= last; sector++) this.damaged.add(sector);
   }
 
   /** Called at boot, because recovery reads everything and can detect earlier damage. */
-  forgetHurt(): void {
-    this.hurt.clear();
+  forgetDamage(): void {
+    this.damaged.clear();
   }
 
   /** Flips a bit in the cache and in every version that a crash could restore. */
   flipBit(offset: number, bit: number): void {
-    this.hurtAt(offset, 1);
+    this.markDamaged(offset, 1);
     const number = Math.floor(offset / pageBytes);
     const within = offset % pageBytes;
     const flip = (page: Page): Uint8Array => {

@@ -68,7 +68,7 @@ type DirectoryChange =
   | { readonly type: 'rename'; readonly from: string; readonly to: string }
   | { readonly type: 'remove'; readonly name: string };
 
-interface FlyingWrite {
+interface PendingWrite {
   readonly file: SimDiskFile;
   /** Null for an append. */
   readonly offset: number | null;
@@ -78,7 +78,7 @@ interface FlyingWrite {
 type Outcome<T> = Result<T, DiskError['code']>;
 
 /** Whether an error comes from a failed call of a simulated disk. */
-export const isForDisk = (error: Error): boolean => error.message.includes('(simulated)');
+export const isSimulatedDiskError = (error: Error): boolean => error.message.includes('(simulated)');
 
 /**
  * An in-memory directory with the worst behaviour that a real disk may have. Until a sync completes, a crash keeps any
@@ -93,7 +93,7 @@ export class SimDisk implements Disk {
   private durableNames: Map<string, SimDiskFile>;
   private changes: DirectoryChange[] = [];
   private changesSynced = 0;
-  private flying = new Set<FlyingWrite>();
+  private pendingWrites = new Set<PendingWrite>();
   private boot = 0;
   watcher: DiskWatcher | null = null;
   /** How much unsynced data survives the next crash. Use `everything` when only the process exits. */
@@ -168,23 +168,23 @@ export class SimDisk implements Disk {
 
   write(file: string, offset: number, bytes: Uint8Array, done: Completion<void>): void {
     const target = this.names.get(file);
-    const flying = target === undefined ? null : { file: target, offset, bytes: copyOf(bytes) };
-    if (flying !== null) this.flying.add(flying);
+    const pending = target === undefined ? null : { file: target, offset, bytes: copyOf(bytes) };
+    if (pending !== null) this.pendingWrites.add(pending);
     const fate = this.watcher?.write(file) ?? 'kept';
     this.later('write', file, done, () => {
-      if (flying === null) return err('missing');
-      this.flying.delete(flying);
-      if (offset < 0 || offset + bytes.length > flying.file.length) return err('short');
-      if (flying.file.isUnreadableAround(offset, bytes.length)) return err('io');
+      if (pending === null) return err('missing');
+      this.pendingWrites.delete(pending);
+      if (offset < 0 || offset + bytes.length > pending.file.length) return err('short');
+      if (pending.file.isUnreadableAround(offset, bytes.length)) return err('io');
       if (this.chance(this.faults.writeErrorChance)) {
-        flying.file.write(offset, flying.bytes, () => randomChance(this.random, 0.5));
+        pending.file.write(offset, pending.bytes, () => randomChance(this.random, 0.5));
         return err('io');
       }
       const lost = fate === 'lost' || this.chance(this.faults.lostWriteChance);
-      const at = lost ? offset : this.landing(flying, fate);
-      if (lost || at !== offset) flying.file.hurtAt(offset, bytes.length);
-      if (at !== offset) flying.file.hurtAt(at, bytes.length);
-      if (!lost) flying.file.write(at, flying.bytes);
+      const at = lost ? offset : this.landing(pending, fate);
+      if (lost || at !== offset) pending.file.markDamaged(offset, bytes.length);
+      if (at !== offset) pending.file.markDamaged(at, bytes.length);
+      if (!lost) pending.file.write(at, pending.bytes);
       return ok(undefined);
     });
   }
@@ -195,34 +195,34 @@ export class SimDisk implements Disk {
    */
   append(file: string, bytes: Uint8Array, done: Completion<void>): void {
     const target = this.names.get(file);
-    const flying = target === undefined ? null : { file: target, offset: null, bytes: copyOf(bytes) };
-    if (flying !== null) this.flying.add(flying);
+    const pending = target === undefined ? null : { file: target, offset: null, bytes: copyOf(bytes) };
+    if (pending !== null) this.pendingWrites.add(pending);
     const fate = this.watcher?.write(file) ?? 'kept';
     this.later('append', file, done, () => {
-      if (flying === null) return err('missing');
-      this.flying.delete(flying);
-      const room = Math.max(0, this.faults.capacityBytes - this.usedBytes());
-      if (bytes.length > room) {
-        this.appendPart(flying, room);
+      if (pending === null) return err('missing');
+      this.pendingWrites.delete(pending);
+      const freeBytes = Math.max(0, this.faults.capacityBytes - this.usedBytes());
+      if (bytes.length > freeBytes) {
+        this.appendPart(pending, freeBytes);
         return err('no-space');
       }
       if (this.chance(this.faults.writeErrorChance)) {
-        this.appendPart(flying, bytes.length);
+        this.appendPart(pending, bytes.length);
         return err('io');
       }
-      const offset = flying.file.length;
-      flying.file.grow(bytes.length);
+      const offset = pending.file.length;
+      pending.file.grow(bytes.length);
       const lost = fate === 'lost' || this.chance(this.faults.lostWriteChance);
-      const at = lost ? offset : this.landing({ ...flying, offset }, fate);
-      if (lost || at !== offset) flying.file.hurtAt(offset, bytes.length);
-      if (at !== offset) flying.file.hurtAt(at, bytes.length);
-      if (!lost) flying.file.write(at, flying.bytes);
+      const at = lost ? offset : this.landing({ ...pending, offset }, fate);
+      if (lost || at !== offset) pending.file.markDamaged(offset, bytes.length);
+      if (at !== offset) pending.file.markDamaged(at, bytes.length);
+      if (!lost) pending.file.write(at, pending.bytes);
       return ok(undefined);
     });
   }
 
   /** Applies an interrupted append: a random part of its length, and a random subset of its sectors. */
-  private appendPart({ file, bytes }: FlyingWrite, lengthBytesMax: number): void {
+  private appendPart({ file, bytes }: PendingWrite, lengthBytesMax: number): void {
     const lengthBytes = randomInt(this.random, 0, Math.min(lengthBytesMax, bytes.length));
     const offset = file.length;
     file.grow(lengthBytes);
@@ -230,7 +230,7 @@ export class SimDisk implements Disk {
   }
 
   /** The offset at which a write lands, which differs from its own if it is misdirected. */
-  private landing({ file, offset, bytes }: FlyingWrite & { readonly offset: number }, fate: WriteFate): number {
+  private landing({ file, offset, bytes }: PendingWrite & { readonly offset: number }, fate: WriteFate): number {
     if (typeof fate === 'object') return fate.landsAt;
     if (!this.chance(this.faults.misdirectedWriteChance)) return offset;
     const within = offset % simSectorBytes;
@@ -333,13 +333,13 @@ export class SimDisk implements Disk {
   /** Simulates a killed process. The page cache keeps every completed write, and parts of the pending ones. */
   kill(): void {
     this.boot += 1;
-    for (const flying of this.flying) {
-      const { file, offset, bytes } = flying;
-      if (offset === null) this.appendPart(flying, bytes.length);
+    for (const pending of this.pendingWrites) {
+      const { file, offset, bytes } = pending;
+      if (offset === null) this.appendPart(pending, bytes.length);
       else if (offset >= 0 && offset + bytes.length <= file.length)
         file.write(offset, bytes, () => randomChance(this.random, 0.5));
     }
-    this.flying = new Set();
+    this.pendingWrites = new Set();
   }
 
   /** Silently flips one stored bit. */
@@ -379,7 +379,7 @@ export class SimDisk implements Disk {
   breakSector(file: string, offset: number): void {
     const found = this.existing(file);
     found.unreadable.add(Math.floor(offset / simSectorBytes));
-    found.hurtAt(offset, 1);
+    found.markDamaged(offset, 1);
   }
 
   usedBytes(): number {
@@ -417,7 +417,7 @@ export class SimDisk implements Disk {
 
   /** Resets `isDamaged`. Called at boot, because recovery can detect earlier damage. */
   forgetDamage(): void {
-    for (const file of this.names.values()) file.forgetHurt();
+    for (const file of this.names.values()) file.forgetDamage();
   }
 
   /** Whether a crash now would leave this range and the file's name unchanged. */
@@ -439,7 +439,7 @@ export class SimDisk implements Disk {
 
   /** Whether a fault has silently damaged this range since the last boot. */
   isDamaged(file: string, offset: number, lengthBytes: number): boolean {
-    return this.names.get(file)?.isHurt(offset, lengthBytes) ?? false;
+    return this.names.get(file)?.isDamaged(offset, lengthBytes) ?? false;
   }
 
   /** The current contents of every file. */

@@ -22,7 +22,7 @@ export interface MachineOutlets {
   readonly waitingBytes: (connection: number) => number;
   readonly closeClient: (from: ReplicaId, connection: number, reason: string) => void;
   readonly applied: (from: ReplicaId, applied: Extract<Effect, { readonly type: 'apply-effects' }>) => void;
-  readonly journal: (from: ReplicaId, level: string, message: string, fields: Record<string, unknown>) => void;
+  readonly log: (from: ReplicaId, level: string, message: string, fields: Record<string, unknown>) => void;
   readonly mark: (name: ReplicaMark | LogMark) => void;
   readonly fatal: (from: ReplicaId, error: Error) => void;
   /** The machine went down, by an armed crash, by `crash`, or after `fatal`. */
@@ -179,7 +179,7 @@ export class Machine {
       },
       metrics: { count: () => {}, gauge: () => {} },
       journal: {
-        write: (level, message, fields) => outlets.journal(replica, level, message, fields),
+        write: (level, message, fields) => outlets.log(replica, level, message, fields),
       },
       applied: { execute: (applied) => live() && outlets.applied(replica, applied) },
       mark: outlets.mark,

@@ -38,7 +38,7 @@ export class Supervisor {
    * Restarts a primary whose corruption only a state comparison can reveal, so that it becomes a backup. As primary its
    * answers are withheld, so too few ops would commit for a comparison.
    */
-  unseatWrong(index: number, state: Replica<KernelState>): void {
+  restartCorruptedPrimary(index: number, state: Replica<KernelState>): void {
     const { cluster } = this;
     if (!cluster.flips.needsOthers(index) || replicaStatus(state).role !== 'primary') return;
     const boots = cluster.machines[index]?.incarnation;

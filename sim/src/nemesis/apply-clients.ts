@@ -25,7 +25,7 @@ export function disturbClient(
 }
 
 /** Starts extra clients whose commands change nothing, to test their effect on the workload's clients. */
-export function overrun(
+export function startMisbehavingClients(
   { cluster, struck }: FaultWorld,
   action: ActionOf<'rude-client' | 'flood' | 'session-flood'>,
 ): ActionEffect {

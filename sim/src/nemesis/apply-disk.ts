@@ -1,4 +1,4 @@
-import { isForDisk, noFaults, type SimDisk } from '../environment/disk.ts';
+import { isSimulatedDiskError, noFaults, type SimDisk } from '../environment/disk.ts';
 import type { ActionOf } from './action.ts';
 import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } from './damage-budget.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
@@ -20,19 +20,19 @@ export function loseUnsynced(
   const traps = world.traps(replica);
   if (traps === null || traps.outagesAhead >= outagesMax) return 'nothing';
   const keeps = kind === 'torn-write' ? 'some' : 'nothing';
-  const spring = (): void =>
+  const trigger = (): void =>
     world.later(trapDelayUs, () => {
       if (takeDown(world, replica, forUs, keeps)) world.struck(kind);
     });
-  if (action.kind === 'lost-names') traps.set({ on: 'names', spring });
-  else traps.set({ on: action.kind === 'torn-write' ? 'write' : 'sync', target: action.target, spring });
+  if (action.kind === 'lost-names') traps.set({ on: 'names', trigger });
+  else traps.set({ on: action.kind === 'torn-write' ? 'write' : 'sync', target: action.target, trigger });
   return 'waiting';
 }
 
 /** Allows the process to exit on disk errors, and restarts it each time. Returns a function that ends this. */
 function excuseStops({ cluster, excuses, later }: FaultWorld, replica: number, forUs: number): () => void {
   const excuse = (error: Error): boolean => {
-    if (!isForDisk(error)) return false;
+    if (!isSimulatedDiskError(error)) return false;
     later(forUs, () => cluster.boot(replica));
     return true;
   };
@@ -52,18 +52,18 @@ export function failCall(
   const { faults } = machine.storage;
   const chance = kind === 'failed-sync' ? 'syncErrorChance' : 'writeErrorChance';
   faults[chance] = 1;
-  const callOff = excuseStops(world, replica, forUs);
-  const spring = (): void => {
+  const cancel = excuseStops(world, replica, forUs);
+  const trigger = (): void => {
     faults[chance] = 0;
     world.struck(kind);
     const { incarnation } = machine;
     world.later(stopWithinUs, () => {
-      callOff();
+      cancel();
       if (machine.incarnation !== incarnation || machine.power !== 'on') return;
       world.cluster.fail('fatal', `replica ${replica} keeps running after a ${kind}`);
     });
   };
-  traps.set({ on: 'failure', call: kind === 'failed-sync' ? 'sync' : 'write', spring });
+  traps.set({ on: 'failure', call: kind === 'failed-sync' ? 'sync' : 'write', trigger });
   return 'waiting';
 }
 
@@ -77,11 +77,11 @@ export function fillDisk(world: FaultWorld, { kind, replica, forUs }: ActionOf<'
   storage.faults.capacityBytes = storage.usedBytes();
   storage.faults.capacityUntold = replica % 2 === 0;
   // Creating an empty file still succeeds, so the first failure may be an append.
-  const callsOff = (['create', 'append'] as const).map((call) =>
-    traps.set({ on: 'failure', call, spring: () => strike() }),
+  const cancels = (['create', 'append'] as const).map((call) =>
+    traps.set({ on: 'failure', call, trigger: () => strike() }),
   );
   const strike = (): void => {
-    for (const call of callsOff) call();
+    for (const call of cancels) call();
     world.struck(kind);
   };
   world.later(forUs, () => {
@@ -117,13 +117,13 @@ export function destroyRecord(storage: SimDisk, { file, offset, sizeBytes, heade
 type Damaging = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';
 
 /** Damages stored bytes if the budget allows it. Check again here: a shrunk run may store other data at this offset. */
-export function damage({ cluster, atlas }: FaultWorld, action: ActionOf<Damaging>): ActionEffect {
+export function damage({ cluster, budget }: FaultWorld, action: ActionOf<Damaging>): ActionEffect {
   const { replica, file, offset } = action;
   const storage = cluster.machines[replica]?.storage;
-  if (storage === undefined || !atlas.allows(action)) return 'nothing';
+  if (storage === undefined || !budget.allows(action)) return 'nothing';
   if (action.kind === 'bad-sector') storage.breakSector(file, offset);
   else if (action.bit < everyBit) storage.flipBit(file, offset, action.bit);
-  else if (!atlas.isWeak(replica)) return 'nothing';
+  else if (!budget.isWeak(replica)) return 'nothing';
   else storage.replaceBytes(file, offset - (offset % headerRecordBytes), garbage(headerRecordBytes));
   return 'struck';
 }
@@ -131,26 +131,26 @@ export function damage({ cluster, atlas }: FaultWorld, action: ActionOf<Damaging
 export function failReads(world: FaultWorld, { kind, replica, rate, forUs }: ActionOf<'read-errors'>): ActionEffect {
   const storage = world.cluster.machines[replica]?.storage;
   const traps = world.traps(replica);
-  if (storage === undefined || traps === null || !(world.atlas.exceeded || world.atlas.isWeak(replica)))
+  if (storage === undefined || traps === null || !(world.budget.exceeded || world.budget.isWeak(replica)))
     return 'nothing';
   storage.faults.readErrorChance = rate;
-  traps.mayFailToRead = (file, offset, sizeBytes) => world.atlas.mayBeUnreadable(replica, file, offset, sizeBytes);
-  traps.set({ on: 'failure', call: 'read', spring: () => world.struck(kind) });
-  const callOff = excuseStops(world, replica, rebootUs);
+  traps.mayFailToRead = (file, offset, sizeBytes) => world.budget.mayBeUnreadable(replica, file, offset, sizeBytes);
+  traps.set({ on: 'failure', call: 'read', trigger: () => world.struck(kind) });
+  const cancel = excuseStops(world, replica, rebootUs);
   world.later(forUs, () => {
     storage.faults.readErrorChance = 0;
     // The process may still exit because of a read that has just failed.
-    world.later(rebootUs, callOff);
+    world.later(rebootUs, cancel);
   });
   return 'waiting';
 }
 
 /** Zeroes a prepare or header record, as if its acknowledged write had been lost. */
-export function loseWrite({ cluster, atlas }: FaultWorld, action: ActionOf<'lost-write'>): ActionEffect {
+export function loseWrite({ cluster, budget }: FaultWorld, action: ActionOf<'lost-write'>): ActionEffect {
   const { replica, op, target } = action;
   const storage = cluster.machines[replica]?.storage;
-  const record = atlas.recordOf(replica, op);
-  if (storage === undefined || record === null || !atlas.allowsLoss(replica, op, target)) return 'nothing';
+  const record = budget.recordOf(replica, op);
+  if (storage === undefined || record === null || !budget.allowsLoss(replica, op, target)) return 'nothing';
   const { file, offset } = target === 'segment' ? record : record.headerAt;
   storage.replaceBytes(file, offset, new Uint8Array(target === 'segment' ? record.sizeBytes : headerRecordBytes));
   return 'struck';
@@ -158,18 +158,18 @@ export function loseWrite({ cluster, atlas }: FaultWorld, action: ActionOf<'lost
 
 export function misdirectWrite(world: FaultWorld, action: ActionOf<'misdirected-write'>): ActionEffect {
   const { replica, op, toOp, target } = action;
-  const { atlas } = world;
+  const { budget } = world;
   const storage = world.cluster.machines[replica]?.storage;
-  const from = atlas.recordOf(replica, op);
-  const to = atlas.recordOf(replica, toOp);
+  const from = budget.recordOf(replica, op);
+  const to = budget.recordOf(replica, toOp);
   if (storage === undefined || from === null || to === null || op === toOp) return 'nothing';
-  if (!atlas.allowsLoss(replica, toOp, target) || !atlas.allowsLoss(replica, op, target)) return 'nothing';
-  const [source, aim] = target === 'segment' ? [from, to] : [from.headerAt, to.headerAt];
+  if (!budget.allowsLoss(replica, toOp, target) || !budget.allowsLoss(replica, op, target)) return 'nothing';
+  const [source, destination] = target === 'segment' ? [from, to] : [from.headerAt, to.headerAt];
   const sizeBytes = target === 'segment' ? Math.min(from.sizeBytes, to.sizeBytes) : headerRecordBytes;
   const bytes = storage.bytesAt(source.file, source.offset, sizeBytes);
   if (bytes === undefined) return 'nothing';
   loseWrite(world, { kind: 'lost-write', atUs: action.atUs, replica, op, target });
-  storage.replaceBytes(aim.file, aim.offset, bytes);
+  storage.replaceBytes(destination.file, destination.offset, bytes);
   return 'struck';
 }
 
@@ -178,18 +178,18 @@ export function misdirectWrite(world: FaultWorld, action: ActionOf<'misdirected-
  * first copy, and a misdirected one lands on the second. The damage thus stays in the half that the next update writes
  * first, which may be torn anyway.
  */
-export function strayFromSuperblock(
-  { atlas, traps, struck }: FaultWorld,
+export function loseSuperblockWrite(
+  { budget, traps, struck }: FaultWorld,
   { kind, replica, fate }: ActionOf<'superblock-astray'>,
 ): ActionEffect {
   const disk = traps(replica);
-  if (disk === null || !atlas.isWeak(replica) || disk.hasFateFor('superblock')) return 'nothing';
+  if (disk === null || !budget.isWeak(replica) || disk.hasFateFor('superblock')) return 'nothing';
   const astray = fate === 'lost' ? fate : { landsAt: superblockCopyBytes };
   disk.set({
     on: 'fate',
     target: 'superblock',
-    fate: () => (atlas.hasFourCopies(replica) ? astray : 'kept'),
-    spring: () => struck(kind),
+    fate: () => (budget.hasFourCopies(replica) ? astray : 'kept'),
+    trigger: () => struck(kind),
   });
   return 'waiting';
 }

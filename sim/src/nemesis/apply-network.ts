@@ -39,10 +39,10 @@ export function breakLinks(
   { kind, links, forUs }: ActionOf<'partition' | 'isolate' | 'one-way' | 'bridge' | 'clog'>,
 ): ActionEffect {
   const { network } = cluster;
-  const there = linksOf(cluster, links);
-  if (there.length === 0) return 'nothing';
+  const existing = linksOf(cluster, links);
+  if (existing.length === 0) return 'nothing';
   const set = (broken: boolean): void => {
-    for (const [from, to] of there) {
+    for (const [from, to] of existing) {
       if (kind === 'clog') network.clog(from, to, broken);
       else network.cut(from, to, broken);
     }
@@ -53,12 +53,12 @@ export function breakLinks(
 }
 
 export function flap({ cluster, later }: FaultWorld, { links, periodUs, forUs }: ActionOf<'flapping'>): ActionEffect {
-  const there = linksOf(cluster, links);
-  if (there.length === 0) return 'nothing';
+  const existing = linksOf(cluster, links);
+  if (existing.length === 0) return 'nothing';
   const set = (cut: boolean, passedUs: number): void => {
     const last = passedUs + periodUs >= forUs;
-    for (const [from, to] of there) cluster.network.cut(from, to, cut && !last);
-    if (cut && !last) for (const [from, to] of there) cluster.downReports.refused(from, to);
+    for (const [from, to] of existing) cluster.network.cut(from, to, cut && !last);
+    if (cut && !last) for (const [from, to] of existing) cluster.downReports.refused(from, to);
     if (!last) later(periodUs, () => set(!cut, passedUs + periodUs));
   };
   set(true, 0);

@@ -98,9 +98,9 @@ export function crashInViewChange(world: FaultWorld, { replica, calls, forUs }: 
 }
 
 export function crashAll(world: FaultWorld, outages: readonly Outage[]): ActionEffect {
-  const there = outages.filter(({ replica }) => replica < world.cluster.nodes);
-  for (const { replica, afterUs, forUs } of there) world.later(afterUs, () => void takeDown(world, replica, forUs));
-  return effectOf(there.length > 0);
+  const existing = outages.filter(({ replica }) => replica < world.cluster.nodes);
+  for (const { replica, afterUs, forUs } of existing) world.later(afterUs, () => void takeDown(world, replica, forUs));
+  return effectOf(existing.length > 0);
 }
 
 export function cutPowerWhileWriting(world: FaultWorld, action: ActionOf<'power-cut-while-writing'>): ActionEffect {
@@ -109,7 +109,7 @@ export function cutPowerWhileWriting(world: FaultWorld, action: ActionOf<'power-
   traps.set({
     on: 'write',
     target: action.target,
-    spring: () => {
+    trigger: () => {
       world.struck(action.kind);
       crashAll(world, action.outages);
     },

@@ -1,6 +1,6 @@
 import { unreachable } from '@kimberlite/base';
 import type { FaultAction } from './action.ts';
-import { disturbClient, overrun } from './apply-clients.ts';
+import { disturbClient, startMisbehavingClients } from './apply-clients.ts';
 import {
   damage,
   failCall,
@@ -10,7 +10,7 @@ import {
   loseWrite,
   misdirectWrite,
   slowDisk,
-  strayFromSuperblock,
+  loseSuperblockWrite,
 } from './apply-disk.ts';
 import { breakLinks, flap, sendOldMessages, shapeNetwork } from './apply-network.ts';
 import {
@@ -90,7 +90,7 @@ export function applyAction(world: FaultWorld, action: FaultAction): ActionEffec
     case 'lost-write':
       return loseWrite(world, action);
     case 'superblock-astray':
-      return strayFromSuperblock(world, action);
+      return loseSuperblockWrite(world, action);
     case 'lose-head':
       return loseHead(world, action);
     case 'lose-machine':
@@ -106,9 +106,9 @@ export function applyAction(world: FaultWorld, action: FaultAction): ActionEffec
     case 'rude-client':
     case 'flood':
     case 'session-flood':
-      return overrun(world, action);
+      return startMisbehavingClients(world, action);
     case 'exceed':
-      world.atlas.exceeded = true;
+      world.budget.exceeded = true;
       return 'struck';
     case 'calm':
       return 'struck';

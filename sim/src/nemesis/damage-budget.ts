@@ -50,7 +50,7 @@ const frameBytes = 64;
  * No replica may lose both the prepare and the header record of an op undetectably. It would then nack an op that it
  * had acknowledged, which no protocol of this kind survives.
  */
-export class Atlas {
+export class DamageBudget {
   /** Set permanently once a run chooses to exceed these limits. */
   exceeded = false;
   private readonly cluster: Cluster;
@@ -66,13 +66,13 @@ export class Atlas {
   }
 
   /** Whether the replica's machine may be lost with all of its data. */
-  maySpare(replica: number): boolean {
+  mayLoseMachine(replica: number): boolean {
     // During a membership change, a new member may still need data that only this replica and the leaving ones have.
     return this.isWeak(replica) && this.groups().length === 1;
   }
 
   /** Whether the group keeps a quorum even if all of its weak voters fail. */
-  canLive({ voters }: Pick<Group, 'voters'>): boolean {
+  toleratesWeakVoters({ voters }: Pick<Group, 'voters'>): boolean {
     const weak = voters.filter((replica) => this.isWeak(replica)).length;
     return this.exceeded || weak <= Math.ceil(voters.length / 2) - 1;
   }
@@ -91,7 +91,7 @@ export class Atlas {
   }
 
   /** Whether the replica votes in every group that must stay intact. */
-  private stays(replica: number): boolean {
+  private isLastingVoter(replica: number): boolean {
     return this.groups().every(({ voters }) => voters.includes(replica));
   }
 
@@ -121,13 +121,13 @@ export class Atlas {
     }
     const record = this.recordOf(replica, damage.op ?? 0);
     if (record === null || file !== record.file) return false;
-    return offset >= record.offset && offset < record.offset + record.sizeBytes && this.canSpare(replica, record);
+    return offset >= record.offset && offset < record.offset + record.sizeBytes && this.mayLoseRecord(replica, record);
   }
 
   /** Whether the op's entire prepare or header record may be lost or overwritten on this replica. */
   allowsLoss(replica: number, op: number, target: 'segment' | 'headers'): boolean {
     const record = this.recordOf(replica, op);
-    if (record === null || !this.canSpare(replica, record)) return false;
+    if (record === null || !this.mayLoseRecord(replica, record)) return false;
     // Without its header record, a damaged prepare would look like a torn write.
     return target === 'segment' || (this.isWeak(replica) && record.isIntact);
   }
@@ -187,10 +187,10 @@ export class Atlas {
     return known;
   }
 
-  private canSpare(replica: number, { op, id }: KeptRecord): boolean {
+  private mayLoseRecord(replica: number, { op, id }: KeptRecord): boolean {
     if (this.exceeded || this.isWeak(replica)) return true;
     return this.cluster.machines.some((_, other) => {
-      if (other === replica || this.isWeak(other) || !this.stays(other)) return false;
+      if (other === replica || this.isWeak(other) || !this.isLastingVoter(other)) return false;
       const record = this.recordOf(other, op);
       return record !== null && record.id === id && record.isIntact;
     });

@@ -7,21 +7,21 @@ const smallestFileBytes = 4096;
 
 /** A disk call that a fault waits for. Each trap triggers once. */
 export type DiskTrap =
-  | { readonly on: 'write' | 'sync'; readonly target: FileTarget; readonly spring: () => void }
+  | { readonly on: 'write' | 'sync'; readonly target: FileTarget; readonly trigger: () => void }
   /** A directory sync with unsynced changes. */
-  | { readonly on: 'names'; readonly spring: () => void }
+  | { readonly on: 'names'; readonly trigger: () => void }
   /** A write to lose or misdirect. `fate` decides for each write, and the trap stays set while it returns `kept`. */
   | {
       readonly on: 'fate';
       readonly target: FileTarget;
       readonly fate: () => WriteFate;
-      readonly spring: () => void;
+      readonly trigger: () => void;
     }
   /** A call that fails. */
   | {
       readonly on: 'failure';
       readonly call: 'read' | 'sync' | 'write' | 'create' | 'append';
-      readonly spring: () => void;
+      readonly trigger: () => void;
     };
 
 /** The faults of one disk that wait for a matching call. */
@@ -59,7 +59,7 @@ export class DiskTraps implements DiskWatcher {
     const at = this.traps.findIndex(fits);
     if (at < 0) return null;
     const [trap] = this.traps.splice(at, 1);
-    trap?.spring();
+    trap?.trigger();
     return trap ?? null;
   }
 

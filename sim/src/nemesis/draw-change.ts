@@ -2,7 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick, replicasMax } fr
 import { membersOf } from '@kimberlite/vsr';
 import type { Cluster } from '../environment/cluster.ts';
 import type { ActionOf } from './action.ts';
-import type { Atlas } from './damage-budget.ts';
+import type { DamageBudget } from './damage-budget.ts';
 import { mayJoin } from './membership.ts';
 
 /** A group rarely shrinks below this many voters, because losing one would then stop it. */
@@ -13,7 +13,7 @@ const votersMax = 5;
 /** Draws a membership change. Returns none while another is in progress. */
 export function drawChange(
   cluster: Cluster,
-  atlas: Atlas,
+  budget: DamageBudget,
   random: RandomState,
   atUs: number,
 ): readonly ActionOf<'change-members'>[] {
@@ -38,5 +38,5 @@ export function drawChange(
   if (wanted.joins === null && wanted.leaves === null) return [];
   const after = voters.filter((replica) => replica !== wanted.leaves);
   if (wanted.joins !== null) after.push(wanted.joins);
-  return atlas.canLive({ voters: after }) ? [{ kind: 'change-members', atUs, ...wanted }] : [];
+  return budget.toleratesWeakVoters({ voters: after }) ? [{ kind: 'change-members', atUs, ...wanted }] : [];
 }

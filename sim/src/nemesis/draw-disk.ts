@@ -2,7 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import type { Cluster } from '../environment/cluster.ts';
 import { shuffled } from '../random.ts';
 import type { FaultAction } from './action.ts';
-import { type Atlas, everyBit, headerRecordBytes, superblockCopyBytes } from './damage-budget.ts';
+import { type DamageBudget, everyBit, headerRecordBytes, superblockCopyBytes } from './damage-budget.ts';
 import { isCheckpoint } from './kinds.ts';
 
 export type DamageKind = 'rot' | 'rot-header' | 'rot-superblock' | 'rot-file-header' | 'rot-checkpoint' | 'bad-sector';
@@ -17,7 +17,7 @@ const recentOps = 8;
 
 export interface DamageDraw {
   readonly cluster: Cluster;
-  readonly atlas: Atlas;
+  readonly budget: DamageBudget;
   readonly random: RandomState;
   readonly atUs: number;
 }
@@ -32,7 +32,7 @@ export function drawDamage(draw: DamageDraw, kind: DamageKind): FaultAction | nu
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const replica = replicas[attempt % replicas.length] ?? 0;
     const action = placeOn(draw, kind, replica);
-    if (action !== null && 'file' in action && draw.atlas.allows(action)) return action;
+    if (action !== null && 'file' in action && draw.budget.allows(action)) return action;
   }
   return null;
 }
@@ -51,10 +51,10 @@ function placeOn(draw: DamageDraw, kind: DamageKind, replica: number): FaultActi
       // Most of the file was never written.
       const aheadBy = randomChance(random, 0.4) ? randomInt(random, 1, 10 * recentOps) : 0;
       const op = drawOp(draw, replica) + aheadBy;
-      const found = draw.atlas.inspect(replica, op);
+      const found = draw.budget.inspect(replica, op);
       if (found === null) return null;
       const offset = found.offset + randomInt(random, 0, headerRecordBytes - 1);
-      const isAll = aheadBy > 0 && draw.atlas.isWeak(replica) && randomChance(random, 0.5);
+      const isAll = aheadBy > 0 && draw.budget.isWeak(replica) && randomChance(random, 0.5);
       return { kind, atUs, op, replica, file: found.file, offset, bit: isAll ? everyBit : bit };
     }
     case 'rot-superblock': {
@@ -97,7 +97,7 @@ export function prepareSpot(
   replica: number,
   op: number = drawOp(draw, replica),
 ): { readonly replica: number; readonly op: number; readonly file: string; readonly offset: number } | null {
-  const record = draw.atlas.recordOf(replica, op);
+  const record = draw.budget.recordOf(replica, op);
   if (record === null) return null;
   return { replica, op, file: record.file, offset: record.offset + randomInt(draw.random, 0, record.sizeBytes - 1) };
 }

@@ -4,7 +4,7 @@ import { membersOf } from '@kimberlite/vsr';
 import type { Cluster } from '../environment/cluster.ts';
 import type { RunPlan } from '../plan.ts';
 import type { ActionOf, FaultAction, Outage } from './action.ts';
-import type { Atlas } from './damage-budget.ts';
+import type { DamageBudget } from './damage-budget.ts';
 import { type DamageKind, drawDamage, drawOp } from './draw-disk.ts';
 import { drawChange } from './draw-change.ts';
 import { flipPartsWithin } from './flip-state.ts';
@@ -24,7 +24,7 @@ export function drawFaults(random: RandomState, nodes: number): readonly FaultKi
     drawn.add(
       randomPick(
         random,
-        possible.filter((kind) => faultTraits[kind].unseats),
+        possible.filter((kind) => faultTraits[kind].forcesViewChange),
       ),
     );
   const common = possible.filter((kind) => faultTraits[kind].weight === undefined);
@@ -43,20 +43,20 @@ const bytesAhead = 200_000;
 /** Draws the faults of one run, based on the current state of the cluster. */
 export class FaultDraws {
   private readonly cluster: Cluster;
-  private readonly atlas: Atlas;
+  private readonly budget: DamageBudget;
   private readonly random: RandomState;
   private readonly plan: RunPlan;
   private readonly hasStruck: (kind: FaultKind) => boolean;
 
   constructor(options: {
     readonly cluster: Cluster;
-    readonly atlas: Atlas;
+    readonly budget: DamageBudget;
     readonly random: RandomState;
     readonly plan: RunPlan;
     readonly hasStruck: (kind: FaultKind) => boolean;
   }) {
     this.cluster = options.cluster;
-    this.atlas = options.atlas;
+    this.budget = options.budget;
     this.random = options.random;
     this.plan = options.plan;
     this.hasStruck = options.hasStruck;
@@ -155,7 +155,7 @@ export class FaultDraws {
       case 'superblock-astray': {
         const fate = randomPick(random, ['lost', 'misdirected'] as const);
         // A superblock is written when the view changes.
-        return this.onWeak((weak) => [{ kind, atUs, replica: weak, fate }, ...this.unseat(atUs)]);
+        return this.onWeak((weak) => [{ kind, atUs, replica: weak, fate }, ...this.forceViewChange(atUs)]);
       }
       // The primary stays down long enough for a view change to start.
       case 'lose-head':
@@ -247,11 +247,11 @@ export class FaultDraws {
       calls,
       forUs: this.durationUs(),
     };
-    return [arm, ...this.unseat(atUs)];
+    return [arm, ...this.forceViewChange(atUs)];
   }
 
   /** Pauses or crashes the primary for long enough to cause a view change. */
-  private unseat(atUs: number): readonly FaultAction[] {
+  private forceViewChange(atUs: number): readonly FaultAction[] {
     const replica = this.primary();
     const kind = randomPick(this.random, ['pause', 'crash'] as const);
     return replica === null ? [] : [{ kind, atUs, replica, forUs: 400_000 + this.durationUs() }];
@@ -267,16 +267,16 @@ export class FaultDraws {
 
   /** Keeps the last weak member, and enough voters, until every fault that needs them has been injected. */
   private changeMembers(atUs: number): readonly FaultAction[] {
-    const { cluster, atlas, random, plan } = this;
+    const { cluster, budget, random, plan } = this;
     const { voters } = cluster.group;
-    const weak = membersOf(cluster.group).filter((replica) => atlas.isWeak(replica));
+    const weak = membersOf(cluster.group).filter((replica) => budget.isWeak(replica));
     const yetToStrike = plan.faults.filter((kind) => !this.hasStruck(kind)).map((kind) => faultTraits[kind]);
     const isNeeded = yetToStrike.some(({ needsWeak }) => needsWeak === true);
     const stays = isNeeded && weak.length === 1 ? weak[0] : undefined;
     const votersMin = Math.max(1, ...yetToStrike.map(({ nodesMin }) => nodesMin ?? 1));
     const isEnough = ({ joins, leaves }: ActionOf<'change-members'>): boolean =>
       leaves === null || joins !== null || !voters.includes(leaves) || voters.length > votersMin;
-    return drawChange(cluster, atlas, random, atUs).filter((change) => change.leaves !== stays && isEnough(change));
+    return drawChange(cluster, budget, random, atUs).filter((change) => change.leaves !== stays && isEnough(change));
   }
 
   private onWeak(make: (replica: number) => readonly FaultAction[]): readonly FaultAction[] {
@@ -286,8 +286,8 @@ export class FaultDraws {
 
   /** Usually adds a restart, so that recovery finds the damage. */
   private damage(kind: DamageKind, atUs: number, forUs: number): readonly FaultAction[] {
-    const { cluster, atlas, random } = this;
-    const action = drawDamage({ cluster, atlas, random, atUs }, kind);
+    const { cluster, budget, random } = this;
+    const action = drawDamage({ cluster, budget, random, atUs }, kind);
     if (action === null || !('replica' in action)) return [];
     const restart: FaultAction = { kind: 'crash', atUs, replica: action.replica, forUs };
     return randomChance(random, 0.7) ? [action, restart] : [action];
@@ -299,8 +299,8 @@ export class FaultDraws {
     replica: number,
     forUs: number,
   ): readonly FaultAction[] {
-    const { cluster, atlas, random } = this;
-    const draw = { cluster, atlas, random, atUs };
+    const { cluster, budget, random } = this;
+    const draw = { cluster, budget, random, atUs };
     const place = { atUs, replica, target: randomPick(random, ['segment', 'headers'] as const) };
     const op = drawOp(draw, replica);
     const action: FaultAction =

@@ -158,9 +158,9 @@ function sessionIsGone(replica: State, flipped: FlippedOutcome): boolean {
 }
 
 /** Whether the replica's own memory check finds the corruption. Otherwise only a comparison with its peers does. */
-const isSeenAlone = (part: FlipPart): boolean => part !== 'other-row';
+const isSelfDetected = (part: FlipPart): boolean => part !== 'other-row';
 /** Parts that a later command may overwrite. */
-const vanishing: ReadonlySet<FlipPart> = new Set(['row', 'row-version', 'row-hash', 'session', 'other-row']);
+const overwritable: ReadonlySet<FlipPart> = new Set(['row', 'row-version', 'row-hash', 'session', 'other-row']);
 /** These may leave damage that only a comparison reveals. A replica that stays broken takes part in none. */
 const comparedOnly: ReadonlySet<FlipPart> = new Set(['other-row', 'row-hash']);
 
@@ -171,21 +171,26 @@ export const flipPartsWithin = (seconds: number): readonly FlipPart[] =>
   seconds >= comparisonSeconds ? flipParts : flipParts.filter((part) => !comparedOnly.has(part));
 
 export function flipState(
-  { cluster, atlas, isLeftBroken }: FaultWorld,
+  { cluster, budget, isLeftBroken }: FaultWorld,
   { replica, part, pick }: ActionOf<'flip-state'>,
 ): ActionEffect {
   const state = cluster.state(replica);
   // A majority must stay correct, and the checkers handle one corrupted replica at a time.
-  if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !atlas.isWeak(replica)) return 'nothing';
-  const isWell = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
-  if (!isWell || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
+  if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !budget.isWeak(replica)) return 'nothing';
+  const isHealthy = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
+  if (!isHealthy || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
   if (comparedOnly.has(part) && isLeftBroken(replica)) return 'nothing';
   // A corrupted primary's answers are withheld, so too few ops would commit for a comparison.
   if (part === 'other-row' && replicaStatus(state).role === 'primary') return 'nothing';
   const found = flip(state, part, pick);
   if (found === null) return 'nothing';
   const isGone = found === 'in-another-state' ? null : found;
-  const flipped: Flip = { part, isSeenAlone: isSeenAlone(part), vanishes: vanishing.has(part), isGone };
+  const flipped: Flip = {
+    part,
+    isSelfDetected: isSelfDetected(part),
+    mayBeOverwritten: overwritable.has(part),
+    isGone,
+  };
   cluster.flips.begin(replica, flipped, cluster.scheduler.nowUs);
   return 'struck';
 }

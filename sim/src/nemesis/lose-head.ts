@@ -21,10 +21,10 @@ interface Recorded {
 }
 
 export function loseHead(world: FaultWorld, action: ActionOf<'lose-head'>): ActionEffect {
-  const { cluster, atlas } = world;
+  const { cluster, budget } = world;
   const { replica } = action;
   // A restarted replica asks for a start_view, which is the one to replay.
-  if (!atlas.isWeak(replica) || !takeDown(world, replica, rebootUs)) return 'nothing';
+  if (!budget.isWeak(replica) || !takeDown(world, replica, rebootUs)) return 'nothing';
   let recorded: Recorded | null = null;
   const tap = (to: number, frame: Uint8Array): void => {
     if (to !== replica) return;
@@ -45,7 +45,7 @@ function poll(world: FaultWorld, isDone: () => boolean, then: () => void, leftUs
 
 /** The durable ops that the backup has appended since that start_view, at most a pipeline of them. */
 function appendedSince(
-  { cluster, atlas }: FaultWorld,
+  { cluster, budget }: FaultWorld,
   replica: number,
   { view, suffix }: StartViewMessage,
 ): readonly KeptRecord[] {
@@ -54,7 +54,7 @@ function appendedSince(
   const kept = Math.max(suffix.at(-1)?.op ?? 0, state.head - pipelineMax);
   const records: KeptRecord[] = [];
   for (let op = kept + 1; op <= state.head; op++) {
-    const record = atlas.recordOf(replica, op);
+    const record = budget.recordOf(replica, op);
     if (record !== null) records.push(record);
   }
   return records;

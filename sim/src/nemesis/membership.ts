@@ -4,17 +4,17 @@ import type { MembersChanged } from '@kimberlite/host';
 import type { Cluster } from '../environment/cluster.ts';
 import { formatJoining } from '../environment/format-machines.ts';
 import type { ActionOf } from './action.ts';
-import type { Atlas } from './damage-budget.ts';
+import type { DamageBudget } from './damage-budget.ts';
 import type { ActionEffect, FaultWorld } from './world.ts';
 
 // Membership changes (Viewstamped Replication Revisited, section 7). A simulated operator calls the primary's host,
 // reads the answer and the current group, and chooses the next step.
 
 /** The delay between attempts, and the wait for an answer before retrying, possibly at another primary. */
-const attemptUs = 200_000;
-const answerUs = 2_000_000;
+const retryUs = 200_000;
+const answerTimeoutUs = 2_000_000;
 /** The operator gives up after this long, because a guard may refuse the change permanently. */
-const patienceUs = 6_000_000;
+const timeoutUs = 6_000_000;
 /** After this many refusals to remove the primary itself, the operator asks it to hand over. */
 const refusalsBeforeTransfer = 2;
 
@@ -28,10 +28,10 @@ export const mayJoin = ({ machines, gone, lost }: Cluster, replica: number): boo
   replica < replicasMax && (replica === machines.length || (gone.has(replica) && !lost.has(replica)));
 
 export function changeMembers(world: FaultWorld, { joins, leaves }: ActionOf<'change-members'>): ActionEffect {
-  const { cluster, atlas, struck } = world;
+  const { cluster, budget, struck } = world;
   if (cluster.changing || (joins === null && leaves === null) || joins === leaves) return 'nothing';
   if (joins !== null && !mayJoin(cluster, joins) && !membersOf(cluster.group).includes(joins)) return 'nothing';
-  new Operator(cluster, atlas, { joins, leaves }, () => struck('change-members')).begin();
+  new Operator(cluster, budget, { joins, leaves }, () => struck('change-members')).begin();
   return 'waiting';
 }
 
@@ -42,24 +42,24 @@ interface Wanted {
 
 class Operator {
   private readonly cluster: Cluster;
-  private readonly atlas: Atlas;
+  private readonly budget: DamageBudget;
   private readonly wanted: Wanted;
   private readonly whenChanged: () => void;
   private readonly untilUs: number;
-  private question = 0;
+  private attempt = 0;
   private refusals = 0;
 
-  constructor(cluster: Cluster, atlas: Atlas, wanted: Wanted, whenChanged: () => void) {
+  constructor(cluster: Cluster, budget: DamageBudget, wanted: Wanted, whenChanged: () => void) {
     this.cluster = cluster;
-    this.atlas = atlas;
+    this.budget = budget;
     this.wanted = wanted;
     this.whenChanged = whenChanged;
-    this.untilUs = cluster.scheduler.nowUs + patienceUs;
+    this.untilUs = cluster.scheduler.nowUs + timeoutUs;
   }
 
   begin(): void {
     this.cluster.changing = true;
-    this.goOn();
+    this.advance();
   }
 
   /** The next step towards the wanted group, or null if it has been reached. */
@@ -77,63 +77,71 @@ class Operator {
   }
 
   /** Whether the resulting voters tolerate their weak replicas. The group may have changed since the draw. */
-  private mayLive(change: MemberChange, { voters }: Group): boolean {
+  private isTolerable(change: MemberChange, { voters }: Group): boolean {
     switch (change.type) {
       case 'add':
         return true;
       case 'promote':
-        return this.atlas.canLive({ voters: [...voters, change.replica] });
+        return this.budget.toleratesWeakVoters({ voters: [...voters, change.replica] });
       case 'remove':
-        return voters.length > 1 && this.atlas.canLive({ voters: voters.filter((other) => other !== change.replica) });
+        return (
+          voters.length > 1 &&
+          this.budget.toleratesWeakVoters({ voters: voters.filter((other) => other !== change.replica) })
+        );
       case 'replace':
-        return this.atlas.canLive({ voters: voters.map((other) => (other === change.replica ? change.by : other)) });
+        return this.budget.toleratesWeakVoters({
+          voters: voters.map((other) => (other === change.replica ? change.by : other)),
+        });
     }
   }
 
-  private goOn(): void {
+  private advance(): void {
     const { cluster } = this;
     if (cluster.failure !== null) return;
     const { primary } = cluster;
-    this.question += 1;
-    const { question } = this;
+    this.attempt += 1;
+    const { attempt } = this;
     const machine = primary === null ? undefined : cluster.machines[primary.self];
     const host = machine?.host ?? null;
-    if (primary === null || machine?.power !== 'on' || host === null) return this.goOnLater(question, attemptUs);
+    if (primary === null || machine?.power !== 'on' || host === null) return this.advanceLater(attempt, retryUs);
     // An added replica needs a machine even if the answer to the `add` was lost.
     const without = primary.group.standbys.find((replica) => this.hasNoMachine(primary.group, replica));
     if (without !== undefined && primary.boundary !== null) {
-      return this.provide(without, { ok: true, membership: { group: primary.group, boundary: primary.boundary } });
+      return this.provideMachine(without, {
+        ok: true,
+        membership: { group: primary.group, boundary: primary.boundary },
+      });
     }
     const change = this.next(primary.group);
     // A change in progress may be this operator's own and may add a replica that needs a machine, so do not time out.
     const isLate = cluster.scheduler.nowUs >= this.untilUs && !isUnderWay(primary);
-    if (change === null || isLate || !this.mayLive(change, primary.group)) return this.end();
+    if (change === null || isLate || !this.isTolerable(change, primary.group)) return this.end();
     if (this.refusals >= refusalsBeforeTransfer && this.wanted.leaves === primary.self) {
       this.refusals = 0;
       machine.input(() => void host.transfer());
-      return this.goOnLater(question, attemptUs);
+      return this.advanceLater(attempt, retryUs);
     }
     machine.input(() =>
       host.changeMembers(change, false, (result) => {
-        if (question === this.question) this.onAnswer(change, result);
+        if (attempt === this.attempt) this.onAnswer(change, result);
       }),
     );
-    this.goOnLater(question, answerUs);
+    this.advanceLater(attempt, answerTimeoutUs);
   }
 
   private onAnswer(change: MemberChange, result: MembersChanged): void {
     const { cluster } = this;
-    this.question += 1;
+    this.attempt += 1;
     if (!result.ok) {
       this.refusals += 1;
       cluster.note('operator', `${JSON.stringify(change)} is refused: ${result.reason}`);
-      return this.goOnLater(this.question, attemptUs);
+      return this.advanceLater(this.attempt, retryUs);
     }
     const { epoch, voters, standbys } = result.membership.group;
     cluster.note('operator', `epoch ${epoch}: voters ${voters.join(' ')}, standbys ${standbys.join(' ')}`);
     this.whenChanged();
-    if (change.type === 'add') return this.provide(change.replica, result);
-    this.goOnLater(this.question, attemptUs);
+    if (change.type === 'add') return this.provideMachine(change.replica, result);
+    this.advanceLater(this.attempt, retryUs);
   }
 
   private hasNoMachine({ incarnations }: Group, replica: number): boolean {
@@ -141,11 +149,11 @@ class Operator {
   }
 
   /** Formats and boots an empty machine for the new replica, replacing any earlier machine with that number. */
-  private provide(replica: number, { membership }: Extract<MembersChanged, { readonly ok: true }>): void {
+  private provideMachine(replica: number, { membership }: Extract<MembersChanged, { readonly ok: true }>): void {
     const { cluster } = this;
     cluster.note('operator', `a machine for replica ${replica}, epoch ${membership.group.epoch}`);
     formatJoining(cluster, replica, membership, () => cluster.boot(replica));
-    this.goOnLater(this.question, attemptUs);
+    this.advanceLater(this.attempt, retryUs);
   }
 
   private end(): void {
@@ -153,9 +161,9 @@ class Operator {
   }
 
   /** Retries after a delay, unless a newer attempt or an answer has come first. */
-  private goOnLater(question: number, us: number): void {
+  private advanceLater(attempt: number, us: number): void {
     this.cluster.scheduler.after(us, () => {
-      if (question === this.question) this.goOn();
+      if (attempt === this.attempt) this.advance();
     });
   }
 }

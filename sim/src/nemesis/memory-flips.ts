@@ -5,9 +5,9 @@ import type { Replica } from '@kimberlite/vsr';
 export interface Flip {
   readonly part: string;
   /** Whether the replica's own memory check finds it. Otherwise only a comparison with its peers does. */
-  readonly isSeenAlone: boolean;
+  readonly isSelfDetected: boolean;
   /** Whether a later command may overwrite it. Otherwise only loading another state removes it. */
-  readonly vanishes: boolean;
+  readonly mayBeOverwritten: boolean;
   /** Tests whether the corrupted value is gone. Null if only loading another state removes it. */
   readonly isGone: ((state: Replica<KernelState>) => boolean) | null;
 }
@@ -18,7 +18,7 @@ interface Open extends Flip {
   /** The replica has since loaded a state that matches its peers'. */
   isRestored: boolean;
   /** The replica's last execution gave the same result as on its peers. */
-  isLikeOthers: boolean;
+  matchesPeers: boolean;
   /** The corrupted value is gone, although values derived from it may remain. */
   isGoneNow: boolean;
 }
@@ -58,13 +58,13 @@ export class Flips {
 
   begin(replica: number, flip: Flip, nowUs: number): void {
     this.ever.add(replica);
-    this.open.set(replica, { ...flip, sinceUs: nowUs, isRestored: false, isLikeOthers: false, isGoneNow: false });
+    this.open.set(replica, { ...flip, sinceUs: nowUs, isRestored: false, matchesPeers: false, isGoneNow: false });
   }
 
   /** Reopens a corruption that reached a checkpoint before it was overwritten. False if the replica never had one. */
   leftInCheckpoint(replica: number, nowUs: number): boolean {
     if (!this.ever.has(replica)) return false;
-    this.begin(replica, { part: 'checkpoint', isSeenAlone: false, vanishes: false, isGone: null }, nowUs);
+    this.begin(replica, { part: 'checkpoint', isSelfDetected: false, mayBeOverwritten: false, isGone: null }, nowUs);
     return true;
   }
 
@@ -74,19 +74,19 @@ export class Flips {
     if (flip !== undefined) flip.isRestored = true;
   }
 
-  executed(replica: number, isLikeOthers: boolean): void {
+  executed(replica: number, matchesPeers: boolean): void {
     const flip = this.open.get(replica);
-    if (flip !== undefined) flip.isLikeOthers = isLikeOthers;
+    if (flip !== undefined) flip.matchesPeers = matchesPeers;
   }
 
   /**
    * Records that the replica loaded a checkpoint that contains the corruption. The loaded value matches its hash and is
    * a new object, so the corruption would otherwise seem to be gone.
    */
-  restoredWrong(replica: number): void {
+  restoredCorrupted(replica: number): void {
     const flip = this.open.get(replica);
     if (flip === undefined) return;
-    const inCheckpoint = { isSeenAlone: false, vanishes: false, isGone: null };
+    const inCheckpoint = { isSelfDetected: false, mayBeOverwritten: false, isGone: null };
     this.open.set(replica, { ...flip, ...inCheckpoint, isRestored: false });
   }
 
@@ -96,14 +96,14 @@ export class Flips {
     if (flip === undefined || flip.sinceUs === null) return;
     flip.sinceUs = power === 'off' ? null : nowUs;
     // Earlier executions say nothing about the state that the next boot loads from a checkpoint.
-    if (power === 'off') flip.isLikeOthers = false;
+    if (power === 'off') flip.matchesPeers = false;
   }
 
   turned(replica: number, state: Replica<KernelState>): void {
     const flip = this.open.get(replica);
     if (flip === undefined || !state.execution.stateLoaded) return;
     flip.isGoneNow = flip.isGone === null ? flip.isRestored : flip.isGone(state);
-    if (!flip.isGoneNow || !(flip.isRestored || (flip.vanishes && flip.isLikeOthers))) return;
+    if (!flip.isGoneNow || !(flip.isRestored || (flip.mayBeOverwritten && flip.matchesPeers))) return;
     this.open.delete(replica);
     this.goneSince.set(replica, state.applied);
     for (const listener of this.listeners) listener(replica);
@@ -117,7 +117,7 @@ export class Flips {
   /** Whether the replica should have detected the corruption by now. */
   isOverdue(replica: number, nowUs: number): boolean {
     const flip = this.open.get(replica);
-    if (flip === undefined || !flip.isSeenAlone || flip.isRestored || flip.isGoneNow) return false;
+    if (flip === undefined || !flip.isSelfDetected || flip.isRestored || flip.isGoneNow) return false;
     if (flip.sinceUs === null) return false;
     return nowUs - flip.sinceUs > findsWithinUs;
   }
@@ -132,7 +132,7 @@ export class Flips {
   needsOthers(replica: number): boolean {
     const flip = this.open.get(replica);
     if (flip === undefined || flip.isRestored) return false;
-    return !flip.isSeenAlone || flip.isGoneNow || flip.sinceUs === null;
+    return !flip.isSelfDetected || flip.isGoneNow || flip.sinceUs === null;
   }
 
   partOf(replica: number): string {

@@ -1,14 +1,14 @@
 import { AssertionError, type RandomState, randomChance } from '@kimberlite/base';
 import { trueClock } from '../environment/clock.ts';
 import type { Cluster } from '../environment/cluster.ts';
-import { isForDisk, noFaults } from '../environment/disk.ts';
+import { isSimulatedDiskError, noFaults } from '../environment/disk.ts';
 import { calmLink } from '../environment/network.ts';
 import type { RunPlan } from '../plan.ts';
 import { randomExponential, shuffled } from '../random.ts';
 import { restartUs } from '../environment/supervisor.ts';
 import { describeAction, type FaultAction } from './action.ts';
 import { applyAction } from './apply.ts';
-import { Atlas } from './damage-budget.ts';
+import { DamageBudget } from './damage-budget.ts';
 import { breakFor } from './broken.ts';
 import { DiskTraps } from './disk-traps.ts';
 import { FaultDraws } from './draw.ts';
@@ -25,7 +25,7 @@ export class Nemesis {
   readonly fired = new Map<FaultKind, number>();
   /** The applied actions, in order. */
   readonly executed: FaultAction[] = [];
-  readonly atlas: Atlas;
+  readonly budget: DamageBudget;
   private readonly cluster: Cluster;
   private readonly plan: RunPlan;
   private readonly world: FaultWorld;
@@ -57,13 +57,13 @@ export class Nemesis {
     this.plan = plan;
     this.script = script === undefined ? null : [...script].sort((a, b) => a.atUs - b.atUs);
     this.random = cluster.scheduler.random('nemesis');
-    this.atlas = new Atlas(cluster, plan.weak);
+    this.budget = new DamageBudget(cluster, plan.weak);
     cluster.excuse = (replica, error) =>
       [...(this.excuses[replica] ?? [])].filter((excuse) => excuse(error)).length > 0;
     cluster.machines.forEach((_, replica) => this.trapsOf(replica));
     this.draws = new FaultDraws({
       cluster,
-      atlas: this.atlas,
+      budget: this.budget,
       random: this.random,
       plan,
       hasStruck: (kind) => this.fired.has(kind),
@@ -74,7 +74,7 @@ export class Nemesis {
     this.world = {
       cluster,
       workload,
-      atlas: this.atlas,
+      budget: this.budget,
       traps: (replica) => this.trapsOf(replica),
       excuses: (replica) => (this.excuses[replica] ??= new Set()),
       later: (us, then) => void cluster.scheduler.after(us, () => this.on && then()),
@@ -135,8 +135,8 @@ export class Nemesis {
     if (this.isCalm) return;
     const atUs = this.sinceStartUs();
     if (this.plan.exceeds && this.script === null) {
-      const { cluster, atlas, random } = this;
-      for (const action of drawExcess({ cluster, atlas, random, atUs })) this.execute(action);
+      const { cluster, budget, random } = this;
+      for (const action of drawExcess({ cluster, budget, random, atUs })) this.execute(action);
     }
     this.execute({ kind: 'calm', atUs });
   }
@@ -158,13 +158,13 @@ export class Nemesis {
     }
     cluster.excuse = (replica, error) => {
       // If damage exceeded the budget, a replica may refuse to run with an error. A failed assertion is still a bug.
-      if (this.atlas.exceeded) return !(error instanceof AssertionError);
-      if (!isForDisk(error)) return false;
+      if (this.budget.exceeded) return !(error instanceof AssertionError);
+      if (!isSimulatedDiskError(error)) return false;
       // The disk call failed before the faults ended, and the process exits only now.
       cluster.scheduler.after(restartUs, () => cluster.boot(replica));
       return true;
     };
-    this.mend();
+    this.restoreAll();
     for (const { replica } of plan.broken) this.leaveBroken(replica);
     // A lost machine may be replaced later. Its replacement must be broken in the same way.
     cluster.whenBooted = (replica) => this.leaveBroken(replica);
@@ -176,7 +176,7 @@ export class Nemesis {
   }
 
   /** Restores every link and runs every machine. */
-  mend(): void {
+  restoreAll(): void {
     const { cluster } = this;
     cluster.whenBooted = null;
     cluster.network.heal();
@@ -206,7 +206,7 @@ export class Nemesis {
   extend(seconds: number): void {
     this.extended = true;
     this.round = [];
-    const rarest = (seconds * 1_000_000) / (2 * airFactor);
+    const rarest = (seconds * 1_000_000) / (2 * backOffFactor);
     if (this.isBehind()) this.meanIntervalUs = Math.max(this.meanIntervalUs, Math.min(2 * this.meanIntervalUs, rarest));
   }
 
@@ -223,7 +223,7 @@ export class Nemesis {
   }
 
   private wait(): void {
-    const mean = this.isBehind() ? airFactor * this.meanIntervalUs : this.meanIntervalUs;
+    const mean = this.isBehind() ? backOffFactor * this.meanIntervalUs : this.meanIntervalUs;
     const delay = Math.min(randomExponential(this.random, mean), 3 * mean);
     this.drawAtUs = this.cluster.scheduler.nowUs + Math.floor(delay);
   }
@@ -232,8 +232,8 @@ export class Nemesis {
   private strikeNext(): void {
     if (this.round.length === 0) {
       // Expensive kinds are injected once. The rest repeat until the phase is extended.
-      const goesOn = (kind: FaultKind): boolean => !this.extended && !onceOnly(kind);
-      const kinds = this.plan.faults.filter((kind) => !isAmbient(kind) && (!this.fired.has(kind) || goesOn(kind)));
+      const repeats = (kind: FaultKind): boolean => !this.extended && !onceOnly(kind);
+      const kinds = this.plan.faults.filter((kind) => !isAmbient(kind) && (!this.fired.has(kind) || repeats(kind)));
       this.round = shuffled(this.random, kinds);
     }
     const kind = this.round.pop();
@@ -265,7 +265,7 @@ export class Nemesis {
       return false;
     }
     cluster.note('fault', describeAction(action));
-    cluster.watcher?.fault(action);
+    cluster.runObserver?.fault(action);
     if (effect === 'struck' && action.kind !== 'calm' && action.kind !== 'exceed') this.count(action.kind);
     return true;
   }
@@ -295,6 +295,6 @@ export class Nemesis {
 }
 
 /** Multiplies the interval between faults while too few commands are acknowledged. */
-const airFactor = 3;
+const backOffFactor = 3;
 
 const onceOnly = (kind: FaultKind): boolean => kind === 'flood' || kind === 'session-flood';

@@ -8,17 +8,17 @@ import type { ActionEffect, FaultWorld } from './world.ts';
 // faults end, because the replica is down until the replacement is done.
 
 /** The delay between attempts, and the wait for an answer before retrying, possibly at another primary. */
-const attemptUs = 300_000;
-const answerUs = 2_000_000;
+const retryUs = 300_000;
+const answerTimeoutUs = 2_000_000;
 
-export function loseMachine({ cluster, atlas }: FaultWorld, replica: number): ActionEffect {
+export function loseMachine({ cluster, budget }: FaultWorld, replica: number): ActionEffect {
   const machine = cluster.machines[replica];
   if (machine === undefined || cluster.lost.size > 0 || cluster.gone.has(replica)) return 'nothing';
   const { group } = cluster;
   if (!membersOf(group).includes(replica) || (group.voters.includes(replica) && group.voters.length < 3))
     return 'nothing';
   // Losing any other machine might destroy the last copy of an op.
-  if (!atlas.exceeded && !atlas.maySpare(replica)) return 'nothing';
+  if (!budget.exceeded && !budget.mayLoseMachine(replica)) return 'nothing';
   machine.storage.nextCrashKeeps = 'nothing';
   cluster.crash(replica);
   machine.disk.wipe();
@@ -32,7 +32,7 @@ class Operator {
   private readonly cluster: Cluster;
   private readonly replica: number;
   /** Only the answer to the latest attempt counts, because a later fence may have superseded an earlier one. */
-  private question = 0;
+  private attempt = 0;
 
   constructor(cluster: Cluster, replica: number) {
     this.cluster = cluster;
@@ -51,25 +51,25 @@ class Operator {
     }
     const machine = primary === null ? undefined : cluster.machines[primary.self];
     const host = machine?.host;
-    this.question += 1;
-    const { question } = this;
-    if (machine?.power !== 'on' || host === null || host === undefined) return this.askLater(question, attemptUs);
+    this.attempt += 1;
+    const { attempt } = this;
+    if (machine?.power !== 'on' || host === null || host === undefined) return this.askLater(attempt, retryUs);
     machine.input(() =>
       host.replaceMember(replica, (result) => {
-        if (question !== this.question) return;
-        if (!result.ok) return this.askLater(question, attemptUs);
-        this.question += 1;
+        if (attempt !== this.attempt) return;
+        if (!result.ok) return this.askLater(attempt, retryUs);
+        this.attempt += 1;
         cluster.note('operator', `replica ${replica}: incarnation ${result.incarnation}, ${formatView(result.view)}`);
         formatReplacement(cluster, replica, result, () => cluster.boot(replica));
       }),
     );
-    this.askLater(question, answerUs);
+    this.askLater(attempt, answerTimeoutUs);
   }
 
   /** Retries after a delay, unless a newer attempt or an answer has come first. */
-  private askLater(question: number, us: number): void {
+  private askLater(attempt: number, us: number): void {
     this.cluster.scheduler.after(us, () => {
-      if (question === this.question) this.ask();
+      if (attempt === this.attempt) this.ask();
     });
   }
 }

@@ -6,7 +6,7 @@ import type { Cluster } from '../environment/cluster.ts';
 import { noFaults } from '../environment/disk.ts';
 import { formatJoining } from '../environment/format-machines.ts';
 import { destroyRecord } from './apply-disk.ts';
-import { Atlas, headerRecordBytes } from './damage-budget.ts';
+import { DamageBudget, headerRecordBytes } from './damage-budget.ts';
 import { peekDisk } from './peek-disk.ts';
 import type { Workload } from '../workloads/workload.ts';
 
@@ -39,6 +39,7 @@ export class Stage {
   constructor(cluster: Cluster, workload: Workload) {
     this.cluster = cluster;
     this.workload = workload;
+    // Trace hashes depend on the name 'ploy', here and in `note`.
     this.random = cluster.scheduler.random('ploy');
     cluster.network.intercept = (from, to, frame) => this.takes(from, to, frame);
     this.excuse();
@@ -191,7 +192,7 @@ export class Stage {
 
   /** Overwrites the prepare and the header record of an op. Both must be durable on that disk. */
   destroy(replica: number, op: number): void {
-    const record = new Atlas(this.cluster, []).recordOf(replica, op);
+    const record = new DamageBudget(this.cluster, []).recordOf(replica, op);
     assert(record !== null, () => `replica ${replica} has no durable op ${op} to destroy`);
     destroyRecord(this.cluster.machineFor(replica).storage, record);
     this.note(`op ${op} destroyed at ${replica}`);
@@ -313,7 +314,7 @@ export class ScenarioRunner {
   }
 
   /** Called after every event. Resumes the scenario for as long as its current condition holds. */
-  goOn(): void {
+  advance(): void {
     this.stage.look();
     while (!this.ended && this.waiting()) {
       const step = this.steps.next();

@@ -1,6 +1,6 @@
 import type { Cluster } from '../environment/cluster.ts';
 import type { Workload } from '../workloads/workload.ts';
-import type { Atlas } from './damage-budget.ts';
+import type { DamageBudget } from './damage-budget.ts';
 import type { DiskTraps } from './disk-traps.ts';
 import type { FaultKind } from './kinds.ts';
 
@@ -16,7 +16,7 @@ export type FaultWorkload = Pick<Workload, 'hasClient' | 'crashClient'> & {
 export interface FaultWorld {
   readonly cluster: Cluster;
   readonly workload: FaultWorkload;
-  readonly atlas: Atlas;
+  readonly budget: DamageBudget;
   /** The traps of a replica's disk, or null if there is no such replica. */
   readonly traps: (replica: number) => DiskTraps | null;
   /** Runs `then` after a delay, unless the faults have stopped by then, which restores everything anyway. */

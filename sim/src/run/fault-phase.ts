@@ -11,7 +11,7 @@ export function runFaultPhase(harness: Harness, scenario: Scenario | undefined):
   const { cluster, workload, nemesis } = harness;
   nemesis.start();
   const runner = scenario === undefined ? null : new ScenarioRunner(scenario, new Stage(cluster, workload));
-  if (runner !== null) harness.afterEvent = () => runner.goOn();
+  if (runner !== null) harness.afterEvent = () => runner.advance();
   injectFaults(harness);
   if (runner !== null) {
     harness.within(scenarioSecondsMax, () => runner.ended);

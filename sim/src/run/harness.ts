@@ -60,14 +60,14 @@ export class Harness {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index: plan.clients.length + i };
       const failed = (why: string): void =>
         cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
-      return new Watcher({ ...shared, topic, told: (told) => cluster.tellWatched(told), failed });
+      return new Watcher({ ...shared, topic, onBatch: (batch) => cluster.notifyWatched(batch), failed });
     });
     this.workload = new Workload({
       scheduler,
       clients: this.clients,
       options: plan.workload,
       called: (call) => options.observer?.called(call),
-      returned: (call) => this.cluster.tellReturned(call),
+      returned: (call) => this.cluster.notifyReturned(call),
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
     this.nemesis = new Nemesis({

@@ -36,7 +36,7 @@ export function runLivenessPhase(harness: Harness): void {
   if (!isOver()) expectIdle(harness, health);
   if (cluster.failure !== null) return;
   // A cluster that has stopped permanently is judged only by what its clients saw.
-  cluster.tellEnded({ history: workload.history, replicas: harness.stopped ? [] : health.healthy });
+  cluster.notifyEnded({ history: workload.history, replicas: harness.stopped ? [] : health.healthy });
 }
 
 /** Calls must be answered again, every call must end, and the replicas must converge. */
@@ -75,7 +75,7 @@ function recover(harness: Harness, health: ClusterHealth): void {
   cluster.note('phase', 'converged');
   if (health.broken.size === 0 || !harness.plan.mendsBroken) return;
   health.broken.clear();
-  harness.nemesis.mend();
+  harness.nemesis.restoreAll();
   cluster.note('phase', 'mended');
   if (!harness.within(patienceSeconds, () => health.converged()))
     reportStall(harness, 'a restored replica does not catch up');

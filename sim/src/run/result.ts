@@ -78,7 +78,7 @@ export function resultOf(seed: number, harness: Harness): RunResult {
       messages: cluster.network.counts.sent,
       events: cluster.scheduler.steps,
       simulatedSeconds: cluster.scheduler.nowUs / 1_000_000,
-      exceeded: !nemesis.atlas.exceeded ? 'no' : harness.stopped ? 'stopped' : 'went-on',
+      exceeded: !nemesis.budget.exceeded ? 'no' : harness.stopped ? 'stopped' : 'went-on',
     },
     stateHashes: cluster.states.map((state) => state.machine.stateHash(state.state)),
     plan,

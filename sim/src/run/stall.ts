@@ -9,7 +9,7 @@ import { describeState } from './result.ts';
 export function reportStall(harness: Harness, what: string): void {
   const { cluster, nemesis } = harness;
   cluster.note('phase', `stuck: ${what}`);
-  if (nemesis.atlas.exceeded) {
+  if (nemesis.budget.exceeded) {
     harness.stopped = true;
     return;
   }

@@ -29,7 +29,7 @@ export class Deliveries {
     this.random = options.random;
   }
 
-  turn(client: ClusterClient, done: () => void): void {
+  step(client: ClusterClient, done: () => void): void {
     client.submit(this.next(), done);
   }
 

@@ -26,14 +26,14 @@ export class Jobs {
   private readonly random: RandomState;
   private hasTable = false;
   private repeated: CommandInput | null = null;
-  private turns = 0;
+  private steps = 0;
 
   constructor(options: { readonly tenantId: number; readonly random: RandomState }) {
     this.tenantId = options.tenantId;
     this.random = options.random;
   }
 
-  turn(client: ClusterClient, worker: string, done: () => void): void {
+  step(client: ClusterClient, worker: string, done: () => void): void {
     client.submit(this.next(worker), (end) => {
       this.hasTable ||= end.type === 'outcome' && end.outcome.ok;
       done();
@@ -43,21 +43,21 @@ export class Jobs {
   private next(worker: string): CommandInput {
     const { tenantId, random, repeated } = this;
     if (!this.hasTable) return { type: 'CreateTable', tenantId, table, columns, primaryKey: ['id'], ifNotExists: true };
-    this.turns += 1;
+    this.steps += 1;
     this.repeated = null;
     if (repeated !== null) return repeated;
     const command: CommandInput = randomChance(random, 0.3)
       ? { type: 'Transaction', tenantId, commands: [this.write(worker), this.write(worker)] }
       : { ...this.write(worker), tenantId };
     if (!randomChance(random, repeatedRate)) return command;
-    this.repeated = { ...command, idempotencyId: `job-${this.turns}` };
+    this.repeated = { ...command, idempotencyId: `job-${this.steps}` };
     return this.repeated;
   }
 
   private write(worker: string): WriteCommandInput {
     const { random } = this;
     const count = randomInt(random, 1, 3);
-    const key = { id: randomInt(random, 1, 1 + (this.turns >> 1)) };
+    const key = { id: randomInt(random, 1, 1 + (this.steps >> 1)) };
     const add = { attempts: 1 };
     const returning = true;
     return randomPick<WriteCommandInput>(random, [

@@ -28,12 +28,12 @@ export class Leases {
   }
 
   /** Keeps competing while `isActive` returns true. After that the client is not used again. */
-  compete(client: ClusterClient, holder: string, goesOn: () => boolean): void {
+  compete(client: ClusterClient, holder: string, isActive: () => boolean): void {
     this.scheduler.after(randomInt(this.random, 1, pauseUsMax), () => {
-      if (!goesOn()) return;
+      if (!isActive()) return;
       const id = randomInt(this.random, 1, this.count);
       const take: CommandInput = { type: 'Insert', ...this.table, row: { id, holder }, ttlMs: this.ttlMs };
-      client.submit(take, (end) => this.hold(client, { id, holder, end }, goesOn));
+      client.submit(take, (end) => this.hold(client, { id, holder, end }, isActive));
     });
   }
 
@@ -49,20 +49,20 @@ export class Leases {
   private hold(
     client: ClusterClient,
     { id, holder, end }: { readonly id: number; readonly holder: string; readonly end: CommandEnd },
-    goesOn: () => boolean,
+    isActive: () => boolean,
   ): void {
     const isHeld = end.type === 'outcome' && end.outcome.ok;
-    if (!isHeld || randomChance(this.random, 0.3)) return this.compete(client, holder, goesOn);
+    if (!isHeld || randomChance(this.random, 0.3)) return this.compete(client, holder, isActive);
     const ifVersion = end.outcome.position;
     this.scheduler.after(randomInt(this.random, 1, pauseUsMax), () => {
-      if (!goesOn()) return;
+      if (!isActive()) return;
       const row = { ...this.table, key: { id }, ifVersion };
       if (randomChance(this.random, 0.4)) {
-        client.submit({ type: 'Delete', ...row }, () => this.compete(client, holder, goesOn));
+        client.submit({ type: 'Delete', ...row }, () => this.compete(client, holder, isActive));
         return;
       }
       const keep: CommandInput = { type: 'Update', ...row, set: { holder }, ttlMs: this.ttlMs };
-      client.submit(keep, (next) => this.hold(client, { id, holder, end: next }, goesOn));
+      client.submit(keep, (next) => this.hold(client, { id, holder, end: next }, isActive));
     });
   }
 }

@@ -22,7 +22,7 @@ export const createProjections = (tenantId: number): readonly CommandInput[] =>
   projections.map((each) => ({ type: 'CreateProjection', tenantId, ...each }));
 
 /** For each projection, a query that reads it and one that computes the same result from the table. */
-export const comparisons = (tenantId: number): readonly (readonly [kept: QueryInput, reckoned: QueryInput])[] =>
+export const comparisons = (tenantId: number): readonly (readonly [kept: QueryInput, computed: QueryInput])[] =>
   projections.map(({ projection, table, groupBy, aggregates }) => [
     { tenantId, table: projection },
     { tenantId, table, aggregates, ...(groupBy.length === 0 ? {} : { groupBy }) },

@@ -5,8 +5,8 @@ import type { ClusterClient } from '../clients/cluster-client.ts';
 
 const table = 'accounts';
 const accounts = 4;
-const each = 100;
-const together = accounts * each;
+const openingAmount = 100;
+const totalAmount = accounts * openingAmount;
 
 /** Creates all accounts in one transaction, so that the total is correct from the start. */
 export const openAccounts = (tenantId: number): readonly CommandInput[] => [
@@ -15,7 +15,11 @@ export const openAccounts = (tenantId: number): readonly CommandInput[] => [
     type: 'Transaction',
     tenantId,
     if: [{ table, key: { id: 1 }, exists: false }],
-    commands: Array.from({ length: accounts }, (_, i) => ({ type: 'Insert', table, row: { id: i + 1, amount: each } })),
+    commands: Array.from({ length: accounts }, (_, i) => ({
+      type: 'Insert',
+      table,
+      row: { id: i + 1, amount: openingAmount },
+    })),
   },
 ];
 
@@ -49,7 +53,7 @@ export class Transfers {
   }
 
   /** Reads all accounts and, unless the client only reads, makes a transfer. */
-  turn(client: ClusterClient, onlyReads: boolean, done: () => void): void {
+  step(client: ClusterClient, onlyReads: boolean, done: () => void): void {
     const query: Query = { tenantId: this.tenantId, table, select: ['id', 'amount', '$version'] };
     client.ask(query, (end) => {
       if (end.type === 'failed') return done();
@@ -64,9 +68,9 @@ export class Transfers {
 
   private check(found: readonly Account[], position: number): void {
     const sum = found.reduce((total, { amount }) => total + amount, 0);
-    if (found.length === accounts && sum === together) return;
+    if (found.length === accounts && sum === totalAmount) return;
     const seen = found.map(({ id, amount }) => `${id} has ${amount}`).join(', ');
-    this.fail('transactions', `at position ${position} the accounts have ${sum} together, not ${together}: ${seen}`);
+    this.fail('transactions', `at position ${position} the accounts have ${sum} together, not ${totalAmount}: ${seen}`);
   }
 
   /** Transfers from a current account to one whose version may be stale. */

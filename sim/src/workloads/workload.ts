@@ -222,18 +222,18 @@ export class Workload {
     const { transferRate, jobRate, deliveryRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
-        return createAndErase(client, ++this.lastTenant, () => this.goOn(index, epoch));
+        return createAndErase(client, ++this.lastTenant, () => this.continueLane(index, epoch));
       }
-      return client.submit(randomPick(random, chores), () => this.goOn(index, epoch));
+      return client.submit(randomPick(random, chores), () => this.continueLane(index, epoch));
     }
     if (transferRate !== undefined && randomChance(random, transferRate)) {
-      return this.transfers.turn(client, onlyReads(index), () => this.goOn(index, epoch));
+      return this.transfers.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
     if (jobRate !== undefined && !onlyReads(index) && randomChance(random, jobRate)) {
-      return this.jobs.turn(client, `c${index}`, () => this.goOn(index, epoch));
+      return this.jobs.step(client, `c${index}`, () => this.continueLane(index, epoch));
     }
     if (deliveryRate !== undefined && !onlyReads(index) && randomChance(random, deliveryRate)) {
-      return this.deliveries.turn(client, () => this.goOn(index, epoch));
+      return this.deliveries.step(client, () => this.continueLane(index, epoch));
     }
     const table = randomPick(random, tables);
     const key = randomInt(random, 1, this.options.keys);
@@ -283,10 +283,10 @@ export class Workload {
   private finish(call: Call, end: CallEnd, epoch: number): void {
     this.history.finish(call, end);
     this.returned(call);
-    this.goOn(call.client, epoch);
+    this.continueLane(call.client, epoch);
   }
 
-  private goOn(index: number, epoch: number): void {
+  private continueLane(index: number, epoch: number): void {
     if (this.running && this.epochs[index] === epoch) this.later(index, epoch);
   }
 
