@@ -5,7 +5,7 @@ import type { Group, Model } from './model.ts';
 interface Choice {
   readonly name: string;
   readonly groups: readonly Group[];
-  /** Shown when the page opens: what a reader wants to see first. */
+  /** Whether the groups are shown when the page opens. */
   readonly isOn: boolean;
 }
 
@@ -29,7 +29,7 @@ export const firstFilter: Filter = {
   search: '',
 };
 
-/** The checkboxes and the search; tells of every change. */
+/** Adds the checkboxes and the search field. Calls `changed` after every change. */
 export function addFilter(model: Model, changed: (filter: Filter) => void): void {
   const counts = new Map<Group, number>();
   for (const { group } of model.events) counts.set(group, (counts.get(group) ?? 0) + 1);
@@ -46,11 +46,11 @@ export function addFilter(model: Model, changed: (filter: Filter) => void): void
   search.placeholder = 'op 12, view 3, c1-17 …';
   search.setAttribute('aria-label', 'show only events with this text');
   byId('search').append(search);
-  const tell = (): void =>
+  const notify = (): void =>
     changed({
       groups: new Set(boxes.flatMap(({ box, groups }) => (box.checked ? groups : []))),
       search: search.value.trim().toLowerCase(),
     });
-  for (const { box } of boxes) box.addEventListener('change', tell);
-  search.addEventListener('input', tell);
+  for (const { box } of boxes) box.addEventListener('change', notify);
+  search.addEventListener('input', notify);
 }

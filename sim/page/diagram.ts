@@ -1,15 +1,15 @@
 import { diagramPx, distanceTo, headerPx, laneX, rowY, segmentOf, type View } from './geometry.ts';
-import { type Filter, type Layout, layOut, shownBelow, shownFrom, UnderWay } from './layout.ts';
+import { type Filter, type Layout, layOut, shownBelow, shownFrom, InFlightIndex } from './layout.ts';
 import type { Model } from './model.ts';
 import { paint } from './paint.ts';
 import { type Palette, readPalette } from './palette.ts';
 
-/** How far a click may be from what it means. */
+/** How far a click may be from its target. */
 const reachPx = 7;
 
 /**
- * The sequence diagram: a canvas the size of its window that draws only what is in view, inside a box that scrolls as
- * far as the whole diagram would. So a hundred thousand events cost no more than the fifty one sees.
+ * The sequence diagram. A viewport-sized canvas draws only what is visible, inside a box that scrolls over the full
+ * diagram. Drawing therefore costs the same for any number of events.
  */
 export class Diagram {
   private readonly model: Model;
@@ -17,7 +17,7 @@ export class Diagram {
   private readonly sizer: HTMLElement;
   private readonly canvas: HTMLCanvasElement;
   private readonly context: CanvasRenderingContext2D;
-  private readonly underWay: UnderWay;
+  private readonly inFlight: InFlightIndex;
   private readonly selectedChanged: (row: number) => void;
   private palette: Palette;
   private layout: Layout;
@@ -46,7 +46,7 @@ export class Diagram {
     if (context === null) throw new Error('this browser does not support the 2D canvas');
     this.context = context;
     this.palette = readPalette();
-    this.underWay = new UnderWay(this.model);
+    this.inFlight = new InFlightIndex(this.model);
     this.layout = layOut(this.model, this.filter, this.zoom);
     this.listen();
     this.resize();
@@ -76,7 +76,7 @@ export class Diagram {
     this.draw();
   }
 
-  /** To the next shown row, or the one before. */
+  /** Moves the selection by this many shown rows. */
   move(by: number): void {
     const place = shownFrom(this.layout, this.selected);
     const isShown = this.layout.rows[place] === this.selected;
@@ -86,7 +86,7 @@ export class Diagram {
     if (row !== undefined) this.select(row);
   }
 
-  /** Reads the colours again: the scheme has changed. */
+  /** Reloads the colours after the colour scheme has changed. */
   recolour(): void {
     this.palette = readPalette();
     this.draw();
@@ -140,7 +140,7 @@ export class Diagram {
       this.isDrawing = false;
       const ratio = window.devicePixelRatio;
       this.context.setTransform(ratio, 0, 0, ratio, 0, 0);
-      paint(this.context, this.view(), this.palette, this.underWay);
+      paint(this.context, this.view(), this.palette, this.inFlight);
     });
   }
 
@@ -165,7 +165,7 @@ export class Diagram {
     );
   }
 
-  /** The row a click means: the message whose line is nearest, or the event on that height. */
+  /** The row that a click selects: the message with the nearest arrow, or else the event at that height. */
   private rowUnder(x: number, y: number): number | null {
     if (y < headerPx) return null;
     const view = this.view();
@@ -175,7 +175,7 @@ export class Diagram {
       .map((row) => ({ row, distance: Math.abs(rowY(view, row) - y) }))
       .sort((a, b) => a.distance - b.distance)[0];
     const event = byHeight === undefined ? undefined : this.model.events[byHeight.row];
-    // A mark is small and an arrow long: close to the mark it is the mark.
+    // A mark is harder to hit than an arrow, so a click near a mark selects the mark.
     const onMark = event !== undefined && event.message === null && Math.abs(laneX(view, event.lane) - x) < 3 * reachPx;
     const byLine = onMark ? null : this.messageUnder(view, x, y, near);
     if (byLine !== null) return byLine;
@@ -187,7 +187,7 @@ export class Diagram {
   private messageUnder(view: View, x: number, y: number, near: readonly number[]): number | null {
     let best: number | null = null;
     let bestPx = reachPx;
-    for (const index of this.underWay.between(near[0] ?? 0, near.at(-1) ?? near[0] ?? 0)) {
+    for (const index of this.inFlight.between(near[0] ?? 0, near.at(-1) ?? near[0] ?? 0)) {
       const message = this.model.transmissions[index];
       if (message === undefined || !(this.filter.groups.has(message.group) || message.group === 'damaged')) continue;
       const ends = message.arrivalRows.length === 0 ? [null] : message.arrivalRows;
@@ -201,7 +201,7 @@ export class Diagram {
     return best;
   }
 
-  /** Where a row is drawn, in the window's own pixels; for tests and for nobody else's sums. */
+  /** Where a row is drawn, in viewport pixels. Only for tests. */
   placeOf(row: number): { readonly x: number; readonly y: number } {
     const view = this.view();
     const event = this.model.events[row];

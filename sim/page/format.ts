@@ -9,7 +9,6 @@ export function durationText(us: number): string {
   return `${(us / 1_000_000).toFixed(2)} s`;
 }
 
-/** An element with text and children; attributes by name. */
 export function element(
   name: string,
   attributes: Readonly<Record<string, string>>,
@@ -21,7 +20,7 @@ export function element(
   return made;
 }
 
-/** The element the page's own skeleton has under this id. */
+/** The element with this id. Throws if the page has none. */
 export function byId(id: string): HTMLElement {
   const found = document.getElementById(id);
   if (found === null) throw new Error(`the page has no element ${id}`);

@@ -1,7 +1,7 @@
 import type { Layout } from './layout.ts';
 import type { Model, Transmission } from './model.ts';
 
-/** What the canvas shows: a window of the whole diagram, at a place given by its scrolling. */
+/** The visible part of the diagram. */
 export interface View {
   readonly model: Model;
   readonly layout: Layout;
@@ -14,14 +14,14 @@ export interface View {
 }
 
 export const headerPx = 34;
-/** Times, and the bars of faults that last. */
+/** The width of the left margin, which shows times and the bars of lasting faults. */
 export const gutterPx = 112;
 const lanePxMin = 96;
 
 export const lanePx = ({ model, widthPx }: Pick<View, 'model' | 'widthPx'>): number =>
   Math.max(lanePxMin, (widthPx - gutterPx) / model.lanes.length);
 
-/** Of the whole diagram, which may be wider than the window. */
+/** The width of the full diagram, which may exceed the viewport. */
 export const diagramPx = (view: Pick<View, 'model' | 'widthPx'>): number =>
   gutterPx + lanePx(view) * view.model.lanes.length;
 
@@ -36,10 +36,10 @@ export interface Segment {
   readonly y2: number;
 }
 
-/** How far a lost message gets. */
+/** The fraction of its path that a lost message's arrow covers. */
 const lostPart = 0.4;
 
-/** The line of a message to one of its arrivals; to nowhere when it never arrived. */
+/** The arrow from a message to one of its arrivals. If it never arrived, the arrow stops short. */
 export function segmentOf(view: View, message: Transmission, arrivalRow: number | null): Segment {
   const x1 = laneX(view, message.from);
   const x2 = laneX(view, message.to);

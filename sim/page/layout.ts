@@ -1,29 +1,26 @@
 import type { Group, Model } from './model.ts';
 
-/** Pixels from one row to the next at zoom 1, when both are at one time. */
+/** The distance between two simultaneous rows at zoom 1. */
 const stepPx = 15;
-/** A pause in which nothing happens is drawn by its length, up to this. */
+/** Idle time between rows adds height in proportion, up to a maximum. */
 const pausePxPerMs = 2;
 const pausePxMax = 42;
 const marginPx = 28;
 
-/**
- * Where rows are drawn. Time runs downwards, and long pauses are squeezed: what happened has room, and nobody scrolls
- * through a second of silence.
- */
+/** Where rows are drawn. Time runs downwards, and long idle periods are compressed. */
 export interface Layout {
   /** Rows that are shown, ascending. */
   readonly rows: Int32Array;
-  /** Of each row of the model, shown or not: its y. Never decreases. */
+  /** The y of every row, shown or not. It never decreases. */
   readonly y: Float64Array;
   readonly heightPx: number;
-  /** Below this distance labels would lie on each other. */
+  /** The least distance between two shown rows. */
   readonly rowPx: number;
 }
 
 export interface Filter {
   readonly groups: ReadonlySet<Group>;
-  /** In lower case; only rows with it are shown, and what always is. */
+  /** Lower-case text that a row must contain to be shown. Rows of the group `always` are exempt. */
   readonly search: string;
 }
 
@@ -50,7 +47,7 @@ export function layOut(model: Model, filter: Filter, zoom: number): Layout {
   return { rows: rows.subarray(0, count), y, heightPx: at + marginPx * 2, rowPx: stepPx * zoom };
 }
 
-/** Place in `rows` of the first shown row at or after `row`. */
+/** The index in `rows` of the first shown row at or after `row`. */
 export function shownFrom(layout: Layout, row: number): number {
   let low = 0;
   let high = layout.rows.length;
@@ -62,7 +59,7 @@ export function shownFrom(layout: Layout, row: number): number {
   return low;
 }
 
-/** Place in `rows` of the first shown row at or below a y. */
+/** The index in `rows` of the first shown row at or below `y`. */
 export function shownBelow(layout: Layout, y: number): number {
   let low = 0;
   let high = layout.rows.length;
@@ -74,29 +71,29 @@ export function shownBelow(layout: Layout, y: number): number {
   return low;
 }
 
-/** Rows in a bundle of the index of messages under way. */
-const bundleRows = 256;
+/** The number of rows in one bucket of `InFlightIndex`. */
+const bucketRows = 256;
 
-/** Which messages are under way at each place, so that an arrow is drawn also where neither of its ends is in view. */
-export class UnderWay {
-  private readonly bundles: number[][];
+/** Indexes messages by the rows they span, so that an arrow is drawn even if neither end is visible. */
+export class InFlightIndex {
+  private readonly buckets: number[][];
   private readonly model: Model;
 
   constructor(model: Model) {
     this.model = model;
-    this.bundles = Array.from({ length: Math.ceil(model.events.length / bundleRows) + 1 }, () => []);
+    this.buckets = Array.from({ length: Math.ceil(model.events.length / bucketRows) + 1 }, () => []);
     model.transmissions.forEach(({ sentRow, arrivalRows }, index) => {
       const last = arrivalRows.at(-1) ?? sentRow;
-      const from = Math.floor(Math.max(0, sentRow) / bundleRows);
-      for (let bundle = from; bundle <= Math.floor(last / bundleRows); bundle++) this.bundles[bundle]?.push(index);
+      const from = Math.floor(Math.max(0, sentRow) / bucketRows);
+      for (let bucket = from; bucket <= Math.floor(last / bucketRows); bucket++) this.buckets[bucket]?.push(index);
     });
   }
 
-  /** Messages that are under way somewhere between two rows. */
+  /** The messages in flight at any row from `low` to `high`. */
   between(low: number, high: number): Set<number> {
     const found = new Set<number>();
-    for (let bundle = Math.floor(low / bundleRows); bundle <= Math.floor(high / bundleRows); bundle++) {
-      for (const index of this.bundles[bundle] ?? []) {
+    for (let bucket = Math.floor(low / bucketRows); bucket <= Math.floor(high / bucketRows); bucket++) {
+      for (const index of this.buckets[bucket] ?? []) {
         const message = this.model.transmissions[index];
         if (message === undefined) continue;
         const last = message.arrivalRows.at(-1) ?? message.sentRow;

@@ -6,7 +6,7 @@ import { decodeReport, type Model } from './model.ts';
 import { showDetails, showList, showStates } from './panels.ts';
 import { RegisterPicture } from './register.ts';
 
-/** Written by the same program that wrote this script, into the same file. */
+/** The data needs no validation: one build writes both it and this script into the file. */
 function readData(): ReportData {
   return JSON.parse(byId('run').textContent ?? '') as ReportData;
 }
@@ -67,7 +67,7 @@ function start(): void {
   });
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => diagram.recolour());
   window.addEventListener('resize', () => picture.draw());
-  // A run may fail before anybody has called.
+  // A run may fail before the first call.
   byId('calls').hidden = data.calls.length === 0;
   count();
   diagram.select(data.focusRow);

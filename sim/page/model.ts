@@ -10,17 +10,17 @@ export interface PageEvent {
   readonly other: number;
   readonly text: string;
   readonly detail: string;
-  /** What a reader filters by: a family of messages, or a word for everything else. */
+  /** The filter group: a message family, or a category of other events. */
   readonly group: Group;
   readonly message: Transmission | null;
-  /** Which arrival of its message this is; 0 for what is no arrival. */
+  /** Which arrival of its message this is, from 1. Zero for other events. */
   readonly copy: number;
   readonly state: ReplicaSummary | null;
-  /** The number that calls and faults carry. */
+  /** A call's id, or a fault's duration in microseconds. */
   readonly number: number;
 }
 
-/** One frame on its way, with everything that became of it. */
+/** One sent frame and all of its arrivals. */
 export interface Transmission {
   readonly from: number;
   readonly to: number;
@@ -36,7 +36,7 @@ export interface Transmission {
 export const otherGroups = ['syncs', 'disk', 'timers', 'state', 'execution', 'calls', 'connections', 'always'] as const;
 export type Group = (typeof messageFamilies)[number] | (typeof otherGroups)[number];
 
-/** How a replica is from a row on, until the next of these. */
+/** A replica's power and state from `row` until its next phase. */
 export interface LanePhase {
   readonly row: number;
   readonly power: 'down' | 'running' | 'paused';
@@ -50,9 +50,9 @@ export interface Model {
   /** By replica. */
   readonly phases: readonly (readonly LanePhase[])[];
   readonly lanes: readonly string[];
-  /** Faults that last, with the row in which each ends. */
+  /** Lasting faults, each with the row in which it ends. */
   readonly faults: readonly { readonly event: PageEvent; readonly endRow: number }[];
-  /** By id of a call: the rows in which it was made and in which it came back, -1 where it did not. */
+  /** For each call id, the rows of its invocation and its return. `returned` is -1 if it never returned. */
   readonly callRows: ReadonlyMap<number, { readonly called: number; returned: number; readonly lane: number }>;
 }
 
@@ -119,7 +119,7 @@ class Decoder {
 
   private decodeMessage(kind: 'sent' | 'received', row: ReportRow, index: number, atUs: number): PageEvent {
     const [, , from = 0, to = 0] = row;
-    const message = kind === 'sent' ? this.launch(row, index) : this.land(row, index);
+    const message = kind === 'sent' ? this.decodeSent(row, index) : this.decodeReceived(row, index);
     return {
       row: index,
       kind,
@@ -136,7 +136,7 @@ class Decoder {
     };
   }
 
-  private launch(row: ReportRow, index: number): Transmission {
+  private decodeSent(row: ReportRow, index: number): Transmission {
     const [, , from = 0, to = 0, family = 0, label = -1, detail = -1, bytes = 0] = row;
     const texts = { label: this.text(label), detail: this.text(detail) };
     const group = messageFamilies[family] ?? 'session';
@@ -146,7 +146,7 @@ class Decoder {
     return message;
   }
 
-  private land(row: ReportRow, index: number): Transmission {
+  private decodeReceived(row: ReportRow, index: number): Transmission {
     const [, , from = 0, to = 0, sentRow = -1, , , family = 0, label = -1] = row;
     const known = this.bySentRow.get(sentRow);
     if (known !== undefined) {
@@ -184,9 +184,9 @@ function phasesOf(data: ReportData, events: readonly PageEvent[]): LanePhase[][]
     if (lane === undefined || last === undefined) continue;
     const power = powers[event.kind];
     if (power !== undefined) {
-      // What resumes goes on as it was; what boots begins anew.
-      const goesOn = power === 'paused' || last.power === 'paused' || event.kind === 'opened';
-      lane.push({ row: event.row, power, state: goesOn && power !== 'down' ? last.state : null });
+      // A pause keeps the replica's state. A boot or crash discards it.
+      const keepsState = power === 'paused' || last.power === 'paused' || event.kind === 'opened';
+      lane.push({ row: event.row, power, state: keepsState && power !== 'down' ? last.state : null });
     } else if (event.state !== null) lane.push({ row: event.row, power: last.power, state: event.state });
   }
   return phases;

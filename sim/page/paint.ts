@@ -1,28 +1,28 @@
 import { timeText } from './format.ts';
 import { gutterPx, headerPx, laneX, rowY, segmentOf, type Segment, type View } from './geometry.ts';
-import { shownBelow, shownFrom, type UnderWay } from './layout.ts';
+import { shownBelow, shownFrom, type InFlightIndex } from './layout.ts';
 import { type LanePhase, type PageEvent, phaseAt, type Transmission } from './model.ts';
 import { type Palette, viewColour } from './palette.ts';
 
 const font = '11px ui-monospace, SFMono-Regular, Menlo, Consolas, monospace';
 const strongFont = '600 12px system-ui, sans-serif';
-/** Below this distance of two rows labels are left out. */
+/** Labels are omitted when rows are closer than this. */
 const labelRowPxMin = 11;
 const faultColumnPx = 6;
 const faultColumns = 3;
 
-/** Everything one picture is drawn from. */
+/** The inputs for painting one frame. */
 interface Painting {
   readonly context: CanvasRenderingContext2D;
   readonly view: View;
   readonly palette: Palette;
-  /** First and last shown row, with what is just outside. */
+  /** The first and last visible rows, including one more on each side. */
   readonly low: number;
   readonly high: number;
   readonly shown: Int32Array;
 }
 
-export function paint(context: CanvasRenderingContext2D, view: View, palette: Palette, underWay: UnderWay): void {
+export function paint(context: CanvasRenderingContext2D, view: View, palette: Palette, inFlight: InFlightIndex): void {
   const { layout, scrollY, heightPx, widthPx } = view;
   const first = Math.max(0, shownBelow(layout, scrollY - headerPx) - 1);
   const last = Math.min(layout.rows.length, shownBelow(layout, scrollY + heightPx) + 1);
@@ -36,7 +36,7 @@ export function paint(context: CanvasRenderingContext2D, view: View, palette: Pa
     paintBands(painting);
     paintLanes(painting);
     paintCalls(painting);
-    paintMessages(painting, underWay);
+    paintMessages(painting, inFlight);
     for (const row of shown) paintMark(painting, row);
     paintTimes(painting);
     paintFaults(painting);
@@ -51,7 +51,7 @@ function band({ context, view }: Painting, row: number, colour: string, alpha: n
   context.globalAlpha = 1;
 }
 
-/** The failure, and what is selected. */
+/** Highlights the failure and the selected row. */
 function paintBands(painting: Painting): void {
   const { view, palette } = painting;
   const { data } = view.model;
@@ -124,9 +124,9 @@ function paintCalls({ context, view, palette, low, high }: Painting): void {
   context.globalAlpha = 1;
 }
 
-function paintMessages(painting: Painting, underWay: UnderWay): void {
+function paintMessages(painting: Painting, inFlight: InFlightIndex): void {
   const { view, low, high } = painting;
-  for (const index of underWay.between(low, high)) {
+  for (const index of inFlight.between(low, high)) {
     const message = view.model.transmissions[index];
     if (message === undefined || !isShown(view, message)) continue;
     const isSelected = message.sentRow === view.selected || message.arrivalRows.includes(view.selected);
@@ -135,7 +135,7 @@ function paintMessages(painting: Painting, underWay: UnderWay): void {
   }
 }
 
-/** An arrow is shown when its rows are, also where both of them are out of the window. */
+/** An arrow is shown if the filter shows any of its rows, even if they are outside the viewport. */
 function isShown({ layout }: View, message: Transmission): boolean {
   return [message.sentRow, ...message.arrivalRows].some(
     (row) => row >= 0 && layout.rows[shownFrom(layout, row)] === row,
@@ -188,7 +188,7 @@ function paintHead(context: CanvasRenderingContext2D, { x1, y1, x2, y2 }: Segmen
   context.fill();
 }
 
-/** Text with a rim of paper, so that it is read across lines. */
+/** Draws text outlined in the background colour, so that it stays legible over lines. */
 function label(painting: Painting, text: string, x: number, y: number, align: CanvasTextAlign, colour: string): void {
   const { context, palette } = painting;
   context.textAlign = align;
@@ -251,7 +251,7 @@ function markColour(palette: Palette, { kind }: PageEvent): string {
     : palette.quiet;
 }
 
-/** A diamond for a sync, a square for other work of a disk, a cross for an end, a circle for the rest. */
+/** Draws a diamond for a sync, a square for other disk calls, a cross for a crash, and otherwise a circle. */
 function dot({ context, view, palette }: Painting, event: PageEvent, y: number): void {
   const x = laneX(view, event.lane);
   context.fillStyle = markColour(palette, event);
@@ -285,7 +285,7 @@ function paintTimes(painting: Painting): void {
   }
 }
 
-/** Faults that last, each a bar beside the times, next to each other where they overlap. */
+/** Draws a bar in the margin for each lasting fault. Overlapping faults use separate columns. */
 function paintFaults({ context, view, palette, low, high }: Painting): void {
   const until: number[] = Array.from({ length: faultColumns }, () => -1);
   context.fillStyle = palette.bad;

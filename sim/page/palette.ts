@@ -1,6 +1,6 @@
 import type { Group } from './model.ts';
 
-/** Colours of the style sheet, read once for each scheme: a canvas knows nothing of variables. */
+/** The style sheet's colours. They are read once per colour scheme, because a canvas cannot use CSS variables. */
 export interface Palette {
   readonly ink: string;
   readonly quiet: string;
@@ -9,7 +9,7 @@ export interface Palette {
   readonly panel: string;
   readonly bad: string;
   readonly select: string;
-  /** By view, taken in turn. */
+  /** Views cycle through these colours. */
   readonly views: readonly string[];
   readonly groups: ReadonlyMap<Group, string>;
 }

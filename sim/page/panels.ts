@@ -2,7 +2,7 @@ import type { ReplicaSummary } from '../src/report/run-event.ts';
 import { byId, durationText, element, timeText } from './format.ts';
 import { type Model, type PageEvent, phaseAt } from './model.ts';
 
-/** Rows of the list of events on each side of the selected one. */
+/** How many events the list shows on each side of the selected one. */
 const listedRows = 60;
 
 const kindTexts: { readonly [Kind in PageEvent['kind']]: string } = {
@@ -77,7 +77,7 @@ const cell = (state: ReplicaSummary, name: keyof ReplicaSummary): string => {
   return name === 'stateHash' ? String(value).slice(0, 8) : String(value);
 };
 
-/** What a turn changed, as `head 3 → 4`. */
+/** What an event changed in a replica's state, such as `head 3 → 4`. */
 function changesOf(model: Model, event: PageEvent): string {
   const { state } = event;
   const before = phaseAt(model.phases[event.lane] ?? [], event.row - 1)?.state ?? null;
@@ -106,7 +106,7 @@ export function showDetails(model: Model, row: number): void {
   );
 }
 
-/** Every replica as it was after the selected event; what that event changed stands out. */
+/** Shows every replica's state after the selected event, and highlights what changed. */
 export function showStates(model: Model, row: number): void {
   byId('states-at').textContent = `${timeText(model.events[row]?.atUs ?? 0)} s`;
   const head = element('tr', {}, element('th', { scope: 'col' }, ''));
@@ -129,7 +129,7 @@ export function showStates(model: Model, row: number): void {
   byId('states').replaceChildren(element('thead', {}, head), element('tbody', {}, power, ...rows));
 }
 
-/** The events around the selected one as text, for those who read rather than look. */
+/** Lists the events around the selected one as text. */
 export function showList(model: Model, row: number, select: (row: number) => void): void {
   const list = byId('list');
   const first = Math.max(0, row - listedRows);

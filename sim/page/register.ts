@@ -7,9 +7,9 @@ const barPx = 20;
 const rowGapPx = 8;
 const stripPx = 22;
 const axisPx = 20;
-/** Calls drawn at once; of more, those nearest to the end of the window. */
+/** The most calls drawn at once. If there are more, the latest are drawn. */
 const callsDrawnMax = 400;
-/** Calls before the first suspect that are in the first picture. */
+/** How many calls before the first suspect the initial view includes. */
 const callsBefore = 8;
 const charPx = 6.6;
 
@@ -33,7 +33,7 @@ export const callText = ({ type, marker, value, outcome, result }: ReportCall): 
   return outcome === 'ok' ? `${type} ${marker}` : `${type} ${marker}: ${result}`;
 };
 
-/** Calls of one client that overlap lie below each other. */
+/** Assigns a slot to each of a client's calls, so that overlapping calls are stacked. */
 function slotsOf(calls: readonly ReportCall[]): ReadonlyMap<number, number> {
   const slots = new Map<number, number>();
   const free: number[] = [];
@@ -47,8 +47,8 @@ function slotsOf(calls: readonly ReportCall[]): ReadonlyMap<number, number> {
 }
 
 /**
- * The linearizability picture of one register: a row a client, a bar a call from its invocation to its return, above
- * them what the register held by the order of the log, and what cannot be explained in red.
+ * The linearizability picture of one register. Each client has a row, and each call a bar from invocation to return. A
+ * strip above shows the register's values in log order. Calls involved in the failure are red.
  */
 export class RegisterPicture {
   private readonly data: ReportData;
@@ -68,7 +68,7 @@ export class RegisterPicture {
     this.focus();
   }
 
-  /** Draws the selected moment of the diagram here too. */
+  /** Marks the time that is selected in the sequence diagram. */
   mark(atUs: number): void {
     this.markUs = atUs;
     this.draw();
@@ -97,7 +97,7 @@ export class RegisterPicture {
     box.replaceChildren(picture);
   }
 
-  /** Those of the row, and suspects of others: an order across rows may be what went wrong. */
+  /** The calls on this register, plus suspects on others, because a violation may span registers. */
   private get calls(): readonly ReportCall[] {
     return this.data.calls.filter(({ register, suspect }) => register === this.register || suspect);
   }
@@ -153,7 +153,7 @@ export class RegisterPicture {
     this.look({ fromUs: middle - half, toUs: middle + half });
   }
 
-  /** The suspects with a few calls before them; without any, the last calls. */
+  /** Shows the suspects and a few earlier calls. Without suspects, shows the last calls. */
   private focus(): void {
     const { calls } = this;
     const first = calls.findIndex(({ suspect }) => suspect);
@@ -162,8 +162,8 @@ export class RegisterPicture {
     const lastSuspect = calls.filter(({ suspect }) => suspect).at(-1);
     const toUs = Math.min(this.endUs, lastSuspect?.returnedUs ?? this.endUs);
     const fromUs = Math.min(shown[0]?.invokedUs ?? 0, toUs - 1_000);
-    const air = (toUs - fromUs) * 0.04;
-    this.look({ fromUs: fromUs - air, toUs: toUs + air });
+    const marginUs = (toUs - fromUs) * 0.04;
+    this.look({ fromUs: fromUs - marginUs, toUs: toUs + marginUs });
   }
 
   private drawStrip(picture: SVGElement, scale: (us: number) => number, widthPx: number): void {
@@ -217,7 +217,7 @@ export class RegisterPicture {
     const shown = call.suspect ? `⚠ ${text}` : text;
     if (width > shown.length * charPx + 8) group.append(svg('text', { x: left + 5, y: y + barPx / 2 + 1 }, shown));
     else if (call.suspect) {
-      // Beside its bar, on the side where there is room for it.
+      // Put the label beside the bar, on the side where it fits.
       const fits = left - 4 - shown.length * charPx > namePx;
       const place = fits ? { x: left - 4, class: 'outside' } : { x: left + width + 4 };
       group.append(svg('text', { ...place, y: y + barPx / 2 + 1 }, shown));

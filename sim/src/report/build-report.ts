@@ -5,12 +5,12 @@ import { reportCalls } from './report-calls.ts';
 import { type ReportData, type ReportRow, type RowKind, rowKinds } from './report-data.ts';
 import { isDurable, messageFamilies, type Party, type ReplicaSummary, type RunEvent } from './run-event.ts';
 
-/** Events a page holds; of a longer run the ones before the failure. */
+/** The most events on a page. For a longer run, the page holds those that lead up to the failure. */
 export const reportEventsMax = 100_000;
-/** Events after the failure: what was under way when it was seen. */
+/** The most events shown after the failure. They show what was in flight when it was detected. */
 const afterFailureMax = 1_000;
 
-/** Gives each text, and each state, a number. */
+/** Assigns an index to each distinct value. */
 class Interned<T> {
   readonly values: T[] = [];
   private readonly known = new Map<string, number>();
@@ -111,7 +111,7 @@ class RowWriter {
     }
   }
 
-  /** How a replica was left by the events before the first row. */
+  /** The power and state of each replica before the first row. */
   before(events: readonly RunEvent[]): ReportData['before'] {
     const before = Array.from({ length: this.replicas }, () => ({ power: 'down' as Running, state: -1 }));
     for (const event of events) {
@@ -169,7 +169,7 @@ export function buildReport(options: {
   const start = Math.max(0, end - reportEventsMax);
   const startUs = events[start]?.atUs ?? 0;
   const writer = new RowWriter(stats.nodes, startUs);
-  // How the replicas ended is in their table.
+  // Omit the notes after the failure. The page's table already shows the final replica states.
   const shown = events
     .slice(start, end)
     .filter(({ kind }, at) => kind !== 'note' || failed === -1 || start + at < failed);
@@ -192,7 +192,7 @@ export function buildReport(options: {
   };
 }
 
-/** Clients that dialled, also those that never got to call. */
+/** The number of clients that dialled, including those that made no call. */
 function clientsIn(events: readonly RunEvent[]): number {
   let clients = 0;
   for (const event of events) if (event.kind === 'connection') clients = Math.max(clients, event.client + 1);

@@ -10,7 +10,7 @@ interface Named {
 const word = (value: unknown): string | null =>
   typeof value === 'string' || typeof value === 'number' ? String(value) : null;
 
-/** `Upsert rows/3 c1-17`: the type, the row, and what tells it from every other command. */
+/** Formats a command's type, row and marker, such as `Upsert rows/3 c1-17`. */
 export function describeCommand(command: unknown): string {
   if (typeof command !== 'object' || command === null) return 'no command';
   const { type, table, row, key }: Named = command;

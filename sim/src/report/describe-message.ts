@@ -4,7 +4,7 @@ import { type ClientMessage, decodeCommands, decodeOutcomes, type ServerMessage 
 import { describeCommand } from './describe-command.ts';
 import type { MessageFamily, MessageSummary } from './run-event.ts';
 
-/** Parts of a frame told one by one; the rest is counted. */
+/** The most items that a description lists. Further items are only counted. */
 const partsMax = 8;
 
 const short = (id: string): string => id.slice(0, 8);
@@ -117,9 +117,9 @@ export function describePeerMessage(message: Message): MessageSummary {
   }
 }
 
-/** One summary a frame: named for its first message, with all of them in the detail. */
+/** One summary per frame. It is named after one message, and its detail lists all of them. */
 function joined(all: readonly MessageSummary[]): MessageSummary {
-  // An answer says more than a greeting that travels with it.
+  // Prefer a request or reply to a handshake message in the same frame.
   const first = all.find(({ family }) => family !== 'session') ?? all[0];
   if (first === undefined) return summary('session', 'empty frame', {});
   if (all.length === 1) return first;
@@ -222,5 +222,5 @@ export const describeClientFrame = (messages: readonly ClientMessage[]): Message
 export const describeServerFrame = (messages: readonly ServerMessage[]): MessageSummary =>
   joined(messages.map(describeServerMessage));
 
-/** A frame that its own codec does not read. */
+/** A frame that the codec cannot decode. */
 export const damagedFrame = (reason: string): MessageSummary => summary('damaged', 'damaged frame', { detail: reason });

@@ -15,13 +15,13 @@ import type { MessageSummary, Party, ReplicaSummary, RunEvent } from './run-even
 import { describeEnd, sameSummary, summariseCall, summariseReplica } from './summarise.ts';
 import { watchDisk } from './watch-disk.ts';
 
-/** Events kept; the older half goes when there are more, so that a long run cannot fill the memory. */
+/** The most events kept. At the limit the older half is dropped, so that a long run cannot fill the memory. */
 export const logEventsMax = 400_000;
 
-/** Kinds of note that say what a typed event says already. */
-const toldElsewhere: ReadonlySet<string> = new Set(['FAILURE', 'fault', 'boot', 'opened', 'down']);
+/** Kinds of note that duplicate a typed event. */
+const duplicateNoteKinds: ReadonlySet<string> = new Set(['FAILURE', 'fault', 'boot', 'opened', 'down']);
 
-/** What handed a replica its latest input, waiting for the state it led to. */
+/** The event of a replica's latest input. `after` is set once the replica has handled it. */
 interface OpenTurn {
   readonly atUs: number;
   after: ReplicaSummary | null;
@@ -36,7 +36,7 @@ interface Flight {
   arrivals: number;
 }
 
-/** Replicas that a fault is done to; none for what is done to all of them. */
+/** The replicas that a fault targets. Empty for a fault that names none. */
 function replicasOf(action: FaultAction): readonly number[] {
   if ('replica' in action) return [action.replica];
   if ('links' in action) return [...new Set(action.links.flat())].sort((a, b) => a - b);
@@ -44,19 +44,19 @@ function replicasOf(action: FaultAction): readonly number[] {
 }
 
 /**
- * Everything that happens in a run, as typed records. It watches ports and states from outside and decodes the frames
- * that really travelled; recording changes neither a draw nor the trace hash.
+ * Records every event of a run. It observes ports and states from outside and decodes the frames that were really sent.
+ * Recording changes neither the random draws nor the trace hash.
  */
 export class EventLog implements RunObserver {
   /** Every call of every client, in the order of issue. */
   readonly calls: Call[] = [];
-  /** Events that went because there were too many. */
+  /** The number of events dropped because of `logEventsMax`. */
   dropped = 0;
   private kept: RunEvent[] = [];
   private codec: Codec | null = null;
   private now: () => number = () => 0;
   private nextId = 1;
-  /** By the frame's own bytes: a broadcast is one frame, sent to many, and the network passes it on as it is. */
+  /** Keyed by frame identity. A broadcast sends one frame to many replicas, and the network does not copy it. */
   private readonly flights = new WeakMap<Uint8Array, Flight[]>();
   private readonly replicas: Party[] = [];
   private readonly clients: Party[] = [];
@@ -134,7 +134,7 @@ export class EventLog implements RunObserver {
     const summary = summariseReplica(state);
     if (sameSummary(this.summaries.get(replica) ?? null, summary)) return;
     this.summaries.set(replica, summary);
-    // An input that was held back while the replica was paused belongs to an earlier time than this turn.
+    // An input delayed by a pause was recorded at an earlier time, so its result gets a separate event.
     if (turn?.atUs === this.now()) turn.after = summary;
     else this.push({ kind: 'turn', atUs: this.now(), replica, after: summary });
   }
@@ -167,10 +167,10 @@ export class EventLog implements RunObserver {
   }
 
   noted(kind: string, text: string): void {
-    if (toldElsewhere.has(kind)) return;
-    const journal = kind === 'journal' ? /^replica (\d+) (.*)$/s.exec(text) : null;
-    const replica = Number(journal?.[1] ?? 0);
-    if (journal !== null) this.push({ kind: 'journal', atUs: this.now(), replica, text: journal[2] ?? '' });
+    if (duplicateNoteKinds.has(kind)) return;
+    const logLine = kind === 'journal' ? /^replica (\d+) (.*)$/s.exec(text) : null;
+    const replica = Number(logLine?.[1] ?? 0);
+    if (logLine !== null) this.push({ kind: 'journal', atUs: this.now(), replica, text: logLine[2] ?? '' });
     else this.push({ kind: 'note', atUs: this.now(), text: `${kind} ${text}` });
   }
 
@@ -242,7 +242,7 @@ export class EventLog implements RunObserver {
     return read.ok ? describePeerMessage(read.value) : damagedFrame(read.error.message);
   }
 
-  /** One object each, so that parties compare by identity. */
+  /** Returns one object per replica, so that parties can be compared by identity. */
   private replica(index: number): Party {
     const known = this.replicas[index] ?? { type: 'replica', index };
     this.replicas[index] = known;

@@ -67,7 +67,7 @@ function bodyText(event: RunEvent): string {
   }
 }
 
-/** One line an event: the time, the kind, what it was, and how it left the replica if that changed. */
+/** Formats an event as one line: its time, kind and content, and the replica's new state if that changed. */
 export function formatEvent(event: RunEvent): string {
   const line = `${formatUs(event.atUs)} ${event.kind} ${bodyText(event)}`;
   return 'after' in event && event.after !== null ? `${line} ⇒ ${summaryText(event.after)}` : line;

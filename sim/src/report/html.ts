@@ -1,6 +1,6 @@
 import type { ReportData } from './report-data.ts';
 
-/** The page's own script and style sheet, as the build leaves them. */
+/** The page's bundled script and style sheet. */
 export interface PageParts {
   readonly script: string;
   readonly style: string;
@@ -9,15 +9,15 @@ export interface PageParts {
 const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');
 
-/** JSON that ends no script element, whatever text of a run is in it. */
+/** JSON that cannot close its script element, whatever text the run contains. */
 const embedded = (data: ReportData): string => JSON.stringify(data).replaceAll('<', '\\u003c');
 
-/** Nothing is asked of any network: not by the page, and not by what a run may have put into it. */
+/** Forbids all network requests, whether by the page or by text from the run. */
 const policy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:";
 
 /**
- * A failing run as one file that needs nothing beside it: the sequence diagram, the replicas at each moment, and the
- * calls on the row that went wrong.
+ * Renders a run as one self-contained HTML file: the sequence diagram, the replica states at each event, and the calls
+ * on the row involved in the failure.
  */
 export function renderReport(data: ReportData, { script, style }: PageParts): string {
   const failure = data.failure === null ? 'No checker objected.' : `${data.failure.kind}: ${data.failure.message}`;

@@ -8,11 +8,11 @@ import type { Power } from '../environment/machine.ts';
 import type { FaultAction } from '../nemesis/action.ts';
 
 /**
- * Somebody who watches a run and changes nothing of it: it draws nothing, schedules nothing, and the trace hash is
- * the same with and without it. A run without one pays a comparison with undefined at each of these places.
+ * Observes a run without affecting it. An observer must not draw random numbers or schedule events, so that the trace
+ * hash is the same with and without it.
  */
 export interface RunObserver {
-  /** Once, before anything happens. */
+  /** Called once, before the first event. */
   readonly watch: (watched: { readonly codec: Codec; readonly nowUs: () => number }) => void;
   readonly peerSent: (from: number, to: number, frame: Uint8Array) => void;
   readonly peerReceived: (from: number, to: number, frame: Uint8Array) => void;
@@ -26,11 +26,11 @@ export interface RunObserver {
     connection: number,
     what: 'dialled' | 'opened' | 'refused' | 'closed',
   ) => void;
-  /** The same disk, watched: calls go through one for one, completions come back one for one. */
+  /** Wraps a disk. The wrapper must forward every call and every completion unchanged. */
   readonly watchDisk: (replica: number, disk: WatchableDisk) => WatchableDisk;
   readonly timerFired: (replica: number, timer: string) => void;
   readonly powered: (replica: number, power: Power | 'opened') => void;
-  /** One input was handled. */
+  /** Called after every input that a replica handles. */
   readonly turned: (replica: number, state: Replica<KernelState>) => void;
   readonly executed: (execution: Execution) => void;
   readonly called: (call: Call) => void;

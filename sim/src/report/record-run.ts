@@ -4,11 +4,11 @@ import type { Execute, RunResult } from '../run.ts';
 import { EventLog } from './event-log.ts';
 import type { RunEvent } from './run-event.ts';
 
-/** A run with everything that happened in it. */
+/** A run with its recorded events and calls. */
 export interface RecordedRun {
   readonly result: RunResult;
   readonly events: readonly RunEvent[];
-  /** Earlier events that were not kept. */
+  /** The number of early events that were dropped. */
   readonly dropped: number;
   readonly calls: readonly Call[];
 }

@@ -7,12 +7,12 @@ import type { RegisterChange, ReportCall } from './report-data.ts';
 import type { RunEvent } from './run-event.ts';
 import { describeEnd } from './summarise.ts';
 
-/** Steps per register: a picture is worth a moment, not a minute. */
+/** Search budgets per register. They are small, so that building a report stays fast. */
 const pictureBudgets: readonly number[] = [4_096, 65_536];
 
 const registerOf = (call: Call): string => `${call.table}/${call.key}`;
 
-/** Calls that no order of their register explains, by `invokedAt`, which no two calls share. */
+/** The calls that no linearization of their register explains, identified by their unique `invokedAt`. */
 function unexplained(
   calls: readonly Call[],
 ): { readonly register: string; readonly invokedAt: ReadonlySet<number> } | null {
@@ -26,14 +26,17 @@ function unexplained(
   return { register: key, invokedAt: new Set(rest.map(({ invokedAt }) => invokedAt)) };
 }
 
-/** The position whose acknowledgement a failure's message holds against a later call. */
+/** The acknowledged position that a failure message says a later call contradicts. */
 function acknowledgedPosition({ message }: Failure): number | null {
   const [, position] = /position (\d+) was acknowledged/.exec(message) ?? [];
   return position === undefined ? null : Number(position);
 }
 
-/** Calls a failure is about: named in its message, or back at that very moment, and what contradicts them. */
-function accused(calls: readonly Call[], failure: Failure): ReadonlySet<number> {
+/**
+ * The calls that a failure involves: those named in its message, or else those that returned at that moment, plus the
+ * write that they contradict.
+ */
+function callsInvolvedIn(calls: readonly Call[], failure: Failure): ReadonlySet<number> {
   const position = acknowledgedPosition(failure);
   const before = calls.filter((call) => call.type !== 'get' && answerOf(call)?.position === position);
   const words = new Set(failure.message.split(/[^A-Za-z0-9-]+/));
@@ -42,7 +45,7 @@ function accused(calls: readonly Call[], failure: Failure): ReadonlySet<number> 
   return new Set([...before, ...(named.length > 0 ? named : now)].map(({ invokedAt }) => invokedAt));
 }
 
-/** What each register held, as the log has it: the first execution of each position, in order. */
+/** The values of each register in log order, taken from the first execution of each position. */
 export function registerChanges(events: readonly RunEvent[], calls: readonly Call[]): readonly RegisterChange[] {
   const byMarker = new Map(calls.map((call) => [call.marker, call]));
   const changes: RegisterChange[] = [];
@@ -72,7 +75,7 @@ function firstExecutions(events: readonly RunEvent[]): ReadonlyMap<string, numbe
 
 function reportCall(call: Call, executedUs: number | null, suspect: boolean): ReportCall {
   const { id, client, type, marker, invokedUs, end } = call;
-  const told = end?.type === 'ok' || end?.type === 'rejected' ? end : null;
+  const answer = end?.type === 'ok' || end?.type === 'rejected' ? end : null;
   return {
     id,
     client,
@@ -84,7 +87,7 @@ function reportCall(call: Call, executedUs: number | null, suspect: boolean): Re
     outcome: end?.type ?? 'open',
     result: describeEnd(end, type === 'get'),
     value: end?.type === 'ok' ? end.value : null,
-    op: told?.op ?? null,
+    op: answer?.op ?? null,
     executedUs,
     suspect,
   };
@@ -96,10 +99,10 @@ export interface ReportCalls {
   readonly register: string | null;
 }
 
-/** Every call, with those the failure is about marked, and the register to look at first. */
+/** Returns every call, marks those that the failure involves, and chooses the register to show first. */
 export function reportCalls(calls: readonly Call[], events: readonly RunEvent[], failure: Failure | null): ReportCalls {
   const violation = unexplained(calls);
-  const suspects = violation?.invokedAt ?? (failure === null ? new Set<number>() : accused(calls, failure));
+  const suspects = violation?.invokedAt ?? (failure === null ? new Set<number>() : callsInvolvedIn(calls, failure));
   const executedUs = firstExecutions(events);
   const reported = calls.map((call) =>
     reportCall(call, executedUs.get(call.marker) ?? null, suspects.has(call.invokedAt)),

@@ -1,9 +1,9 @@
 import type { ReplicaSummary } from './run-event.ts';
 
-// What the page of a failing run is given, as JSON inside the page. Text is kept once each, in `strings`, and events
-// are rows of numbers: a hundred thousand of them are a few megabytes.
+// The data that a report page embeds as JSON. Each text is stored once, in `strings`, and each event is a row of
+// numbers, so that a hundred thousand events take a few megabytes.
 
-/** First number of a row. The order is the code. */
+/** The first number of a row is an index into this list. */
 export const rowKinds = [
   /** dtUs · from · to · family · label · detail · bytes */
   'sent',
@@ -35,29 +35,29 @@ export type RowKind = (typeof rowKinds)[number];
 
 export type ReportRow = readonly number[];
 
-/** One call as the picture of its row in the table shows it. */
+/** One call, as the linearizability picture shows it. */
 export interface ReportCall {
   readonly id: number;
   readonly client: number;
-  /** `table/key`: what the register it is about is called. */
+  /** The register's name, `table/key`. */
   readonly register: string;
   readonly type: string;
   readonly marker: string;
   readonly invokedUs: number;
-  /** Null: the client never heard. */
+  /** Null if the call never returned. */
   readonly returnedUs: number | null;
   readonly outcome: 'ok' | 'rejected' | 'not-applied' | 'unknown' | 'open';
   readonly result: string;
-  /** What a read found; null for nothing, and for writes. */
+  /** The value that a read found. Null for a missing row, and for writes. */
   readonly value: string | null;
   readonly op: number | null;
-  /** When the first replica executed it; null for reads, and where none did. */
+  /** When a replica first executed it. Null for reads, and if none did. */
   readonly executedUs: number | null;
-  /** Part of what cannot be explained. */
+  /** Whether the call is involved in the failure. */
   readonly suspect: boolean;
 }
 
-/** A register's value from a time on, by the order of the log. */
+/** A change of a register's value, in log order. */
 export interface RegisterChange {
   readonly register: string;
   readonly atUs: number;
@@ -68,22 +68,22 @@ export interface RegisterChange {
 export interface ReportData {
   readonly title: string;
   readonly failure: { readonly kind: string; readonly message: string; readonly atUs: number } | null;
-  /** The command that runs it again. */
+  /** The command that replays the run. */
   readonly replay: string;
-  /** Name and value, for the head of the page. */
+  /** Shown in the page header. */
   readonly facts: readonly (readonly [name: string, value: string])[];
   readonly replicas: number;
   readonly clients: number;
-  /** Time of the first row; every row adds its own difference. */
+  /** The time of the first row. Each row stores its difference from the previous one. */
   readonly startUs: number;
   readonly rows: readonly ReportRow[];
   readonly strings: readonly string[];
   readonly states: readonly ReplicaSummary[];
-  /** How each replica was before the first row. */
+  /** The power and state of each replica before the first row. */
   readonly before: readonly { readonly power: 'down' | 'running' | 'paused'; readonly state: number }[];
   /** Row of the failure; the last row when there is none. */
   readonly focusRow: number;
-  /** Earlier events that are not here. */
+  /** The number of earlier events that the page omits. */
   readonly omitted: number;
   readonly calls: readonly ReportCall[];
   readonly changes: readonly RegisterChange[];

@@ -1,12 +1,12 @@
 import type { FailureKind } from '../checkers/checker.ts';
 import type { Power } from '../environment/machine.ts';
 
-/** Who takes part: a lane of the sequence diagram. */
+/** A replica or client: one lane of the sequence diagram. */
 export type Party =
   | { readonly type: 'replica'; readonly index: number }
   | { readonly type: 'client'; readonly index: number };
 
-/** What a message is for; a reader hides and colours by it. */
+/** Message categories, which the page uses for filters and colours. */
 export const messageFamilies = [
   'prepare',
   'ack',
@@ -22,17 +22,17 @@ export const messageFamilies = [
 ] as const;
 export type MessageFamily = (typeof messageFamilies)[number];
 
-/** One frame in a reader's words. Read from the bytes that travelled, not from what the sender meant. */
+/** A readable summary of one frame, decoded from the bytes that were sent. */
 export interface MessageSummary {
   readonly family: MessageFamily;
   readonly type: string;
   readonly op: number | null;
   readonly view: number | null;
-  /** Everything else worth knowing, in one line. */
+  /** The remaining fields, in one line. */
   readonly detail: string;
 }
 
-/** A replica as it stands after a turn. */
+/** A replica's state after it has handled an input. */
 export interface ReplicaSummary {
   readonly status: string;
   readonly isPrimary: boolean;
@@ -42,13 +42,12 @@ export interface ReplicaSummary {
   readonly commit: number;
   readonly applied: number;
   readonly checkpoint: number;
-  /** What its superblock holds. */
+  /** The view and log view in the replica's superblock. */
   readonly durableView: number;
   readonly durableLogView: number;
   readonly stateHash: string;
 }
 
-/** What was called, as its client sees it. */
 export interface CallSummary {
   readonly id: number;
   readonly type: string;
@@ -69,7 +68,7 @@ interface At {
   readonly atUs: number;
 }
 
-/** A turn of a replica: what it was handed, and how that left it; null when nothing of the summary changed. */
+/** An event that is an input to a replica. `after` is the resulting state, or null if the summary did not change. */
 interface Turn {
   readonly after: ReplicaSummary | null;
 }
@@ -88,27 +87,26 @@ export type DiskCall =
   | 'remove'
   | 'free';
 
-/** Calls after which something is durable. */
+/** Whether the call makes data durable. */
 export const isDurable = (call: DiskCall): boolean =>
   call === 'sync' || call === 'sync-directory' || call === 'write-durable';
 
-/** One thing that happened in a run. */
 export type RunEvent = At &
   (
     | {
         readonly kind: 'sent';
-        /** Number of this transmission; what arrives names it. */
+        /** Identifies this transmission. Its `received` events have the same id. */
         readonly id: number;
         readonly from: Party;
         readonly to: Party;
         readonly message: MessageSummary;
         readonly bytes: number;
-        /** How often it arrived so far: 0 is lost or under way, 2 a duplicate. */
+        /** The arrivals so far: 0 if it is lost or in flight, 2 or more if it was duplicated. */
         readonly arrivals: number;
       }
     | ({
         readonly kind: 'received';
-        /** Null for a frame nobody was seen to send: damaged on its way. */
+        /** Null if the sending was not recorded, as for a frame that was altered in transit. */
         readonly id: number | null;
         readonly from: Party;
         readonly to: Party;
@@ -136,11 +134,11 @@ export type RunEvent = At &
         readonly call: DiskCall;
         readonly file: string;
         readonly detail: string;
-        /** Null: it went well. */
+        /** Null on success. */
         readonly error: string | null;
       } & Turn)
     | ({ readonly kind: 'timer'; readonly replica: number; readonly timer: string } & Turn)
-    /** A turn nothing of the above led to: a start, or what a replica had put off. */
+    /** A state change that no event above explains, such as startup or deferred work. */
     | ({ readonly kind: 'turn'; readonly replica: number } & Turn)
     | { readonly kind: 'power'; readonly replica: number; readonly power: Power | 'opened' }
     | {

@@ -9,7 +9,7 @@ export interface WatchedCall {
   readonly detail: string;
 }
 
-/** The same disk: every call and every completion goes through, in order, and is told before it goes on. */
+/** Wraps a disk. Every call and completion is reported, then forwarded unchanged. */
 export function watchDisk(
   disk: WatchableDisk,
   started: (call: WatchedCall) => void,
