@@ -67,7 +67,7 @@ function worldOf(cluster: Cluster, workload: Workload, weak: readonly number[]) 
   return { world, budget, struck };
 }
 
-describe('the atlas', () => {
+describe('the damage budget', () => {
   const weak = 2;
   const op = 20;
   let cluster: Cluster;
