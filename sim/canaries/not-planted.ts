@@ -58,6 +58,6 @@ export const notPlanted: readonly NotPlanted[] = [
 /** Why no canary expects a failure kind. */
 export const notNamed: Readonly<Partial<Record<FailureKind, string>>> = {
   nondeterminism:
-    'needs two runs of one seed, but a canary has one; test/e2e/sim/campaign injects a difference between two runs',
+    'needs two runs of one seed, but a canary has one; sim/test/campaign injects a difference between two runs',
   undecided: 'means that a run was stopped before its verdict, which canary runs never request',
 };

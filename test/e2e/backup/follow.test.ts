@@ -4,7 +4,7 @@ import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.ts';
 import { prune } from '../../../packages/cli/src/backup/retention.ts';
-import { cleanUp } from '../../support/cleanup.ts';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { bin, startCli } from '../../support/cli.ts';
 import { upLine } from '../../support/dev.ts';
 import { clientOf, planNodes, serve } from '../../support/nodes.ts';
@@ -12,7 +12,9 @@ import { freeBasePort } from '../../support/ports.ts';
 import { startProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
 import { writeModules } from '../machine/modules.ts';
-import { metricOf, restoreOne, singleNode, startFollower, statusOf, workspace, type Workspace } from './fixture.ts';
+import { metricOf, restoreOne, singleNode, startFollower, statusOf, type Workspace, workspace } from './fixture.ts';
+
+trackConcurrentTests();
 
 const lastLogOf = ({ path }: Workspace): string =>
   path('archive', readdirSync(path('archive')).findLast((name) => name.startsWith('log-')) ?? '');
@@ -22,7 +24,7 @@ async function expectLiveState(space: Workspace, node, verdict: object = { gaps:
   expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash, stateHashOp, ...verdict });
 }
 
-test('a follower resumes after a torn write, a failed write and a shortened file', async () => {
+test.concurrent('a follower resumes after a torn write, a failed write and a shortened file', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const resume = async () => {
@@ -54,7 +56,7 @@ test('a follower resumes after a torn write, a failed write and a shortened file
   expect((await resume()).command.err).toContain('has lost data');
 });
 
-test('a gap is reported, and only the states around it can be restored', async () => {
+test.concurrent('a gap is reported, and only the states around it can be restored', async () => {
   const space = workspace();
   const node = await singleNode(space, { checkpointInterval: '64' });
   const before = await node.insert(3);
@@ -85,7 +87,7 @@ test('a gap is reported, and only the states around it can be restored', async (
   expect((await restore('2999-01-01')).error).toMatchObject({ code: 'PositionAhead', message });
 });
 
-test('pruning keeps every state since the cutoff, and removes an erased tenant', async () => {
+test.concurrent('pruning keeps every state since the cutoff, and removes an erased tenant', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const follower = startFollower(space, [node], '--base-every', '1s', '--retain', '30d');
@@ -122,7 +124,7 @@ test('pruning keeps every state since the cutoff, and removes an erased tenant',
   await expectLiveState(space, node);
 });
 
-test('a follower refuses another cluster, and another log under the same id', async () => {
+test.concurrent('a follower refuses another cluster, and another log under the same id', async () => {
   const space = workspace();
   const node = await singleNode(space);
   await node.insert(5);
@@ -139,7 +141,7 @@ test('a follower refuses another cluster, and another log under the same id', as
   await expectLiveState(space, node);
 });
 
-test('a restore ends inside an op or at a time, and its cluster can be backed up', async () => {
+test.concurrent('a restore ends inside an op or at a time, and its cluster can be backed up', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const table = node.db.tenant(1).table('t');
@@ -159,7 +161,7 @@ test('a restore ends inside an op or at a time, and its cluster can be backed up
   expect((await restoreOne(space, 'next', '--before', String(position))).answer.ok).toBe(true);
 });
 
-test("a machine's archive needs its module, and forks at a position", async () => {
+test.concurrent("a machine's archive needs its module, and forks at a position", async () => {
   const space = workspace();
   const modules = writeModules(space.path());
   const [node] = await planNodes(space.path(), 1, { machine: modules.v1 });

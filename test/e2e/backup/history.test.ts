@@ -1,9 +1,12 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { clientOf, type PlannedNode, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
-import { eraseLog, followHere, singleNode, statusOf, workspace, type Workspace } from './fixture.ts';
+import { eraseLog, followHere, singleNode, statusOf, type Workspace, workspace } from './fixture.ts';
+
+trackConcurrentTests();
 
 const dataOf = ({ path }: Workspace) =>
   readdirSync(path('archive'))
@@ -22,7 +25,7 @@ async function expectRefusal(space: Workspace, node: PlannedNode, reason: string
   expect(dataOf(space)).toEqual(before);
 }
 
-test('a follower neither extends nor prunes its archive for a cluster that was formatted again', async () => {
+test.concurrent('a follower neither extends nor prunes its archive for a cluster that was formatted again', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const first = followHere(space, node, { retainMs: 60_000, baseEveryMs: 100 });
@@ -37,7 +40,7 @@ test('a follower neither extends nor prunes its archive for a cluster that was f
   await expectRefusal(space, twin, 'another first op');
 });
 
-test('a follower remembers a rolled-back cluster, and the true one still continues the archive', async () => {
+test.concurrent('a follower remembers a rolled-back cluster, and the true one still continues the archive', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const { dataDir } = node.config;

@@ -1,50 +1,59 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { backupProtocol } from '@kimberlite/node';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { readPrepares } from '../../../packages/cli/src/backup/archive-files.ts';
 import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.ts';
 import { coveredTo, openArchive } from '../../../packages/cli/src/backup/archive.ts';
 import { logFileName, readCatalog, writeCatalog } from '../../../packages/cli/src/backup/catalog.ts';
 import { requestFrames } from '../../../packages/cli/src/backup/node-requests.ts';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { eraseLog, followHere, metricOf, restoreOne, singleNode, statusOf, workspace } from './fixture.ts';
 
+trackConcurrentTests();
+
 const hourUs = 3_600_000_000;
 
-test.each(['kept', 'trimmed'])('a follower recovers from damage to ops that the cluster has %s', async (ops) => {
-  const space = workspace();
-  const node = await singleNode(space);
-  await node.insert(3);
-  const first = followHere(space, node);
-  const archive = async (): Promise<void> => {
-    const { op } = await statusOf(node);
+test.concurrent.each(['kept', 'trimmed'])(
+  'a follower recovers from damage to ops that the cluster has %s',
+  async (ops) => {
+    const space = workspace();
+    const node = await singleNode(space);
+    await node.insert(3);
+    const first = followHere(space, node);
+    const archive = async (): Promise<void> => {
+      const { op } = await statusOf(node);
+      await until('the archive is current', async () => (await space.json('verify', 'archive')).stateHashOp >= op);
+      await first.stop();
+    };
+    await until('there is a base', () => first.saw('base'));
+    await (ops === 'kept' ? archive() : eraseLog(node, archive));
+    const file = space.path('archive', logFileName(readCatalog(space.path('archive')).catalog.ranges[0].logs[0]));
+    const bytes = readFileSync(file);
+    writeFileSync(file, bytes.fill(bytes.readUInt8(300) ^ 1, 300, 301));
+    const position = await node.insert(1);
+    const follower = followHere(space, node, { baseEveryMs: 100 });
+    await until(
+      'a base follows the failure',
+      () => /problem.*base/.test(follower.events.map(({ event }) => event).join()),
+      10_000,
+    );
+    const recoveredAt = Date.now() / 1000;
+    const { op, stateHash } = await statusOf(node);
     await until('the archive is current', async () => (await space.json('verify', 'archive')).stateHashOp >= op);
-    await first.stop();
-  };
-  await until('there is a base', () => first.saw('base'));
-  await (ops === 'kept' ? archive() : eraseLog(node, archive));
-  const file = space.path('archive', logFileName(readCatalog(space.path('archive')).catalog.ranges[0].logs[0]));
-  const bytes = readFileSync(file);
-  writeFileSync(file, bytes.fill(bytes.readUInt8(300) ^ 1, 300, 301));
-  const position = await node.insert(1);
-  const follower = followHere(space, node, { baseEveryMs: 100 });
-  await until(
-    'a base follows the failure',
-    () => /problem.*base/.test(follower.events.map(({ event }) => event).join()),
-    10_000,
-  );
-  const recoveredAt = Date.now() / 1000;
-  const { op, stateHash } = await statusOf(node);
-  await until('the archive is current', async () => (await space.json('verify', 'archive')).stateHashOp >= op);
-  await until('it reports', async () => (await metricOf(node, 'archive_last_success_timestamp_seconds')) > recoveredAt);
-  await follower.stop();
-  const gaps = ops === 'kept' ? [] : [{}];
-  expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash, gaps });
-  expect(follower.saw('gap')).toBe(ops === 'trimmed');
-  expect((await restoreOne(space, 'archive')).answer.position).toBeGreaterThanOrEqual(position);
-});
+    await until(
+      'it reports',
+      async () => (await metricOf(node, 'archive_last_success_timestamp_seconds')) > recoveredAt,
+    );
+    await follower.stop();
+    const gaps = ops === 'kept' ? [] : [{}];
+    expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash, gaps });
+    expect(follower.saw('gap')).toBe(ops === 'trimmed');
+    expect((await restoreOne(space, 'archive')).answer.position).toBeGreaterThanOrEqual(position);
+  },
+);
 
-test('after a failed verification, a follower reports no success, also after a restart', async () => {
+test.concurrent('after a failed verification, a follower reports no success, also after a restart', async () => {
   const space = workspace();
   const node = await singleNode(space);
   await space.json('backup', 'archive', '--endpoints', node.endpoint);
@@ -77,7 +86,7 @@ test('a wrong clock does not make an archive claim a time that it lacks', async 
 
   const { now } = Date;
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + hourUs / 1000);
-  onTestFinished(() => clock.mockRestore());
+  cleanUp(() => clock.mockRestore());
   const source = { replica: 0, adminUrl: node.admin, cluster: node.config.clusterId, endpoints: {} };
   let note: backupProtocol.Progress | undefined;
   for await (const frames of requestFrames(source, backupProtocol.paths.log, {}, AbortSignal.timeout(30_000))) {

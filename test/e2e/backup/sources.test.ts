@@ -3,15 +3,17 @@ import { existsSync } from 'node:fs';
 import { createServer, request as httpRequest, type ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import { accessProblem } from '../../../packages/node/src/backup/access.ts';
-import { cleanUp } from '../../support/cleanup.ts';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { freePort } from '../../support/ports.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 import { metricOf, singleNode, statusOf, workspace } from './fixture.ts';
 
+trackConcurrentTests();
+
 const routes = ['offer', 'log?after=0', 'checkpoint?from=0', 'report?gaps=1'].map((name) => `/backup/${name}`);
 
-test('a backup needs an admin token for all tenants, works over TLS, and refuses a node without a quorum', async () => {
+test.concurrent('a backup needs an admin token for all tenants, works over TLS, and refuses a node without a quorum', async () => {
   const space = workspace();
   const cluster = await SecureCluster.start(3);
   cleanUp(() => cluster.close());
@@ -44,7 +46,7 @@ test('a backup needs an admin token for all tenants, works over TLS, and refuses
   expect((await cluster.http('POST', routes[1], token)).body).toContain('no contact with a quorum');
 });
 
-test('without tokens, web pages and callers beyond loopback get nothing', async () => {
+test.concurrent('without tokens, web pages and callers beyond loopback get nothing', async () => {
   const node = await singleNode(workspace());
   const action = { 'x-kimberlite-action': node.config.clusterId };
   const status = async (route: string, headers: Record<string, string>): Promise<number> =>
@@ -84,7 +86,7 @@ async function behindProxy(alter: (url: string, body: Buffer, response: ServerRe
   return { space, node, backup: () => space.json('backup', 'copy', '--endpoints', node.endpoint) };
 }
 
-test('a backup continues where a connection broke, and refetches what arrived damaged', async () => {
+test.concurrent('a backup continues where a connection broke, and refetches what arrived damaged', async () => {
   const sentBytes = new Map<string, number>();
   const { space, node, backup } = await behindProxy((url, chunk, response) => {
     const sent = (sentBytes.get(url) ?? 0) + chunk.length;
@@ -106,7 +108,7 @@ test('a backup continues where a connection broke, and refetches what arrived da
   }
 });
 
-test("a backup whose replay differs from the cluster's state hash is not kept", async () => {
+test.concurrent("a backup whose replay differs from the cluster's state hash is not kept", async () => {
   const { space, backup } = await behindProxy((_, chunk) =>
     Buffer.from(chunk.toString('latin1').replace(/"stateHash":"./g, '"stateHash":"z'), 'latin1'),
   );
@@ -117,7 +119,7 @@ test("a backup whose replay differs from the cluster's state hash is not kept", 
   expect(existsSync(space.path('copy'))).toBe(false);
 });
 
-test('a node of the first release is named as the cause', async () => {
+test.concurrent('a node of the first release is named as the cause', async () => {
   const { backup } = await behindProxy((_url, _chunk, response) => {
     response.writeHead(404).end('try /transfer or /members/N/ with add, promote, remove, hand-over or replace\n');
     return null;

@@ -2,9 +2,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { rot } from '../../../packages/drill/src/rig/rot.ts';
-import { cleanUp } from '../../support/cleanup.ts';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { missing, problemsOf, startTableCluster, type TableCluster, write } from '../disk/table-cluster.ts';
+
+trackConcurrentTests();
 
 // One node alone, whose state cannot be read: nobody else has it.
 
@@ -29,7 +31,7 @@ async function damaged(checkpoints: number): Promise<TableCluster> {
   return grown;
 }
 
-test('its log is whole: it makes the state again of it, says so, and writes the checkpoint again', async () => {
+test.concurrent('its log is whole: it makes the state again of it, says so, and writes the checkpoint again', async () => {
   const node = await damaged(1);
   node.cluster.start(0);
   await until('it serves', async () => (await node.cluster.status(0))?.status === 'normal');
@@ -40,7 +42,7 @@ test('its log is whole: it makes the state again of it, says so, and writes the 
   expect(await problemsOf(directoryOf(node))).toEqual([]);
 });
 
-test('the log begins behind the older checkpoint: it stops, and says what is damaged and what can be done', async () => {
+test.concurrent('the log begins behind the older checkpoint: it stops, and says what is damaged and what can be done', async () => {
   const node = await damaged(3);
   node.cluster.start(0);
   await until('it ends', async () => node.cluster.pid(0) === undefined);

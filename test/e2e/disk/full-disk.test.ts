@@ -40,11 +40,12 @@ describe.skipIf(skipped !== null)(title, () => {
     what: string,
     holds: () => Promise<boolean>,
     onError: (error: unknown) => void,
+    timeoutMs = 20_000,
   ): Promise<void> {
     await until(what, async () => {
       for (let i = 0; i < 20; i++) {
         const id = next++ % 50;
-        const error = await write(fixture, id, next, { timeoutMs: 20_000 });
+        const error = await write(fixture, id, next, { timeoutMs });
         // What was not acknowledged may be there or not.
         if (error !== null) fixture.acknowledged.delete(id);
         if (error !== null) onError(error);
@@ -88,6 +89,8 @@ describe.skipIf(skipped !== null)(title, () => {
       (error) => {
         errors.push(error as object);
       },
+      // The write in flight when the disks fill up waits out this timeout.
+      2_000,
     );
     const refused = await write(fixture, 1000, 1);
     expect(refused).toMatchObject({ code: 'DiskFull', retryable: true, outcome: 'not-applied' });

@@ -1,53 +1,30 @@
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { type DrillReport, scenarios } from '@kimberlite/drill';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { cli, cliInProcess, startCli } from '../../support/cli.ts';
-import { startDev } from '../../support/dev.ts';
-import { repository, temporaryDirectory } from '../../support/files.ts';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { cliInProcess, startCli } from '../../support/cli.ts';
+import { repository } from '../../support/files.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { TestProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
+import { DrillPlace } from './drill-place.ts';
 
 // Real processes, several a test: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
 
 // `kimberlite drill` as an operator or a script would type it.
 
-let directory: ReturnType<typeof temporaryDirectory>;
-let temporary = '';
-
+let place: DrillPlace;
 beforeEach(() => {
-  directory = temporaryDirectory();
-  temporary = join(directory.path, 'tmp');
-  mkdirSync(temporary);
+  place = new DrillPlace();
 });
-afterEach(() => directory.remove());
-
-/** Whatever it puts into a temporary directory can be seen. */
-const drill = (...args: string[]): TestProcess => startCli(['drill', ...args], { env: { TMPDIR: temporary } });
-
-/** Processes whose command line names a file below the test's directory: its nodes, running or stopped. */
-function nodePids(): number[] {
-  return readdirSync('/proc').flatMap((name) => {
-    if (!/^\d+$/.test(name)) return [];
-    try {
-      const isNode = readFileSync(`/proc/${name}/cmdline`, 'utf8').includes(directory.path);
-      // One that has ended and was not waited for yet has no command line any more.
-      return isNode ? [Number(name)] : [];
-    } catch {
-      return [];
-    }
-  });
-}
 
 const isStopped = (pid: number): boolean => / T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 
 describe('a drill', () => {
   it('ends with a report, as one document for a script, and leaves nothing behind', async () => {
-    const run = drill('kill-all', '--rounds', '1', '--acknowledged', '200', '--json');
+    const run = place.drill('kill-all', '--rounds', '1', '--acknowledged', '200', '--json');
     expect((await run.ended).code).toBe(0);
     const report = JSON.parse(run.out) as Record<string, unknown>;
     expect(report).toMatchObject({
@@ -66,20 +43,20 @@ describe('a drill', () => {
     expect(p50).toBeGreaterThan(0);
     expect(max).toBeGreaterThanOrEqual(p50);
     expect(run.err).toMatch(/kill-all: 3 nodes are up\n.*kill-all 1\/1: gap \d+ ms/s);
-    expect(nodePids()).toEqual([]);
-    expect(readdirSync(temporary)).toEqual([]);
+    expect(place.nodePids()).toEqual([]);
+    expect(readdirSync(place.temporary)).toEqual([]);
   });
 
   it('keeps data and logs where it was told to, and starts with nothing of somebody else', async () => {
-    const out = join(directory.path, 'kept');
-    const run = drill('kill-primary', '--rounds', '1', '--acknowledged', '200', '--out', out);
+    const out = join(place.path, 'kept');
+    const run = place.drill('kill-primary', '--rounds', '1', '--acknowledged', '200', '--out', out);
     expect((await run.ended).code).toBe(0);
     expect(run.out).toMatch(
       /^kill-primary: PASS after 1 faults\n.*lost 0 .*\n.*linearizable yes.*\n.*write gap: median/,
     );
     expect(run.err).toContain(`data and node logs: ${out}`);
     expect(readdirSync(out).sort()).toEqual(expect.arrayContaining(['node-0', 'node-0.json', 'node-0.log']));
-    const again = drill('kill-primary', '--out', out, '--json');
+    const again = place.drill('kill-primary', '--out', out, '--json');
     expect((await again.ended).code).toBe(1);
     expect(JSON.parse(again.out)).toMatchObject({ ok: false, error: { code: 'OutNotEmpty' } });
   });
@@ -93,9 +70,9 @@ describe('a drill', () => {
     onTestFinished(() => void server.close());
     await once(server, 'listening');
     const endpoint = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const page = join(directory.path, 'report.html');
+    const page = join(place.path, 'report.html');
     const run = startCli(['drill', 'transfer', '--rounds', '1', '--acknowledged', '20', '--report', page], {
-      env: { TMPDIR: temporary, KIMBERLITE_ENDPOINTS: endpoint },
+      env: { TMPDIR: place.temporary, KIMBERLITE_ENDPOINTS: endpoint },
     });
     expect((await run.ended).code).toBe(0);
     expect(run.err).toMatch(/^This drill starts a scratch cluster.*\n.*add --endpoints "\$KIMBERLITE_ENDPOINTS"/);
@@ -105,29 +82,10 @@ describe('a drill', () => {
   });
 
   it('is no verdict when there can be no cluster', async () => {
-    writeFileSync(join(directory.path, 'file'), '');
-    const run = drill('kill-all', '--out', join(directory.path, 'file', 'below'), '--json');
+    writeFileSync(join(place.path, 'file'), '');
+    const run = place.drill('kill-all', '--out', join(place.path, 'file', 'below'), '--json');
     expect((await run.ended).code).toBe(1);
     expect(JSON.parse(run.out)).toMatchObject({ ok: false, error: { code: 'DrillFailed' } });
-  });
-});
-
-describe('--all', () => {
-  it('keeps the other results when scenarios cannot run', async () => {
-    const out = join(directory.path, 'kept');
-    const page = join(out, 'report.html');
-    const run = drill('--all', '--rounds', '1', '--acknowledged', '20', '--out', out, '--report', page, '--json');
-    const [first = '', ...blocked] = Object.keys(scenarios).filter((name) => name !== 'rolling-upgrade');
-    await until('the first scenario starts', () => existsSync(join(out, first)), 60_000);
-    for (const name of blocked) writeFileSync(join(out, name), 'a file in place of a directory');
-    expect((await run.ended).code).toBe(1);
-    expect(JSON.parse(run.out) as DrillReport[]).toMatchObject([
-      { scenario: first, verdict: 'pass' },
-      ...blocked.map((scenario) => ({ scenario, verdict: 'fail', error: { code: 'DrillFailed' } })),
-      { scenario: 'transfer', verdict: 'pass', faults: [{ kind: 'transfer' }] },
-    ]);
-    expect(run.err).toContain('rolling-upgrade is skipped');
-    expect(readFileSync(page, 'utf8')).toContain(`2 of ${blocked.length + 2} scenarios passed`);
   });
 });
 
@@ -149,27 +107,8 @@ describe('a drill does not start', () => {
     [`observe --duration 3600 ${on}`, 'WrongUsage', 'would make 1800000 calls'],
   ])('with %s', async (words, code, message) => {
     const args = words.replace('CLOSED', `ws://127.0.0.1:${await freeBasePort(1)}`).split(' ');
-    const { out } = await cliInProcess(['drill', ...args, '--json'], { directory: directory.path });
+    const { out } = await cliInProcess(['drill', ...args, '--json'], { directory: place.path });
     expect(JSON.parse(out)).toMatchObject({ error: { code, message: expect.stringContaining(message) } });
-  });
-});
-
-describe('a drill on a running cluster', () => {
-  it('kills a node of it, and leaves it and its tenants as they were', async () => {
-    const dev = await startDev(join(directory.path, 'dev'), await freeBasePort());
-    const on = ['--endpoints', dev.endpoints, '--json'];
-    try {
-      await cli(['exec', '{"type":"CreateTenant","tenantId":1,"name":"clinic"}', ...on]);
-      const before = nodePids();
-      const run = drill('kill-primary', '--rounds', '1', '--acknowledged', '200', ...on);
-      expect((await run.ended).code).toBe(0);
-      expect(JSON.parse(run.out)).toMatchObject({ verdict: 'pass', lost: 0, faults: [{ kind: 'kill-primary' }] });
-      expect(before.filter((pid) => !nodePids().includes(pid))).toHaveLength(1);
-      const { out } = await cli(['query', '{"table":"$tenants","select":["tenantId"]}', ...on]);
-      expect(JSON.parse(out)).toMatchObject({ rows: [{ tenantId: 1 }] });
-    } finally {
-      await dev.stop();
-    }
   });
 });
 
@@ -191,14 +130,14 @@ describe('Ctrl-C', () => {
     press: (run: TestProcess) => void,
     ...args: string[]
   ): Promise<TestProcess> => {
-    const run = drill(...args);
+    const run = place.drill(...args);
     await until(`"${when}" is said`, () => run.err.includes(when) || run.child.exitCode !== null, 60_000);
     expect(run.err).toContain(when);
     press(run);
     const pressedAt = performance.now();
     expect((await run.ended).code).toBe(1);
     expect(performance.now() - pressedAt).toBeLessThan(10_000);
-    expect(nodePids()).toEqual([]);
+    expect(place.nodePids()).toEqual([]);
     return run;
   };
 
@@ -212,25 +151,25 @@ describe('Ctrl-C', () => {
       '--json',
     );
     expect(JSON.parse(run.out)).toMatchObject({ ok: false, error: { code: 'Interrupted' } });
-    expect(readdirSync(temporary)).toEqual([]);
+    expect(readdirSync(place.temporary)).toEqual([]);
   });
 
   it('ends a node that stands still too', async () => {
     const press = (run: TestProcess): void => {
-      expect(nodePids().filter((pid) => pid !== run.pid && isStopped(pid))).toHaveLength(1);
+      expect(place.nodePids().filter((pid) => pid !== run.pid && isStopped(pid))).toHaveLength(1);
       run.child.kill('SIGINT');
     };
     await interrupt('pause-primary hit replica', press, 'pause-primary', '--acknowledged', '100');
-    expect(readdirSync(temporary)).toEqual([]);
+    expect(readdirSync(place.temporary)).toEqual([]);
   });
 
   it('before there is a cluster is a stop as well', async () => {
-    const run = drill('kill-all', '--rounds', '1');
-    await until('its directory is there', () => readdirSync(temporary).length > 0);
+    const run = place.drill('kill-all', '--rounds', '1');
+    await until('its directory is there', () => readdirSync(place.temporary).length > 0);
     run.signalGroup('SIGINT');
     expect((await run.ended).code).toBe(1);
     expect(run.err).toContain('interrupted');
-    expect(nodePids()).toEqual([]);
-    expect(readdirSync(temporary)).toEqual([]);
+    expect(place.nodePids()).toEqual([]);
+    expect(readdirSync(place.temporary)).toEqual([]);
   });
 });

@@ -3,14 +3,17 @@ import { connect } from 'node:net';
 import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { randomId } from '../../support/nodes.ts';
 import { RawClient, request } from '../../support/raw-client.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 
+trackConcurrentTests();
+
 const insert = (tenantId, id) => ({ type: 'Insert', tenantId, table: 'notes', row: { id } });
 
-describe('an authenticated connection', () => {
+describe.concurrent('an authenticated connection', () => {
   let cluster;
   let db;
   beforeAll(async () => {
@@ -20,7 +23,7 @@ describe('an authenticated connection', () => {
   });
   afterAll(() => cluster.close());
 
-  it("cannot use another identity's session or receive its replies, but keeps its own across a refresh", async () => {
+  it.sequential("cannot use another identity's session or receive its replies, but keeps its own across a refresh", async () => {
     const client = randomId();
     const login = async (subject) =>
       cluster.hello(await cluster.token({ role: 'write', tenantId: 1, subject }), { client });
@@ -41,7 +44,7 @@ describe('an authenticated connection', () => {
     expect(await refreshed.next('reply')).toEqual(original);
   });
 
-  it("gets no notice about another tenant's quota, although they share a session number", async () => {
+  it.sequential("gets no notice about another tenant's quota, although they share a session number", async () => {
     await createNotes(db, 2, { quotaRows: 1 });
     const pair = await Promise.all([1, 2].map(async (tenantId) => cluster.hello(await cluster.token({ tenantId }))));
     await Promise.all(pair.map((raw) => raw.next('welcome')));
@@ -54,7 +57,7 @@ describe('an authenticated connection', () => {
     expect(pair[0].received).toEqual([]);
   });
 
-  it('cannot leave a write behind for a weaker token to release', async () => {
+  it.sequential('cannot leave a write behind for a weaker token to release', async () => {
     const client = randomId();
     const login = async (role) => cluster.hello(await cluster.token({ role, tenantId: 1, subject: 'eve' }), { client });
     const writer = await login('write');
@@ -69,14 +72,14 @@ describe('an authenticated connection', () => {
     await expect(db.exec(insert(1, 99))).resolves.toHaveProperty('position');
   });
 
-  it('cannot open more sessions by sending another hello', async () => {
+  it.sequential('cannot open more sessions by sending another hello', async () => {
     const more = [{ type: 'hello', protocolVersion: 2, client: randomId(), cluster: null }];
     expect((await (await cluster.hello(await cluster.token(), { more })).next('error')).message).toContain(
       'second hello',
     );
   });
 
-  it('ends when its token expires', async () => {
+  it.sequential('ends when its token expires', async () => {
     const raw = await cluster.hello(await cluster.token({ ttlMs: 2000 }));
     await raw.next('welcome');
     expect(await raw.next('error')).toMatchObject({
@@ -86,7 +89,7 @@ describe('an authenticated connection', () => {
     await raw.closed;
   });
 
-  it('ends when its signing key is removed, and a damaged key file changes nothing', async () => {
+  it.sequential('ends when its signing key is removed, and a damaged key file changes nothing', async () => {
     const next = generateSigningKey();
     const token = await cluster.token({ key: next.privateKey });
     const isAccepted = async () => (await cluster.http('GET', '/status', token)).status === 200;
@@ -104,11 +107,9 @@ describe('an authenticated connection', () => {
   });
 });
 
-it('a revocation ends watches on every node before the next change, and survives a restart', async ({
-  onTestFinished,
-}) => {
+it.concurrent('a revocation ends watches on every node before the next change, and survives a restart', async () => {
   const cluster = await SecureCluster.start(3);
-  onTestFinished(() => cluster.close());
+  cleanUp(() => cluster.close());
   const db = await cluster.connect();
   const { position } = await (await createNotes(db, 1)).insert({ id: 1 });
   const token = await cluster.token({ role: 'read', tenantId: 1 });
@@ -137,9 +138,9 @@ it('a revocation ends watches on every node before the next change, and survives
   for (const raw of await loginEverywhere()) expect((await raw.next('error')).message).toContain('revoked');
 });
 
-it('neither a backup without the key nor tunnels without a token keep a client out', async ({ onTestFinished }) => {
+it.concurrent('neither a backup without the key nor tunnels without a token keep a client out', async () => {
   const cluster = await SecureCluster.start(3, { clientsMax: '8' });
-  onTestFinished(() => cluster.close());
+  cleanUp(() => cluster.close());
   const { primary } = await cluster.status();
   const [stale, gateway] = cluster.replicas.filter((replica) => replica !== primary);
   const tunnel = () => RawClient.open(`${cluster.endpoint(gateway)}/?replica=${primary}`, {}, { ca: cluster.ca });
@@ -154,14 +155,14 @@ it('neither a backup without the key nor tunnels without a token keep a client o
   ).resolves.toBeDefined();
 });
 
-describe('connections that have not logged in', () => {
+describe.concurrent('connections that have not logged in', () => {
   let cluster;
   beforeAll(async () => {
     cluster = await SecureCluster.start(1, { clientsMax: '1000' });
   });
   afterAll(() => cluster.close());
 
-  it('are limited in size', async () => {
+  it.sequential('are limited in size', async () => {
     const raw = await cluster.open();
     raw.sendBytes(new Uint8Array(100_000));
     await raw.closed;
@@ -170,7 +171,7 @@ describe('connections that have not logged in', () => {
     );
   });
 
-  it('are limited in number and time, and do not lock out a client', async () => {
+  it.sequential('are limited in number and time, and do not lock out a client', async () => {
     const silent = await cluster.open();
     const closed = [];
     for (let i = 0; i < 530; i++) {

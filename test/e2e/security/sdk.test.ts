@@ -1,9 +1,12 @@
 import { inspect } from 'node:util';
 import { generateSigningKey } from '@kimberlite/auth';
 import { clusterStatus } from '@kimberlite/client';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
+
+trackConcurrentTests();
 
 let cluster;
 let admin;
@@ -20,7 +23,7 @@ const unauthenticated = { code: 'Unauthenticated', outcome: 'not-applied', retry
 async function notesWith(tenantId, token) {
   await createNotes(admin, tenantId);
   const db = await cluster.connect({ token });
-  onTestFinished(() => db.close());
+  cleanUp(() => db.close());
   return { db, notes: db.tenant(tenantId).table('notes') };
 }
 
@@ -73,7 +76,7 @@ test('denied calls leave their neighbours and the issue order intact', async () 
   expect(results).toEqual(['ok', no, no, 'ok', 'b', no, 'b', no, 'ok', 'c', no]);
 });
 
-test('one-second tokens lose no write, change or lock under load', async () => {
+test.concurrent('one-second tokens lose no write, change or lock under load', async () => {
   const token = vi.fn(() => cluster.token({ role: 'write', tenantId: 2, ttlMs: 1000 }));
   const { db, notes } = await notesWith(2, token);
   const lock = await db.tenant(2).lock('leader');
@@ -91,7 +94,7 @@ test('one-second tokens lose no write, change or lock under load', async () => {
   await lock.release();
 });
 
-test('writes continue when the identity changes, and changes back', async () => {
+test.concurrent('writes continue when the identity changes, and changes back', async () => {
   let count = 0;
   const { notes } = await notesWith(3, () => cluster.token({ subject: `user ${count++ % 2}`, ttlMs: 1000 }));
   for (let id = 0; count < 4; id++) {
@@ -100,7 +103,7 @@ test('writes continue when the identity changes, and changes back', async () => 
   }
 });
 
-test('a failed refresh ends calls and watches, and a later call logs in again', async () => {
+test.concurrent('a failed refresh ends calls and watches, and a later call logs in again', async () => {
   const token = vi.fn(() => cluster.token({ ttlMs: 1000 }));
   const { notes } = await notesWith(4, token);
   const changes = notes.watch()[Symbol.asyncIterator]();

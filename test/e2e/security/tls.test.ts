@@ -65,6 +65,8 @@ it.each([
 ])('keeps the old certificate if the new one %s', async (problem, issue) => {
   cluster.install(0, await issue(cluster));
   expect(checkSecurityFiles(cluster.config(0))).toMatchObject([{ message: expect.stringContaining(problem) }]);
+  // The next test waits for the node to notice a new file by itself.
+  await cluster.nodes[0].reload();
   // Each status request makes a new handshake, which the bad certificate would fail.
   const warning = async () => (await cluster.status()).replicas[0].warnings[0];
   await until('status reports it', async () => (await warning())?.message.includes(problem));

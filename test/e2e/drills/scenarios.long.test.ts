@@ -7,7 +7,6 @@ import type { Inject } from '../../../packages/drill/src/faults.ts';
 import { Rig } from '../../../packages/drill/src/rig/rig.ts';
 import { drillCluster } from '../../../packages/drill/src/scenario.ts';
 import { noisyTenant } from '../../../packages/drill/src/scenarios/noisy-tenant/noisy-tenant.ts';
-import { sample } from '../../../sim/test/sample.ts';
 import { acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
 
 // One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
@@ -29,17 +28,12 @@ const short = (more: Partial<ScenarioOptions> = {}): ScenarioOptions => ({
 });
 
 describe('a drill passes, with evidence of its fault', () => {
-  it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>(
-    sample(
-      [
-        ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
-        ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
-        ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
-        ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
-      ],
-      3,
-    ),
-  )('%s %j', async (name, options, evidence) => {
+  it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>([
+    ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
+    ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
+    ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
+    ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
+  ])('%s %j', async (name, options, evidence) => {
     expect(await runScenario(name, short(options))).toMatchObject({
       verdict: 'pass',
       problems: [],
@@ -90,12 +84,4 @@ describe('a drill fails', () => {
       problems: [expect.stringContaining('the fault did not take effect')],
     });
   });
-});
-
-it('refuses an upgrade from the same build, or from one that does not exist', async () => {
-  const same = short();
-  await expect(runScenario('rolling-upgrade', same)).rejects.toThrow('two different builds');
-  await expect(runScenario('rolling-upgrade', { ...same, from: same.bin })).rejects.toThrow('two different builds');
-  const from = join(scratch, 'missing.js');
-  await expect(runScenario('rolling-upgrade', short({ from }))).rejects.toThrow(`${from} does not exist`);
 });

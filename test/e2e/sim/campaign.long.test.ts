@@ -1,22 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { expect, it, vi } from 'vitest';
-import { cli } from '../../support/cli.ts';
+import { it, vi } from 'vitest';
 import { repository } from '../../support/files.ts';
+import { campaign } from './run-campaign.ts';
 
-// Whole clusters under all kinds of faults. Long campaigns are a command: `npx kimberlite sim --minutes 60`.
 vi.setConfig({ testTimeout: 600_000 });
-
-interface Report {
-  readonly passed: number;
-  readonly failures: readonly { readonly seed: number; readonly kind: string; readonly message: string }[];
-}
-
-async function campaign(seed: number, runs: number, ...flags: readonly string[]): Promise<void> {
-  const { out, err } = await cli(['sim', '--seed', `${seed}`, '--runs', `${runs}`, '--jobs', '1', '--json', ...flags]);
-  const { failures, passed } = JSON.parse(out) as Report;
-  expect(failures, err).toEqual([]);
-  expect(passed).toBe(runs);
-}
 
 /** Others for each commit, the same for the same one; without a repository around it, always the same. */
 function freshSeed(): number {
@@ -27,10 +14,6 @@ function freshSeed(): number {
     return 1_000_000;
   }
 }
-
-it('five fixed seeds pass', async () => {
-  await campaign(1, 5);
-});
 
 it('two seeds pass with clients that follow all changes', async () => {
   await campaign(100, 2, '--watchers', '2');

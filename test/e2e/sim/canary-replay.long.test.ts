@@ -39,9 +39,3 @@ test('the printed commands of a canary give the same traces again, of the run as
   expect(shrunk.code).toBe(1);
   expect(shrunk.text).toContain(`✗ exactly-once: ${schedule.value.failure.message}\ntrace ${traceHash}, the same as`);
 }, 240_000);
-
-test('only one canary is looked into at a time', async () => {
-  const { code, text } = await type('kimberlite sim canaries --only 42,49 --seed 1');
-  expect(code).not.toBe(0);
-  expect(text).toContain('Pass its id to --only');
-});

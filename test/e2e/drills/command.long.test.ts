@@ -1,0 +1,54 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type DrillReport, scenarios } from '@kimberlite/drill';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { cli } from '../../support/cli.ts';
+import { startDev } from '../../support/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { until } from '../../support/wait.ts';
+import { DrillPlace } from './drill-place.ts';
+
+vi.setConfig({ testTimeout: 180_000 });
+
+let place: DrillPlace;
+beforeEach(() => {
+  place = new DrillPlace();
+});
+
+describe('--all', () => {
+  it('keeps the other results when scenarios cannot run', async () => {
+    const out = join(place.path, 'kept');
+    const page = join(out, 'report.html');
+    const run = place.drill('--all', '--rounds', '1', '--acknowledged', '20', '--out', out, '--report', page, '--json');
+    const [first = '', ...blocked] = Object.keys(scenarios).filter((name) => name !== 'rolling-upgrade');
+    await until('the first scenario starts', () => existsSync(join(out, first)), 60_000);
+    for (const name of blocked) writeFileSync(join(out, name), 'a file in place of a directory');
+    expect((await run.ended).code).toBe(1);
+    expect(JSON.parse(run.out) as DrillReport[]).toMatchObject([
+      { scenario: first, verdict: 'pass' },
+      ...blocked.map((scenario) => ({ scenario, verdict: 'fail', error: { code: 'DrillFailed' } })),
+      { scenario: 'transfer', verdict: 'pass', faults: [{ kind: 'transfer' }] },
+    ]);
+    expect(run.err).toContain('rolling-upgrade is skipped');
+    expect(readFileSync(page, 'utf8')).toContain(`2 of ${blocked.length + 2} scenarios passed`);
+  });
+});
+
+describe('a drill on a running cluster', () => {
+  it('kills a node of it, and leaves it and its tenants as they were', async () => {
+    const dev = await startDev(join(place.path, 'dev'), await freeBasePort());
+    const on = ['--endpoints', dev.endpoints, '--json'];
+    try {
+      await cli(['exec', '{"type":"CreateTenant","tenantId":1,"name":"clinic"}', ...on]);
+      const before = place.nodePids();
+      const run = place.drill('kill-primary', '--rounds', '1', '--acknowledged', '200', ...on);
+      expect((await run.ended).code).toBe(0);
+      expect(JSON.parse(run.out)).toMatchObject({ verdict: 'pass', lost: 0, faults: [{ kind: 'kill-primary' }] });
+      expect(before.filter((pid) => !place.nodePids().includes(pid))).toHaveLength(1);
+      const { out } = await cli(['query', '{"table":"$tenants","select":["tenantId"]}', ...on]);
+      expect(JSON.parse(out)).toMatchObject({ rows: [{ tenantId: 1 }] });
+    } finally {
+      await dev.stop();
+    }
+  });
+});
