@@ -7,8 +7,8 @@ import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The rooms in the order in which they may import, and what each may import (ARCHITECTURE.md). */
-const rooms: Record<string, { path: string; may: readonly string[]; pure: boolean }> = {
+/** The packages in import order, and what each may import (ARCHITECTURE.md). */
+const packages: Record<string, { path: string; may: readonly string[]; pure: boolean }> = {
   base: { path: 'packages/base', may: [], pure: true },
   kernel: { path: 'packages/kernel', may: ['base'], pure: true },
   vsr: { path: 'packages/vsr', may: ['base'], pure: true },
@@ -93,7 +93,7 @@ function sourceFiles(directory: string): string[] {
 
 /** Every module a file names: static, re-exported, dynamic, type-only. */
 function imports(file: string): string[] {
-  // A clause of names, never anything with a bracket or an operator in it: this is no parser, and need not be one.
+  // Matches only plain import clauses, which is enough without a parser.
   const patterns = [
     /^[ \t]*(?:import|export)(?:\s+type)?\s+(?:\*(?:\s+as\s+\w+)?|\w+|\{[^}]*\}|\w+\s*,\s*\{[^}]*\})\s*from\s*['"]([^'"]+)['"]/gm,
     /^[ \t]*import\s*['"]([^'"]+)['"]/gm,
@@ -108,35 +108,35 @@ function tool(path: string, args: readonly string[]): { code: number; output: st
   return { code: result.status ?? 1, output: result.stdout + result.stderr };
 }
 
-describe.each(Object.entries(rooms))('%s', (name, room) => {
-  const files = sourceFiles(join(room.path, 'src'));
+describe.each(Object.entries(packages))('%s', (name, pkg) => {
+  const files = sourceFiles(join(pkg.path, 'src'));
 
-  it('declares only rooms above it', () => {
-    const declared = Object.keys(manifest(room.path).dependencies ?? {}).flatMap((d) => workspaceName(d) ?? []);
-    expect(declared.filter((d) => !room.may.includes(d))).toEqual([]);
+  it('declares only allowed packages', () => {
+    const declared = Object.keys(manifest(pkg.path).dependencies ?? {}).flatMap((d) => workspaceName(d) ?? []);
+    expect(declared.filter((d) => !pkg.may.includes(d))).toEqual([]);
   });
 
-  it('references only rooms above it, and every one it declares', () => {
-    const config = JSON.parse(text(join(room.path, 'tsconfig.json'))) as { references?: { path: string }[] };
-    const referenced = (config.references ?? []).map((reference) => join(room.path, reference.path));
-    const allowed = room.may.map((other) => rooms[other]?.path);
-    const own = (path: string): boolean => path.startsWith(`${room.path}/`);
+  it('references only allowed packages, including every one that it declares', () => {
+    const config = JSON.parse(text(join(pkg.path, 'tsconfig.json'))) as { references?: { path: string }[] };
+    const referenced = (config.references ?? []).map((reference) => join(pkg.path, reference.path));
+    const allowed = pkg.may.map((other) => packages[other]?.path);
+    const own = (path: string): boolean => path.startsWith(`${pkg.path}/`);
     expect(referenced.filter((path) => !allowed.includes(path) && !own(path))).toEqual([]);
-    for (const dependency of Object.keys(manifest(room.path).dependencies ?? {})) {
+    for (const dependency of Object.keys(manifest(pkg.path).dependencies ?? {})) {
       const other = workspaceName(dependency);
-      if (other !== null) expect(referenced).toContain(rooms[other]?.path);
+      if (other !== null) expect(referenced).toContain(packages[other]?.path);
     }
   });
 
   it('imports only what it declares, and siblings inside its own src', () => {
-    const declared = Object.keys(manifest(room.path).dependencies ?? {});
+    const declared = Object.keys(manifest(pkg.path).dependencies ?? {});
     const strays: string[] = [];
     for (const file of files) {
       for (const specifier of imports(file)) {
         const inside = specifier.startsWith('.')
-          ? join(dirname(file), specifier).startsWith(`${join(room.path, 'src')}/`) && /\.tsx?$/.test(specifier)
+          ? join(dirname(file), specifier).startsWith(`${join(pkg.path, 'src')}/`) && /\.tsx?$/.test(specifier)
           : specifier.startsWith('node:')
-            ? !room.pure
+            ? !pkg.pure
             : declared.some((d) => specifier === d || specifier.startsWith(`${d}/`));
         if (!inside) strays.push(`${file}: ${specifier}`);
       }
@@ -144,17 +144,17 @@ describe.each(Object.entries(rooms))('%s', (name, room) => {
     expect(strays).toEqual([]);
   });
 
-  if (!room.pure) return;
+  if (!pkg.pure) return;
 
-  it('is a pure program: no types of node or the browser, no foreign library', () => {
-    const config = JSON.parse(text(join(room.path, 'tsconfig.json'))) as {
+  it('has no Node or DOM types, and only allowed libraries', () => {
+    const config = JSON.parse(text(join(pkg.path, 'tsconfig.json'))) as {
       extends: string;
       compilerOptions: { types?: string[]; lib?: string[] };
     };
     expect(config.extends).toBe('../../tsconfig.base.json');
     expect(config.compilerOptions.types ?? []).toEqual([]);
     expect(config.compilerOptions.lib).toBeUndefined();
-    const libraries = Object.keys(manifest(room.path).dependencies ?? {}).filter((d) => workspaceName(d) === null);
+    const libraries = Object.keys(manifest(pkg.path).dependencies ?? {}).filter((d) => workspaceName(d) === null);
     expect(libraries.filter((d) => !(pureLibraries[name] ?? []).includes(d))).toEqual([]);
   });
 
@@ -187,16 +187,16 @@ describe('the base configuration', () => {
     expect(text('packages/cli/bin/tools.js')).toContain(`pnpmVersion = '${packageManager?.replace('pnpm@', '')}'`);
   });
 
-  it('compiles every room', () => {
+  it('compiles every package', () => {
     const config = JSON.parse(text('tsconfig.json')) as { references: { path: string }[] };
     const paths = config.references.map((reference) => reference.path);
-    for (const room of Object.values(rooms)) expect(paths).toContain(room.path);
+    for (const pkg of Object.values(packages)) expect(paths).toContain(pkg.path);
   });
 });
 
-/** The day a probe passes, the wall is down: one stray import of node types switches it off in silence. */
-describe('the wall of the pure packages', () => {
-  it('refuses node and browser names at compile time', () => {
+/** The probes must fail. One stray import of Node's types would silently disable these checks. */
+describe('the purity checks', () => {
+  it('refuse Node and browser names at compile time', () => {
     const { code, output } = tool('node_modules/typescript/bin/tsc', [
       '-p',
       'test/repo/probe/tsconfig.json',
@@ -218,7 +218,7 @@ describe('the wall of the pure packages', () => {
     }
   });
 
-  it('is the same wall that a pure package really has', () => {
+  it('compile the probe with the same types as every pure package', () => {
     const probe = JSON.parse(text('test/repo/probe/tsconfig.json')) as { extends: string; compilerOptions: object };
     expect(probe.extends).toBe('../../../tsconfig.base.json');
     expect(Object.keys(probe.compilerOptions).sort()).toEqual([
@@ -227,15 +227,15 @@ describe('the wall of the pure packages', () => {
       'noEmit',
       'rewriteRelativeImportExtensions',
     ]);
-    for (const [name, room] of Object.entries(rooms).filter(([, { pure }]) => pure)) {
-      const { output } = tool('node_modules/typescript/bin/tsc', ['-p', room.path, '--noEmit', '--listFilesOnly']);
+    for (const [name, pkg] of Object.entries(packages).filter(([, { pure }]) => pure)) {
+      const { output } = tool('node_modules/typescript/bin/tsc', ['-p', pkg.path, '--noEmit', '--listFilesOnly']);
       expect(output).toContain('lib.es2023.d.ts');
       const foreign = output.split('\n').filter((file) => /@types\/|lib\.dom|lib\.webworker|undici-types/.test(file));
       expect([name, foreign]).toEqual([name, []]);
     }
   });
 
-  it('refuses what the compiler cannot: the language’s own clock, dice, locale and promises', () => {
+  it('refuse Date, Math.random, locales and promises in the linter', () => {
     const { code, output } = tool('node_modules/oxlint/bin/oxlint', ['--format=unix', 'test/repo/probe']);
     expect(code).not.toBe(0);
     const refused = (file: string): number[] => {
@@ -251,11 +251,11 @@ describe('the wall of the pure packages', () => {
     expect(quiet('impure.ts')).toEqual([]);
   });
 
-  it('stands around every pure room: the linter reads the probe as if it lay there', () => {
+  it("apply the probe's lint rules to every pure package", () => {
     const { overrides } = JSON.parse(text('.oxlintrc.json')) as {
       overrides: { files: string[]; rules: Record<string, unknown> }[];
     };
     const pure = overrides.find((override) => 'no-restricted-globals' in override.rules)?.files ?? [];
-    for (const room of Object.values(rooms).filter((r) => r.pure)) expect(pure).toContain(`${room.path}/src/**`);
+    for (const pkg of Object.values(packages).filter((r) => r.pure)) expect(pure).toContain(`${pkg.path}/src/**`);
   });
 });

@@ -36,7 +36,7 @@ const flags = [
 
 export interface Opened {
   readonly page: Page;
-  /** Errors and warnings of the page, and requests beside the file itself. */
+  /** The page's errors and warnings, and its requests for anything but itself. */
   readonly complaints: string[];
 }
 
@@ -57,7 +57,7 @@ export class Browser {
     });
   }
 
-  /** A page that is one file, once `ready` is there. */
+  /** Opens a local file and waits for the selector `ready`. */
   open = (file: string, ready = '#details h3'): Promise<Opened> => this.visit(`file://${file}`, ready);
 
   async visit(address: string, ready: string): Promise<Opened> {
@@ -88,11 +88,11 @@ export interface Point {
   readonly y: number;
 }
 
-/** Pixels of the diagram that have a colour of the style sheet, in the canvas's own pixels, from the top. */
+/** Returns the canvas pixels that have the colour of a CSS variable, from the top. */
 export const pixelsOf = async (page: Page, variable: string): Promise<readonly Point[]> =>
   page.evaluate((name) => {
     const canvas = document.querySelector('canvas');
-    // A copy is read, so that the page's own canvas stays one that is only drawn.
+    // Read from a copy, because reading back would change how the browser renders the page's canvas.
     const copy = document.createElement('canvas');
     copy.width = canvas?.width ?? 0;
     copy.height = canvas?.height ?? 0;

@@ -7,7 +7,7 @@ import { WebSocket } from 'ws';
 export const codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
 type Query = Parameters<typeof encodeQuery>[0];
 
-/** A connection without the SDK's manners: sends what it is told, and reads only when it is asked to. */
+/** A client connection without the SDK, which sends exactly the messages that a test gives it. */
 export class RawClient {
   readonly received: ServerMessage[] = [];
   readonly closed: Promise<number>;
@@ -24,7 +24,7 @@ export class RawClient {
     });
   }
 
-  /** Resolves once connected. `headers` as a browser would send them. */
+  /** Resolves once connected. `headers` can imitate a browser. */
   static open(endpoint: string, headers: Record<string, string> = {}, tls = {}): Promise<RawClient> {
     const socket = new WebSocket(endpoint, { perMessageDeflate: false, headers, ...tls });
     return new Promise((resolve, reject) => {
@@ -33,7 +33,7 @@ export class RawClient {
     });
   }
 
-  /** Connected and greeted. */
+  /** Connects and completes the handshake. */
   static async greet(endpoint: string): Promise<RawClient> {
     const client = await RawClient.open(endpoint);
     client.send([{ type: 'hello', protocolVersion, client: clientId(randomBytes(16).toString('hex')), cluster: null }]);
@@ -49,7 +49,7 @@ export class RawClient {
     this.socket.send(bytes);
   }
 
-  /** Registers a session and gives its number. */
+  /** Registers a session and returns its number. */
   async register(): Promise<number> {
     this.send([request(0, 0, new Uint8Array(0))]);
     const { reply } = await this.next('reply');
@@ -65,7 +65,7 @@ export class RawClient {
     this.socket.terminate();
   }
 
-  /** The first message of that type that came or comes; taken out of `received`. */
+  /** Waits for a message of this type, and removes it from `received`. */
   async next<T extends ServerMessage['type']>(
     type: T,
     timeoutMs = 20_000,

@@ -19,7 +19,7 @@ export class SecureCluster {
   id = randomId();
   directory = temporaryDirectory();
   signingKey = generateSigningKey();
-  /** Of raw connections and admin requests. */
+  /** The scheme of raw connections and admin requests. */
   scheme = 'wss';
   nodes = [];
   clients = [];

@@ -1,7 +1,7 @@
 import { toHex } from '@kimberlite/base';
 
-// How golden bytes are kept: as text that a review can read. An entry is three lines: its name, what it says as JSON, its
-// bytes as base64. Entries are parted by blank lines.
+// Golden bytes are stored as reviewable text. An entry has three lines: its name, its decoded value as JSON, and its
+// bytes as base64. Blank lines separate entries.
 
 export interface Entry {
   readonly name: string;
@@ -10,7 +10,7 @@ export interface Entry {
   readonly bytes: Uint8Array;
 }
 
-/** One text for equal values: fields by name, bytes as hex, maps as lists of pairs. */
+/** Canonical JSON: sorted fields, bytes as hex, and maps as lists of pairs. */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_key, item: unknown) => {
     if (item instanceof Uint8Array) return { hex: toHex(item) };
@@ -29,7 +29,7 @@ export const readEntries = (text: string): readonly Entry[] =>
     return { name, says, bytes: new Uint8Array(Buffer.from(base64, 'base64')) };
   });
 
-/** A file by its size and what is not zero in it, for most of a log is preallocated zeros. */
+/** A file's size and non-zero pieces. Most of a log is preallocated zeros. */
 export interface SparseFile {
   readonly file: string;
   readonly sizeBytes: number;

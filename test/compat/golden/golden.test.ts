@@ -18,8 +18,8 @@ import { releases } from '../release/releases.ts';
 import { type Entry, readEntries, readFiles, show } from './golden-text.ts';
 import { kindOfServer, makeGolden, sayContent } from './make-golden.ts';
 
-// What every version wrote stays readable. `version-N` is what releases of that version put on disks and wires; nothing
-// in it changes once a release has gone out with it. UPDATE_GOLDEN=1 makes the newest version's files.
+// The formats of every protocol version stay readable. `version-N` holds what that version stores and sends, and never
+// changes after its release. UPDATE_GOLDEN=1 records the newest version's files.
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -38,7 +38,7 @@ const hint =
   `these bytes were written by a release, and are written or read otherwise now: that is a new protocol version ` +
   `(packages/base/src/limits.ts), with its own golden files (UPDATE_GOLDEN=1 npx vitest run test/compat/golden)`;
 
-test('there are golden files of every version that this release speaks', () => {
+test('every supported protocol version has golden files', () => {
   const all = Array.from({ length: ownVersions.newest - ownVersions.oldest + 1 }, (_, i) => ownVersions.oldest + i);
   expect(spoken.sort((a, b) => a - b)).toEqual(all);
 });
@@ -90,7 +90,7 @@ describe.each(spoken)('version %i', (version) => {
       ...fc.sample(clientMessage, sampled).map(({ type }) => `client ${type}`),
       ...fc.sample(serverMessage, sampled).map((message) => `server ${kindOfServer(message)}`),
     ];
-    // Kinds that came with a later version have theirs there.
+    // An older version lacks the kinds that were added later.
     if (version === ownVersions.newest) expect([...new Set(wanted)].sort()).toEqual([...kinds].sort());
   });
 
@@ -110,7 +110,7 @@ describe.each(spoken)('version %i', (version) => {
     expect(concatBytes([...encodeContent(content.value, machine)]), hint).toEqual(bytes);
   });
 
-  test('a data directory: it verifies, a node starts on it, and the state is what it was', async () => {
+  test('the data directory verifies, and a node starts on it with the same state', async () => {
     const says = JSON.parse(readFileSync(join(folderOf(version), 'directory-says.json'), 'utf8')) as Directory;
     const temporary = temporaryDirectory();
     const settings = { clusterId: says.cluster, checkpointInterval: 16, logLevel: 'warn' };
@@ -153,7 +153,7 @@ interface Directory {
   readonly position: number;
 }
 
-/** Makes the golden directory, in place of what is there. */
+/** Replaces `data` with the golden data directory. */
 function restore(version: number, data: string): void {
   rmSync(data, { recursive: true });
   mkdirSync(data, { mode: 0o700 });

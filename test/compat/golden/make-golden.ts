@@ -34,8 +34,7 @@ import { until } from '../../support/wait.ts';
 import { releases } from '../release/releases.ts';
 import { type Entry, show, sparseFile, writeEntries, writeFiles } from './golden-text.ts';
 
-// Makes the golden bytes of a version: once, when that version is new. What an earlier release wrote can not be made
-// again by a later one, and that is what the files are for.
+// Records the golden files of an unreleased protocol version. A later release cannot reproduce them.
 
 const seed = 20_261_127;
 const codec = createCodec();
@@ -48,7 +47,7 @@ function samples<T>(arbitrary: fc.Arbitrary<T>, kindOf: (value: T) => string): r
   for (const value of fc.sample(arbitrary, { seed, numRuns: 3000 })) {
     const known = best.get(kindOf(value));
     const [size, least] = [show(value).length, known === undefined ? Infinity : show(known).length];
-    // Short, but not so short that it is empty.
+    // Prefer a short sample, but not a nearly empty one.
     if (size < least && size > 100) best.set(kindOf(value), value);
     else if (known === undefined) best.set(kindOf(value), value);
   }
@@ -145,7 +144,7 @@ function stateOf(): State {
   return state;
 }
 
-/** What a content says, with the state by its hash, and without what is only there to find memory that fails. */
+/** Describes checkpoint content, with the state as its hash and without the seals that detect memory corruption. */
 export function sayContent({ state, sessions, ...rest }: CheckpointContent<State>): string {
   const bare = [...sessions].map(([client, { seal: _seal, outcomes, ...entry }]) => {
     const kept = [...outcomes].map(([number, { seal: _sealed, ...outcome }]) => [number, outcome]);
@@ -177,7 +176,7 @@ function contents(): readonly Entry[] {
   };
   const encode = (content: CheckpointContent<State>): Uint8Array => concatBytes([...encodeContent(content, machine)]);
   const plain = encode(second);
-  // Form 1 had no length of a membership behind the incarnations.
+  // Form 1 had no membership length after the incarnations.
   const lengthAt = 4 + 8 + 8 + 6 * 4;
   const first = concatBytes([
     new FixedWriter(4).u32(1).bytes,
@@ -195,7 +194,7 @@ function contents(): readonly Entry[] {
   ];
 }
 
-/** A node that stands alone takes commands, a checkpoint and some more, and stops. */
+/** Records the directory of a single node that has a checkpoint and some ops after it. */
 async function directory(): Promise<{ readonly files: string; readonly says: string }> {
   const temporary = temporaryDirectory();
   const settings = { checkpointInterval: 16, logLevel: 'warn' };

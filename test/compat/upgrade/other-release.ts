@@ -2,8 +2,8 @@ import { ownVersions } from '@kimberlite/base';
 import { type Patch, patchedCopy } from '../../../sim/canaries/patched-copy.ts';
 
 /**
- * A build of this repository that speaks other versions of the protocol, in a directory of its own; gives its
- * `kimberlite.js`. It is what a later release will be: the shipped code has no switch for it.
+ * Copies this build with another range of protocol versions, and returns its `kimberlite.js`. The copy is patched
+ * because the shipped code has no switch for that.
  */
 export function otherRelease(
   directory: string,

@@ -10,8 +10,8 @@ import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
 import { otherRelease } from './other-release.ts';
 
-// A cluster of real processes goes from this release to one that speaks a newer version, node by node, under load; and
-// the ways in which that can be done wrong. The other releases are copies of this build that speak other versions.
+// Upgrades a cluster node by node under load, and then tries the mistakes that an operator can make. The other releases
+// are copies of this build with other protocol versions.
 
 vi.setConfig({ testTimeout: 240_000 });
 
@@ -51,7 +51,7 @@ const untilInForce = (version: number) =>
 const dataDir = (replica: number): string => cluster.member(replica).dataDir;
 const configOf = (replica: number): string => cluster.member(replica).config;
 
-/** A command of a release's CLI, on this cluster. */
+/** Runs a command with a release's CLI. */
 async function run(release: string, ...args: string[]): Promise<{ code: number | null; text: string }> {
   const { code, out, err } = await cli(args, { bin: release });
   return { code, text: out + err };
@@ -59,7 +59,7 @@ async function run(release: string, ...args: string[]): Promise<{ code: number |
 const query = (release: string) =>
   run(release, 'query', '{"tenantId":1,"table":"t","where":{"id":0}}', '--endpoints', cluster.endpoints.join(','));
 
-/** Inserts rows with rising ids until it is stopped; gives those that were acknowledged. */
+/** Inserts rows until it is stopped, and records the acknowledged ids. */
 async function load(): Promise<{ readonly acknowledged: number[]; readonly stop: () => Promise<void> }> {
   const db = await connect({ endpoints: cluster.endpoints });
   const table = db.tenant(1).table('t');
@@ -80,7 +80,7 @@ async function load(): Promise<{ readonly acknowledged: number[]; readonly stop:
   return { acknowledged, stop };
 }
 
-/** All of them, page by page. */
+/** Reads all ids, page by page. */
 async function ids(): Promise<readonly unknown[]> {
   await using db = await connect({ endpoints: cluster.endpoints });
   const table = db.tenant(1).table('t');
@@ -100,7 +100,7 @@ const writes = (acknowledged: readonly number[], more: number) => {
   });
 };
 
-/** Waits for the end of a node that gives up by itself. */
+/** Waits for a node to exit by itself. */
 const ended = (replica: number) =>
   waitFor(`the end of node ${replica}`, async () => (cluster.pid(replica) === undefined ? true : undefined), {
     timeoutMs: 60_000,
@@ -111,11 +111,11 @@ const says = (replica: number, text: RegExp) =>
   });
 
 describe.sequential('a rolling upgrade', () => {
-  test('node by node, under load: the newer version is in force once all nodes have it, and nothing is lost', async () => {
+  test('activates the newer version once all nodes support it, and loses no write', async () => {
     await untilInForce(current);
     const { acknowledged, stop } = await load();
     await writes(acknowledged, 50);
-    // Clients of both releases are served by both.
+    // A newer client works with the older nodes.
     expect(await query(newer)).toMatchObject({ code: 0 });
     for (const replica of [2, 1, 0]) {
       await cluster.signal(replica, 'SIGTERM');
@@ -135,21 +135,21 @@ describe.sequential('a rolling upgrade', () => {
       await writes(acknowledged, 50);
     }
     await untilInForce(next);
-    // Several checkpoints more: nodes make the same ones.
+    // Write past several more checkpoints, which must match on all nodes.
     await writes(acknowledged, 300);
     await stop();
     await cluster.converged();
-    // Compared as one text: thousands of differences would say no more.
+    // Compare as one string, to avoid a diff of thousands of lines.
     const wanted = [...acknowledged].sort((a, b) => a - b);
     expect((await ids()).join()).toBe(wanted.join());
     expect(await query(bin)).toMatchObject({ code: 0 });
   });
 
-  test('there is no way back: the older release stops, and says what to install', async () => {
+  test('cannot be undone: the older release stops and says what to install', async () => {
     await cluster.signal(1, 'SIGTERM');
     cluster.start(1);
     await ended(1);
-    // Its directory is as it was, and only the newer release can replay it.
+    // The directory is intact, and only the newer release can replay it.
     expect(await run(newer, 'verify', dataDir(1))).toMatchObject({ code: 0 });
     const { code, text } = await run(bin, 'verify', dataDir(1));
     expect(code).not.toBe(0);
@@ -159,7 +159,7 @@ describe.sequential('a rolling upgrade', () => {
     );
   });
 
-  test('an older release with an empty directory is refused by the others, which say what to do', async () => {
+  test('makes the peers refuse an older release with an empty directory', async () => {
     renameSync(dataDir(1), `${dataDir(1)}.kept`);
     expect((await run(bin, 'format', '--config', configOf(1))).code).toBe(0);
     cluster.start(1);
@@ -169,7 +169,7 @@ describe.sequential('a rolling upgrade', () => {
     await cluster.signal(1, 'SIGKILL');
   });
 
-  test('a release that skips versions is refused, and so are its clients', async () => {
+  test('refuses a release that skips versions, and its clients', async () => {
     rmSync(dataDir(1), { recursive: true });
     expect((await run(skipping, 'format', '--config', configOf(1))).code).toBe(0);
     cluster.start(1, skipping);
@@ -185,7 +185,7 @@ describe.sequential('a rolling upgrade', () => {
       new RegExp(`supports protocol versions ${newerRange}, the client versions ${skippingRange}: use an older client`),
     );
 
-    // On the directory that the cluster knows it does not start at all.
+    // On the node's real directory, that release does not start at all.
     rmSync(dataDir(1), { recursive: true });
     renameSync(`${dataDir(1)}.kept`, dataDir(1));
     cluster.start(1, skipping);
@@ -195,7 +195,7 @@ describe.sequential('a rolling upgrade', () => {
     );
   });
 
-  test('with the right release the node is there again', async () => {
+  test('lets the node rejoin with the newer release', async () => {
     cluster.start(1, newer);
     await cluster.converged();
     expect(inForce(await cluster.statuses())).toEqual([next, next, next]);

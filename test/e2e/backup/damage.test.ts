@@ -4,7 +4,7 @@ import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.t
 import { readCatalog, writeCatalog } from '../../../packages/cli/src/backup/catalog.ts';
 import { prune } from '../../../packages/cli/src/backup/retention.ts';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
-import { restoreOne, singleNode, startFollower, statusOf, workspace } from './fixture.ts';
+import { restoreOne, singleNode, startArchiver, statusOf, workspace } from './fixture.ts';
 
 trackConcurrentTests();
 
@@ -23,13 +23,13 @@ test.concurrent('verify finds damage in every file, and no restore yields anothe
   await node.insert(2);
   await node.checkpoint();
   await node.insert(2);
-  const follower = startFollower(space, [node], '--base-every', '1s');
-  await follower.command.prints('verified the base');
-  await follower.command.prints(`verified the base at op ${await node.checkpoint()}:`);
+  const archiver = startArchiver(space, [node], '--base-every', '1s');
+  await archiver.command.prints('verified the base');
+  await archiver.command.prints(`verified the base at op ${await node.checkpoint()}:`);
   const position = await node.insert(2);
   const { op, stateHash } = await statusOf(node);
-  await follower.reaches(op);
-  await follower.stop();
+  await archiver.reaches(op);
+  await archiver.stop();
   await node.running.stop();
   const files = readdirSync(space.path('archive'));
   const withDamage = async (file: string, bytes: Buffer | null, check: () => Promise<unknown>): Promise<void> => {

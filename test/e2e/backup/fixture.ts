@@ -56,7 +56,7 @@ export async function singleNode(space: Workspace, settings: Record<string, stri
 }
 
 /** Starts `backup --follow` in a process of its own. */
-export function startFollower(space: Workspace, nodes: readonly PlannedNode[], ...flags: string[]) {
+export function startArchiver(space: Workspace, nodes: readonly PlannedNode[], ...flags: string[]) {
   const endpoints = nodes.map(({ endpoint }) => endpoint).join(',');
   const argv = ['backup', space.path('archive'), '--follow', '--endpoints', endpoints, ...flags];
   const command = startCli([...argv]);
@@ -73,7 +73,7 @@ export function startFollower(space: Workspace, nodes: readonly PlannedNode[], .
   return { command, reaches, stop };
 }
 
-/** Follows an archive in this process, which allows periods below a second. */
+/** Runs the archiver in this process, which allows periods below a second. */
 export function followHere(space: Workspace, { endpoint }: PlannedNode, periods: object = {}) {
   const path = space.path('archive');
   mkdirSync(path, { recursive: true });

@@ -12,7 +12,7 @@ import { freeBasePort } from '../../support/ports.ts';
 import { startProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
 import { writeModules } from '../machine/modules.ts';
-import { metricOf, restoreOne, singleNode, startFollower, statusOf, type Workspace, workspace } from './fixture.ts';
+import { metricOf, restoreOne, singleNode, startArchiver, statusOf, type Workspace, workspace } from './fixture.ts';
 
 trackConcurrentTests();
 
@@ -24,16 +24,16 @@ async function expectLiveState(space: Workspace, node, verdict: object = { gaps:
   expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash, stateHashOp, ...verdict });
 }
 
-test.concurrent('a follower resumes after a torn write, a failed write and a shortened file', async () => {
+test.concurrent('the archiver resumes after a torn write, a failed write and a shortened file', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const resume = async () => {
     await node.insert(5);
-    const follower = startFollower(space, [node]);
-    await follower.command.prints('following');
-    await follower.reaches((await statusOf(node)).op);
+    const archiver = startArchiver(space, [node]);
+    await archiver.command.prints('following');
+    await archiver.reaches((await statusOf(node)).op);
     await expectLiveState(space, node, { gaps: [], tornBytes: 0 });
-    return follower;
+    return archiver;
   };
   const first = await resume();
   const second = await space.json('backup', 'archive', '--follow', '--endpoints', node.endpoint);
@@ -70,11 +70,11 @@ test.concurrent('a gap is reported, and only the states around it can be restore
   await node.checkpoint();
   const after = await node.insert(3);
 
-  const follower = startFollower(space, [node]);
-  await follower.reaches((await statusOf(node)).op);
+  const archiver = startArchiver(space, [node]);
+  await archiver.reaches((await statusOf(node)).op);
   await until('the gap is counted', async () => (await metricOf(node, 'archive_gaps_total')) === 1);
-  await follower.stop();
-  expect(follower.command.err).toMatch(/error: Gap in the archive: the cluster trimmed ops \d+ to \d+/);
+  await archiver.stop();
+  expect(archiver.command.err).toMatch(/error: Gap in the archive: the cluster trimmed ops \d+ to \d+/);
   await expectLiveState(space, node, { gaps: [{}], ranges: [{ lastPosition: before }, { lastPosition: after }] });
   expect((await space.cli('verify', 'archive')).out).toContain('! gap after op');
 
@@ -90,10 +90,10 @@ test.concurrent('a gap is reported, and only the states around it can be restore
 test.concurrent('pruning keeps every state since the cutoff, and removes an erased tenant', async () => {
   const space = workspace();
   const node = await singleNode(space);
-  const follower = startFollower(space, [node], '--base-every', '1s', '--retain', '30d');
+  const archiver = startArchiver(space, [node], '--base-every', '1s', '--retain', '30d');
   await node.db.createTenant({ tenantId: 2, name: 'name-to-erase' });
   const start = await node.insert(2);
-  await follower.command.prints(`verified the base at op ${await node.checkpoint()}:`);
+  await archiver.command.prints(`verified the base at op ${await node.checkpoint()}:`);
   const middle = await node.db.tenant(1).table('t').insert({ id: 0, text: '' });
   await node.db.exec({ type: 'DeleteTenant', tenantId: 2 });
   const erasedAt = await node.checkpoint();
@@ -102,8 +102,8 @@ test.concurrent('pruning keeps every state since the cutoff, and removes an eras
     return (await space.json('inspect', 'archive', 'archive')).bases.at(-1).op >= erasedAt;
   });
   const end = await node.insert(2);
-  await follower.reaches((await statusOf(node)).op);
-  await follower.stop();
+  await archiver.reaches((await statusOf(node)).op);
+  await archiver.stop();
   expect(await space.json('backup', 'fresh', '--endpoints', node.endpoint)).toMatchObject({ position: end });
   expect(space.filesWith('fresh', 'name-to-erase')).toEqual([]);
 
@@ -117,14 +117,14 @@ test.concurrent('pruning keeps every state since the cutoff, and removes an eras
   expect(space.filesWith('archive', 'name-to-erase')).not.toEqual([]);
   await expectLiveState(space, node);
 
-  const shorter = startFollower(space, [node], '--retain', '1s');
+  const shorter = startArchiver(space, [node], '--retain', '1s');
   await until('the tenant is pruned', () => shorter.command.out.includes('pruned to'));
   await shorter.stop();
   expect(space.filesWith('archive', 'name-to-erase')).toEqual([]);
   await expectLiveState(space, node);
 });
 
-test.concurrent('a follower refuses another cluster, and another log under the same id', async () => {
+test.concurrent('the archiver refuses another cluster, and another log under the same id', async () => {
   const space = workspace();
   const node = await singleNode(space);
   await node.insert(5);

@@ -13,19 +13,19 @@ const dataOf = ({ path }: Workspace) =>
     .filter((name) => name.endsWith('.bin'))
     .map((name) => [name, readFileSync(path('archive', name), 'base64')]);
 
-/** Runs a follower that would prune all it can, and expects it to change no data. */
+/** Runs an archiver that would prune all it can, and expects it to change no data. */
 async function expectRefusal(space: Workspace, node: PlannedNode, reason: string): Promise<void> {
   const before = dataOf(space);
-  const follower = followHere(space, node, { retainMs: 1, baseEveryMs: 60_000 });
-  await until('the follower ends or goes on', () => follower.error() !== null || follower.saw('gap'));
-  expect(follower.error()).toMatchObject({
+  const archiver = followHere(space, node, { retainMs: 1, baseEveryMs: 60_000 });
+  await until('the archiver fails or reports a gap', () => archiver.error() !== null || archiver.saw('gap'));
+  expect(archiver.error()).toMatchObject({
     report: { code: 'OtherHistory' },
     message: expect.stringContaining(reason),
   });
   expect(dataOf(space)).toEqual(before);
 }
 
-test.concurrent('a follower neither extends nor prunes its archive for a cluster that was formatted again', async () => {
+test.concurrent('the archiver neither extends nor prunes its archive for a cluster that was formatted again', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const first = followHere(space, node, { retainMs: 60_000, baseEveryMs: 100 });
@@ -40,7 +40,7 @@ test.concurrent('a follower neither extends nor prunes its archive for a cluster
   await expectRefusal(space, twin, 'another first op');
 });
 
-test.concurrent('a follower remembers a rolled-back cluster, and the true one still continues the archive', async () => {
+test.concurrent('the archiver keeps refusing a rolled-back cluster, and continues with the original', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const { dataDir } = node.config;
@@ -61,13 +61,13 @@ test.concurrent('a follower remembers a rolled-back cluster, and the true one st
   await expectRefusal(space, node, 'has met another log');
 
   running = await swap(running, 'other', 'true');
-  const follower = followHere(space, node);
+  const archiver = followHere(space, node);
   const current = await rewritten(node);
   const { op } = await statusOf(node);
   await until('the archive continues', async () => {
     return (await space.json('inspect', 'archive', 'archive')).ranges[0].lastOp >= op;
   });
-  await follower.stop();
+  await archiver.stop();
 
   // A node that has forgotten its first op cannot show that it continues the archive after a gap.
   await eraseLog(current);

@@ -15,7 +15,7 @@ trackConcurrentTests();
 const hourUs = 3_600_000_000;
 
 test.concurrent.each(['kept', 'trimmed'])(
-  'a follower recovers from damage to ops that the cluster has %s',
+  'the archiver recovers from damage to ops that the cluster has %s',
   async (ops) => {
     const space = workspace();
     const node = await singleNode(space);
@@ -32,10 +32,10 @@ test.concurrent.each(['kept', 'trimmed'])(
     const bytes = readFileSync(file);
     writeFileSync(file, bytes.fill(bytes.readUInt8(300) ^ 1, 300, 301));
     const position = await node.insert(1);
-    const follower = followHere(space, node, { baseEveryMs: 100 });
+    const archiver = followHere(space, node, { baseEveryMs: 100 });
     await until(
       'a base follows the failure',
-      () => /problem.*base/.test(follower.events.map(({ event }) => event).join()),
+      () => /problem.*base/.test(archiver.events.map(({ event }) => event).join()),
       10_000,
     );
     const recoveredAt = Date.now() / 1000;
@@ -45,15 +45,15 @@ test.concurrent.each(['kept', 'trimmed'])(
       'it reports',
       async () => (await metricOf(node, 'archive_last_success_timestamp_seconds')) > recoveredAt,
     );
-    await follower.stop();
+    await archiver.stop();
     const gaps = ops === 'kept' ? [] : [{}];
     expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash, gaps });
-    expect(follower.saw('gap')).toBe(ops === 'trimmed');
+    expect(archiver.saw('gap')).toBe(ops === 'trimmed');
     expect((await restoreOne(space, 'archive')).answer.position).toBeGreaterThanOrEqual(position);
   },
 );
 
-test.concurrent('after a failed verification, a follower reports no success, also after a restart', async () => {
+test.concurrent('after a failed verification, the archiver reports no success, also after a restart', async () => {
   const space = workspace();
   const node = await singleNode(space);
   await space.json('backup', 'archive', '--endpoints', node.endpoint);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { startCli } from '../../support/cli.ts';
 import { clientOf, createTable, planNodes, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
-import { metricOf, startFollower, statusOf, workspace } from './fixture.ts';
+import { metricOf, startArchiver, statusOf, workspace } from './fixture.ts';
 
 const writers = 8;
 
@@ -15,8 +15,8 @@ test('an archive taken under load and failover restores every row of a deleted t
   const processes = nodes.map(({ file }) => startCli(['start', '--config', file]));
   const db = await clientOf(nodes);
   const [doomed, other] = [await createTable(db, 7), await createTable(db, 8)];
-  let follower = startFollower(space, nodes, '--base-every', '1s');
-  await follower.reaches(1);
+  let archiver = startArchiver(space, nodes, '--base-every', '1s');
+  await archiver.reaches(1);
 
   // Both tenants are written until the deletion makes the writes of one fail.
   const acknowledged = new Map<number, number>();
@@ -36,9 +36,9 @@ test('an archive taken under load and failover restores every row of a deleted t
   };
   await moreRows();
   const { op: checkpointOp } = await db.exec({ type: 'Checkpoint' });
-  await follower.command.kill();
-  follower = startFollower(space, nodes, '--base-every', '1s');
-  await follower.command.prints(`verified the base at op ${checkpointOp}:`);
+  await archiver.command.kill();
+  archiver = startArchiver(space, nodes, '--base-every', '1s');
+  await archiver.command.prints(`verified the base at op ${checkpointOp}:`);
   const { primary } = await statusOf(nodes[0]);
   await processes[primary].kill();
   await moreRows();
@@ -47,7 +47,7 @@ test('an archive taken under load and failover restores every row of a deleted t
 
   const survivors = nodes.filter((_, id) => id !== primary);
   const live = await statusOf(survivors[0]);
-  await follower.reaches(Math.max(deletion.op, live.stateHashOp));
+  await archiver.reaches(Math.max(deletion.op, live.stateHashOp));
   for (const node of survivors) {
     await until(
       'the node has a report',
@@ -56,7 +56,7 @@ test('an archive taken under load and failover restores every row of a deleted t
   }
   await Promise.all(processes.map((node) => node.kill()));
   for (const { config } of nodes) rmSync(config.dataDir, { recursive: true });
-  await follower.stop();
+  await archiver.stop();
 
   const verdict = await space.json('verify', 'archive', '--op', String(live.stateHashOp));
   expect(verdict).toMatchObject({ ok: true, gaps: [], stateHash: live.stateHash });

@@ -10,7 +10,7 @@ import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { codec, RawClient } from '../../support/raw-client.ts';
 
-// Who may come in: web pages of strangers, clients and replicas of other clusters, of other versions.
+// Nodes refuse foreign web pages, and clients and replicas of another cluster or version.
 
 let cluster: TestCluster;
 
@@ -47,14 +47,14 @@ const upgrade = {
 };
 
 describe('web pages', () => {
-  test('a foreign origin gets nothing from the admin port', async () => {
+  test('the admin port refuses a foreign origin', async () => {
     const { status, body, headers } = await get(ports().admin, '/status', { origin: 'https://evil.example' });
     expect(status).toBe(403);
     expect(body).toMatch(/https:\/\/evil\.example.*allowedOrigins/);
     expect(headers).not.toHaveProperty('access-control-allow-origin');
   });
 
-  test('a foreign name (a page whose own name was made to resolve here) neither', async () => {
+  test('the admin port refuses a foreign host name, as in DNS rebinding', async () => {
     const { status, body } = await get(ports().admin, '/status', { host: 'evil.example' });
     expect(status).toBe(403);
     expect(body).toMatch(/evil\.example.*allowedHosts/);
@@ -71,7 +71,7 @@ describe('web pages', () => {
     expect(body).toMatch(text);
   });
 
-  test("the cluster's own dashboard comes in", async () => {
+  test("the cluster's own dashboard is admitted", async () => {
     const own = `http://127.0.0.1:${ports(1).admin}`;
     expect(await get(ports().admin, '/status', { origin: own })).toMatchObject({
       status: 200,
@@ -81,14 +81,14 @@ describe('web pages', () => {
     client.close();
   });
 
-  test('a browser that is pointed at the client port is told what it is', async () => {
+  test('the client port explains itself to a browser', async () => {
     const { status, body } = await get(ports().client, '/', {});
     expect(status).toBe(426);
     expect(body).toMatch(/client port.*SDK/);
   });
 });
 
-describe('clients', () => {
+describe('a node closes the connection of a client', () => {
   const hello = { type: 'hello', protocolVersion: 1, client: clientId('1'.repeat(32)), cluster: null } as const;
   test.each([
     ['of another cluster', { ...hello, cluster: clusterId('f'.repeat(32)) }, 'wrong-cluster', /check the endpoints/],
@@ -100,20 +100,20 @@ describe('clients', () => {
     await client.closed;
   });
 
-  test('one that does not greet first', async () => {
+  test('that sends another message before hello', async () => {
     const client = await RawClient.open(`ws://127.0.0.1:${ports().client}`);
     client.send([{ type: 'status' }]);
     expect(await client.next('error')).toMatchObject({ code: 'not-greeted', message: expect.stringMatching(/hello/) });
     await client.closed;
   });
 
-  test('one that says nothing at all', async () => {
+  test('that sends nothing', async () => {
     const client = await RawClient.open(`ws://127.0.0.1:${ports().client}`);
     expect(await client.next('error')).toMatchObject({ code: 'not-greeted' });
     await client.closed;
   });
 
-  test('a damaged frame', async () => {
+  test('that sends a damaged frame', async () => {
     const client = await RawClient.open(`ws://127.0.0.1:${ports().client}`);
     const frame = codec.encodeClientFrame([hello]);
     frame[20] = (frame[20] ?? 0) ^ 1;
@@ -122,7 +122,7 @@ describe('clients', () => {
     await client.closed;
   });
 
-  test('a frame larger than any may be', async () => {
+  test('that sends an oversized frame', async () => {
     const client = await RawClient.open(`ws://127.0.0.1:${ports().client}`);
     client.send([hello]);
     await client.next('welcome');
@@ -131,8 +131,8 @@ describe('clients', () => {
   });
 });
 
-describe('replicas', () => {
-  /** Starts replica 2 with a changed configuration and a new directory; gives what it, or the others, say to it. */
+describe('the cluster refuses a replica', () => {
+  /** Starts replica 2 with a changed configuration and a new directory, and waits for `text` in its log. */
   async function impostor(changes: Record<string, unknown>, text: RegExp): Promise<void> {
     const original = readFileSync(cluster.member(2).config, 'utf8');
     const values: Record<string, unknown> = JSON.parse(original);
@@ -143,14 +143,14 @@ describe('replicas', () => {
       expect(await cli(['format', '--config', cluster.member(2).config])).toMatchObject({ code: 0 });
       cluster.start(2);
       const said = async (): Promise<true | undefined> => (text.test(cluster.logTail(2, 400)) ? true : undefined);
-      await waitFor('words about the mistake', said, { timeoutMs: 30_000 }).catch((error: unknown) => {
+      await waitFor('the mistake to be logged', said, { timeoutMs: 30_000 }).catch((error: unknown) => {
         throw new Error(`${String(error)}; the log ends with: ${cluster.logTail(2)}`);
       });
-      // The others go on without it, and let nothing of it in.
+      // The other two replicas keep serving.
       const db = await connect({ endpoints: cluster.endpoints.slice(0, 2) });
       await db.query({ tenantId: 0, table: '$tenants' });
       await db.close();
-      // One that met only nodes with another list has stopped by itself.
+      // A node whose peers all have another `replicas` list has already stopped by itself.
       await cluster.signal(2, 'SIGKILL').catch((error: unknown) => {
         if (cluster.pid(2) !== undefined) throw error;
       });
@@ -168,20 +168,19 @@ describe('replicas', () => {
     );
   }, 120_000);
 
-  test('that counts the replicas differently', async () => {
+  test('with a longer list of replicas', async () => {
     const values: { replicas: string[] } = JSON.parse(readFileSync(cluster.member(2).config, 'utf8'));
     const absent = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     await impostor({ replicas: [...values.replicas, ...absent] }, /vote.*give all nodes the same/s);
   }, 120_000);
 
-  test('with a secret the others do not have', async () => {
+  test('with a peer secret that its peers lack', async () => {
     await impostor({ peerSecret: 'one two three four five six' }, /peerSecret.*set the same peerSecret/s);
   }, 120_000);
 
-  test('that takes another one for itself', async () => {
+  test('whose list has two peers swapped', async () => {
     const values: { replicas: string[] } = JSON.parse(readFileSync(cluster.member(2).config, 'utf8'));
     const [zero = '', one = '', two = ''] = values.replicas;
-    // Its list has the first two the wrong way round.
     await impostor({ replicas: [one, zero, two] }, /check the order of `replicas`/);
   }, 120_000);
 });

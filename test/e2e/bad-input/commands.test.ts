@@ -6,8 +6,8 @@ import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { freePort } from '../../support/ports.ts';
 import { RawClient, request } from '../../support/raw-client.ts';
 
-// What a caller can get wrong: through the SDK, the command line, and frames made by hand. Each is answered with a code
-// and a sentence that says where; nothing of it changes the state, and the cluster goes on.
+// Invalid commands through the SDK, the CLI and raw frames. Each gets an error code and a message that names the
+// mistake, and changes no state.
 
 let cluster: TestCluster;
 let db: Database;
@@ -33,18 +33,18 @@ afterAll(() => cluster?.destroy());
 
 const insert = (row: unknown): unknown => ({ type: 'Insert', tenantId, table: 'patients', row });
 
-/** A mistake, the code it meets, and what the sentence must name. */
+/** Name, command, expected error code, and a pattern for the message. */
 const mistakes: readonly (readonly [string, unknown, string, RegExp])[] = [
   ['an unknown command', { type: 'Explode', tenantId }, 'InvalidCommand', /Explode.*|type/],
   ['no type', { tenantId }, 'InvalidCommand', /type/],
   ['a text as tenant', { type: 'DeleteTenant', tenantId: '1' }, 'InvalidTenantId', /tenant/i],
   ['a fraction as tenant', { type: 'DeleteTenant', tenantId: 1.5 }, 'InvalidTenantId', /tenant/i],
   ['tenant 0', { type: 'CreateTenant', tenantId: 0, name: 'x' }, 'InvalidTenantId', /tenant/i],
-  ['a tenant nobody made', { type: 'DeleteTenant', tenantId: 77 }, 'TenantNotFound', /77/],
-  ['a table nobody made', { type: 'Insert', tenantId, table: 'nothing', row: { id: 1 } }, 'TableNotFound', /nothing/],
-  ['a column nobody made', insert({ id: 2, name: 'x', nmae: 'y' }), 'ColumnNotFound', /nmae/],
+  ['an unknown tenant', { type: 'DeleteTenant', tenantId: 77 }, 'TenantNotFound', /77/],
+  ['an unknown table', { type: 'Insert', tenantId, table: 'nothing', row: { id: 1 } }, 'TableNotFound', /nothing/],
+  ['an unknown column', insert({ id: 2, name: 'x', nmae: 'y' }), 'ColumnNotFound', /nmae/],
   ['a missing column', insert({ id: 2 }), 'NotNullViolation', /name/],
-  ['a null where none may be', insert({ id: 2, name: null }), 'NotNullViolation', /name/],
+  ['null in a required column', insert({ id: 2, name: null }), 'NotNullViolation', /name/],
   ['a number as text', insert({ id: 2, name: 3 }), 'TypeMismatch', /name.*text/],
   ['a text as int', insert({ id: 'two', name: 'x' }), 'TypeMismatch', /id.*int/],
   ['a fraction as int', insert({ id: 2.5, name: 'x' }), 'TypeMismatch', /id.*int/],
@@ -52,7 +52,7 @@ const mistakes: readonly (readonly [string, unknown, string, RegExp])[] = [
   ['a list as a row', insert([1, 'x']), 'InvalidCommand', /row/],
   ['no row', insert(undefined), 'InvalidCommand', /row/],
   ['a lone surrogate', insert({ id: 2, name: 'a\ud800b' }), 'InvalidCommand|TypeMismatch', /name|surrogate|Unicode/i],
-  ['the same key again', insert({ id: 1, name: 'Eve' }), 'DuplicateKey', /patients/],
+  ['a duplicate key', insert({ id: 1, name: 'Eve' }), 'DuplicateKey', /patients/],
   ['a row too large', insert({ id: 2, name: 'x'.repeat(300_000) }), 'RowTooLarge', /\d{6}/],
   [
     'a table named __proto__',
@@ -61,26 +61,26 @@ const mistakes: readonly (readonly [string, unknown, string, RegExp])[] = [
     /table|name/,
   ],
   [
-    'a column type that is none',
+    'an unknown column type',
     { type: 'CreateTable', tenantId, table: 't', columns: { id: 'number' }, primaryKey: ['id'] },
     'InvalidCommand',
     /id|number/,
   ],
   [
-    'a key column that is none',
+    'an unknown key column',
     { type: 'CreateTable', tenantId, table: 't', columns: { id: 'int' }, primaryKey: ['key'] },
     'InvalidCommand|ColumnNotFound',
     /key/,
   ],
   [
-    'a field nobody knows',
+    'an unknown field',
     { type: 'Delete', tenantId, table: 'patients', key: { id: 1 }, ifVerison: 3 },
     'InvalidCommand',
     /ifVerison/,
   ],
 ];
 
-/** Those that JSON cannot carry. */
+/** Mistakes that JSON cannot express. */
 const inProcessOnly: readonly (readonly [string, unknown, string, RegExp])[] = [
   ['NaN', insert({ id: 2, name: 'x', score: Number.NaN }), 'TypeMismatch|InvalidCommand', /score/],
   ['Infinity as an int', insert({ id: Number.POSITIVE_INFINITY, name: 'x' }), 'TypeMismatch|InvalidCommand', /id/],
@@ -105,7 +105,7 @@ async function rowsNow(): Promise<unknown> {
   return (await db.tenant(tenantId).table('patients').query()).rows;
 }
 
-describe('through the SDK', () => {
+describe('the SDK rejects', () => {
   test.each([...mistakes, ...inProcessOnly])('%s', async (_name, command, code, text) => {
     const before = await rowsNow();
     const error: unknown = await db.exec(command as never).then(
@@ -118,17 +118,17 @@ describe('through the SDK', () => {
     expect(await rowsNow()).toEqual(before);
   });
 
-  test('a cycle', async () => {
+  test('a cyclic value', async () => {
     await expect(db.exec(insert({ id: 2, name: 'x', more: cycle }) as never)).rejects.toMatchObject({
       outcome: 'not-applied',
     });
   });
 
-  test('no word of it reaches an ordinary object', () => {
+  test('__proto__ without polluting Object.prototype', () => {
     expect(Object.hasOwn(Object.prototype, 'admin')).toBe(false);
   });
 
-  test('queries', async () => {
+  test('invalid queries, and names the mistake', async () => {
     const patients = db.tenant(tenantId).table('patients');
     const wrong: readonly (readonly [unknown, RegExp])[] = [
       [{ where: { nobody: 1 } }, /nobody/],
@@ -146,8 +146,8 @@ describe('through the SDK', () => {
   });
 });
 
-describe('through the command line', () => {
-  test('each in its place, and the exit code says that some failed', async () => {
+describe('the CLI', () => {
+  test('reports each rejection at its index, runs the valid commands and exits with 1', async () => {
     const commands = [
       insert({ id: 10, name: 'first' }),
       ...mistakes.map(([, command]) => command),
@@ -172,7 +172,7 @@ describe('through the command line', () => {
     });
   });
 
-  test('what is no JSON, or no command, is wrong usage', async () => {
+  test('treats invalid JSON and non-commands as wrong usage', async () => {
     const endpoints = cluster.endpoints.join(',');
     for (const argument of ['{"type": }', '42', 'null', '"Insert"']) {
       const { code, err, out } = await cli(['exec', argument, '--endpoints', endpoints]);
@@ -185,7 +185,7 @@ describe('through the command line', () => {
     expect(refused.out + refused.err).toMatch(/__proto__/);
   });
 
-  test('nobody there, and no endpoint at all', async () => {
+  test('explains an unreachable endpoint and one with the wrong scheme', async () => {
     const closed = `127.0.0.1:${await freePort()}`;
     const nobody = await cli(['query', '{"tenantId":1,"table":"patients"}', '--endpoints', `ws://${closed}`]);
     expect(nobody.code).toBe(1);
@@ -196,8 +196,8 @@ describe('through the command line', () => {
   });
 });
 
-describe('in frames made by hand', () => {
-  test('a command the SDK would have stopped is refused before it is replicated', async () => {
+describe('with raw frames', () => {
+  test('an invalid command is refused before it is replicated', async () => {
     const primary = await cluster.primary();
     const raw = await RawClient.greet(cluster.endpoints[primary] ?? '');
     const session = await raw.register();
@@ -214,7 +214,7 @@ describe('in frames made by hand', () => {
     raw.close();
   });
 
-  test('a request sent ten times takes effect once; another one under its number is called a mismatch', async () => {
+  test('a request sent ten times applies once, and another body under its number is a mismatch', async () => {
     const primary = await cluster.primary();
     const raw = await RawClient.greet(cluster.endpoints[primary] ?? '');
     const session = await raw.register();
@@ -227,7 +227,7 @@ describe('in frames made by hand', () => {
     for (;;) {
       const next = await raw.next('reply', deadline - performance.now());
       if (next.reply.type === 'mismatch') break;
-      // The answers to the other nine, all the same.
+      // The nine repeats get the same reply.
       expect(next.reply).toEqual(reply);
     }
     const { rows } = await db
@@ -239,7 +239,7 @@ describe('in frames made by hand', () => {
   });
 });
 
-test('in the end all nodes live and agree', async () => {
+test('afterwards, all nodes run and agree', async () => {
   const { hash } = await cluster.converged();
   expect(hash).toMatch(/^[0-9a-f]+$/);
 });

@@ -9,8 +9,7 @@ import { temporaryDirectory } from '../../support/files.ts';
 import { freeBasePort, freePort, freePorts } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 
-// What an operator can get wrong before a node runs. Each mistake is refused, in words that name what to change, and
-// nothing that was there is touched.
+// Mistakes in a node's setup. Each is refused with a message that names the fix, and changes no existing file.
 
 const { path: root, remove } = temporaryDirectory();
 /** A command that should be refused may start a node instead, which never ends by itself. */
@@ -54,7 +53,7 @@ beforeAll(async () => {
 });
 afterAll(remove);
 
-describe('configuration', () => {
+describe('a node refuses a configuration with', () => {
   const own = () => `127.0.0.1:${ports[1]}`;
   const cases: readonly (readonly [string, () => Keys, RegExp])[] = [
     [
@@ -70,7 +69,7 @@ describe('configuration', () => {
       /`client` already uses.*three different ports/s,
     ],
     ['a mistyped key', () => ({ datadir: 'x' }), /Did you mean "dataDir"/],
-    ['a cluster id that is none', () => ({ clusterId: 'my cluster' }), /clusterId.*32 hex digits/s],
+    ['an invalid cluster id', () => ({ clusterId: 'my cluster' }), /clusterId.*32 hex digits/s],
     ['a replica number as text', () => ({ replica: 'zero' }), /replica/],
     ['no data directory', () => ({ dataDir: undefined }), /dataDir.*--data-dir.*KIMBERLITE_DATA_DIR/s],
     ['an address without a port', () => ({ client: '127.0.0.1' }), /client.*host:port/s],
@@ -87,14 +86,14 @@ describe('configuration', () => {
     expect(started.err).toMatch(text);
   });
 
-  test('config check names all of several mistakes at once', async () => {
+  test('several mistakes, which config check names together', async () => {
     const file = configFile({ clusterId: 'my cluster', datadir: 'x', client: 'nowhere' });
     const { code, out, err } = await run(['config', 'check', file]);
     expect(code).not.toBe(0);
     for (const text of [/clusterId/, /Did you mean "dataDir"/, /client/]) expect(out + err).toMatch(text);
   });
 
-  test('a file that is missing, and one that is no YAML', async () => {
+  test('a missing file or invalid YAML', async () => {
     const missing = await run(['start', '--config', join(root, 'nowhere.yaml')]);
     expect(missing.code).not.toBe(0);
     expect(missing.err).toMatch(/nowhere\.yaml/);
@@ -106,15 +105,15 @@ describe('configuration', () => {
   });
 });
 
-describe('data directory', () => {
-  test('missing', async () => {
+describe('a node refuses a data directory', () => {
+  test('that is missing', async () => {
     const { code, err } = await run(['start', '--config', configFile({ dataDir: join(root, 'nothing') })]);
     expect(code).toBe(1);
     expect(err).toMatch(/nothing does not exist.*kimberlite format/s);
     expect(existsSync(join(root, 'nothing'))).toBe(false);
   });
 
-  test('there, but not formatted', async () => {
+  test('that is not formatted', async () => {
     const dataDir = join(root, 'empty');
     mkdirSync(dataDir);
     const { code, err } = await run(['start', '--config', configFile({ dataDir })]);
@@ -141,7 +140,7 @@ describe('data directory', () => {
     expect(contents(join(root, 'node-0'))).toEqual(before);
   });
 
-  test('formatted twice', async () => {
+  test('that is already formatted, when asked to format it', async () => {
     const before = contents(join(root, 'node-0'));
     const { code, err } = await run(['format', '--config', configFile()]);
     expect(code).toBe(1);
@@ -149,7 +148,7 @@ describe('data directory', () => {
     expect(contents(join(root, 'node-0'))).toEqual(before);
   });
 
-  test('its log without the superblock', async () => {
+  test('without a superblock', async () => {
     const dataDir = join(root, 'headless');
     cpSync(join(root, 'node-0'), dataDir, { recursive: true });
     rmSync(join(dataDir, 'superblock'));
@@ -158,7 +157,7 @@ describe('data directory', () => {
     expect(err).toMatch(/superblock/);
   });
 
-  test('one file shorter than it was', async () => {
+  test('with a truncated segment', async () => {
     const dataDir = join(root, 'short');
     cpSync(join(root, 'node-0'), dataDir, { recursive: true });
     const name = readdirSync(dataDir).find((file) => file.startsWith('segment')) ?? '';
@@ -168,7 +167,7 @@ describe('data directory', () => {
     expect(err).toMatch(new RegExp(`${name} has 8192 bytes and should have \\d+`));
   });
 
-  test('a file in its place, or in the way', async () => {
+  test('whose path is a file or lies below one', async () => {
     const file = join(root, 'a-file');
     writeFileSync(file, 'not a directory');
     for (const command of ['start', 'format']) {
@@ -184,7 +183,7 @@ describe('data directory', () => {
     expect(readFileSync(file, 'utf8')).toBe('not a directory');
   });
 
-  // Root may write where mode bits say no, so a read-only mount stands for "no permission", where one can be made.
+  // Root ignores mode bits, so a read-only mount stands in for a missing permission.
   const mounts = spawnSync('unshare', ['--mount', 'true']).status === 0;
   test.skipIf(!mounts)('on a read-only mount', async () => {
     const dataDir = join(root, 'read-only');
@@ -207,7 +206,7 @@ describe('data directory', () => {
   });
 });
 
-describe('ports', () => {
+describe('a node refuses to start on', () => {
   test.each(['client', 'peer', 'admin'] as const)('a busy %s port', async (key) => {
     const busy = await freePort();
     const blocker = createServer();
@@ -225,8 +224,8 @@ describe('ports', () => {
   });
 });
 
-describe('dev', () => {
-  test('a busy port, before anything is formatted', async () => {
+describe('dev refuses', () => {
+  test('a busy port before it formats anything', async () => {
     const busy = await freeBasePort();
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(busy, '127.0.0.1', resolve));
@@ -238,7 +237,7 @@ describe('dev', () => {
     expect(existsSync(join(dataDir, 'node-0'))).toBe(false);
   });
 
-  test('one node directory missing', async () => {
+  test('a cluster with a missing node directory', async () => {
     const dataDir = join(root, 'dev');
     for (const node of ['node-0', 'node-2']) {
       mkdirSync(join(dataDir, node), { recursive: true });
@@ -255,7 +254,7 @@ describe('dev', () => {
     expect(readdirSync(dataDir).sort()).toEqual(['cluster.json', 'node-0', 'node-2']);
   });
 
-  test('a directory of somebody else', async () => {
+  test('a directory with foreign files', async () => {
     const dataDir = join(root, 'photos');
     mkdirSync(dataDir);
     writeFileSync(join(dataDir, 'cat.jpg'), 'meow');
@@ -269,7 +268,7 @@ describe('dev', () => {
 });
 
 describe('a second process on one directory', () => {
-  test('is refused, and the first one lives', async () => {
+  test('is refused, and the first keeps running', async () => {
     const first = startCli(['start', '--config', configFile()]);
     await until('the first node logs', () => first.err !== '');
     const [client, admin] = await freePorts(2);

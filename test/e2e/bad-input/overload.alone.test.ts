@@ -7,13 +7,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { question, RawClient, request } from '../../support/raw-client.ts';
 
-// More than the cluster can take: answers nobody reads, requests nobody waits for, rows beyond the budget. Each is
-// refused with words, memory stays bounded, and whoever behaves is served.
+// Overload from unread replies, floods of requests and rows beyond the budget. Each is refused with a reason, memory
+// stays bounded, and well-behaved clients are still served.
 
 let cluster: TestCluster;
 let db: Database;
 const tenantId = 1;
-/** What a node may take beyond what it had: queues at their bounds, and garbage not yet collected. */
+/** The growth allowed to a node: full queues, and garbage that is not yet collected. */
 const growthMaxMiB = 768;
 
 beforeAll(async () => {
@@ -27,18 +27,18 @@ beforeAll(async () => {
 afterAll(() => cluster?.destroy());
 
 const blobs = () => db.tenant(tenantId).table('blobs');
-/** A megabyte of rows: the answer to a question for all of them. */
+/** Writes a megabyte, which a query for all rows returns. */
 const fillBlobs = () =>
   Promise.all(Array.from({ length: 10 }, (_, id) => blobs().upsert({ id, value: 'x'.repeat(100_000) })));
 const pidOf = (replica: number): number => cluster.pid(replica) ?? 0;
 
-/** Most memory a process ever had resident, in MiB. */
+/** The peak resident memory of a process. */
 function peakMiB(pid: number): number {
   const found = /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
   return Number(found?.[1] ?? 0) / 1024;
 }
 
-/** An ordinary client beside the trouble; `stop` gives what went wrong for it. */
+/** Runs a well-behaved client. `stop` returns the problems that it saw. */
 function bystander(): { stop: () => Promise<{ calls: number; problems: string[] }> } {
   const table = db.tenant(tenantId).table('beside');
   let running = true;
@@ -65,32 +65,32 @@ function bystander(): { stop: () => Promise<{ calls: number; problems: string[] 
   };
 }
 
-test('a client that never reads its replies is closed, and nobody else notices', async () => {
+test('a client that never reads its replies is disconnected, and other clients are unaffected', async () => {
   await fillBlobs();
   const primary = await cluster.primary();
   const before = peakMiB(pidOf(primary));
   const beside = bystander();
-  const deaf = await RawClient.greet(cluster.endpoints[primary] ?? '');
-  deaf.stopReading();
-  // A megabyte each: 600 MB that the node is asked to keep for somebody who does not come for it.
+  const slowReader = await RawClient.greet(cluster.endpoints[primary] ?? '');
+  slowReader.stopReading();
+  // Each reply has a megabyte, so the node would have to buffer 600 MB.
   for (let i = 0; i < 60; i++)
-    deaf.send(Array.from({ length: 10 }, (_, j) => question(10 * i + j + 1, { tenantId, table: 'blobs' })));
+    slowReader.send(Array.from({ length: 10 }, (_, j) => question(10 * i + j + 1, { tenantId, table: 'blobs' })));
   const metric = async (): Promise<true | undefined> => {
     const metrics = await fetch(`http://127.0.0.1:${cluster.members[primary]?.admin}/metrics`)
       .then((response) => response.text())
       .catch(() => '');
     return /client_refusals_total\{[^}]*reason="slow-reader"[^}]*\} [1-9]/.test(metrics) ? true : undefined;
   };
-  await waitFor('the deaf client being closed as a slow reader', metric, { timeoutMs: 60_000, everyMs: 200 });
+  await waitFor('the slow reader to be disconnected', metric, { timeoutMs: 60_000, everyMs: 200 });
   expect(cluster.logTail(primary, 1000)).toMatch(/disconnected a client that is not reading its replies/);
   const { calls, problems } = await beside.stop();
-  deaf.close();
+  slowReader.close();
   expect(problems).toEqual([]);
   expect(calls).toBeGreaterThan(0);
   expect(peakMiB(pidOf(primary)) - before).toBeLessThan(growthMaxMiB);
 }, 120_000);
 
-test('a thousand large questions in one frame do not take the memory of a thousand answers', async () => {
+test('a thousand large queries in one frame do not buffer a thousand replies', async () => {
   await fillBlobs();
   const primary = await cluster.primary();
   const before = peakMiB(pidOf(primary));
@@ -105,7 +105,7 @@ test('a thousand large questions in one frame do not take the memory of a thousa
   greedy.close();
 }, 120_000);
 
-test('a request that is sent a thousand times in one frame does not take the memory of a thousand outcomes', async () => {
+test('a request repeated 2,000 times in one frame does not buffer its outcome each time', async () => {
   await fillBlobs();
   const primary = await cluster.primary();
   const greedy = await RawClient.greet(cluster.endpoints[primary] ?? '');
@@ -124,14 +124,14 @@ test('a request that is sent a thousand times in one frame does not take the mem
 }, 120_000);
 
 describe('more load than the cluster can take', () => {
-  test('is refused with `overloaded` and a time to come back, and takes the queue from nobody for good', async () => {
+  test('is refused with a retry delay, and does not block the queue permanently', async () => {
     const primary = await cluster.primary();
     const before = peakMiB(pidOf(primary));
     const endpoint = cluster.endpoints[primary] ?? '';
     const lanes = await Promise.all(Array.from({ length: 24 }, () => RawClient.greet(endpoint)));
     const sessions = await Promise.all(lanes.map((lane) => lane.register()));
     const value = 'y'.repeat(8000);
-    // Number 1 of each session comes last, so that all others have to wait: 80 MB, of which 32 may.
+    // Request 1 of each session is never sent, so all others must wait: 80 MB, against a limit of 32.
     const perLane = 400;
     const upsert = (l: number, n: number) =>
       request(
@@ -141,7 +141,7 @@ describe('more load than the cluster can take', () => {
       );
     for (const [l, lane] of lanes.entries()) {
       for (let n = 2; n <= perLane; n++) lane.send([upsert(l, n)]);
-      // In portions: what is tried is how much waits, not how much arrives in one moment.
+      // Pace the sends: this tests how much may wait, not how much may arrive at once.
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     const refused = () => lanes.flatMap((lane) => lane.received).filter((message) => message.type === 'reply');
@@ -149,7 +149,7 @@ describe('more load than the cluster can take', () => {
     for (const message of refused()) {
       if (message.type !== 'reply' || message.reply.type !== 'refused') throw new Error(JSON.stringify(message));
       const { reason, retryAfterMs } = message.reply.refusal;
-      // Where the machine is so slow that the primary was thought dead, the next one has nothing of this.
+      // On a slow machine the primary may be replaced, which gives the other reasons.
       expect(reason).toMatch(/^(overloaded|view-change|not-primary|recovering)$/);
       expect(retryAfterMs).toBeGreaterThan(0);
     }
@@ -160,7 +160,7 @@ describe('more load than the cluster can take', () => {
     await cluster.converged();
   }, 180_000);
 
-  test('the SDK refuses what exceeds its own queue at once, and says that nothing happened', async () => {
+  test('is refused by the SDK as not applied once its own queue is full', async () => {
     const hurried = await connect({ endpoints: cluster.endpoints });
     const table = hurried.tenant(tenantId).table('beside');
     const settled = await Promise.allSettled(
@@ -177,7 +177,7 @@ describe('more load than the cluster can take', () => {
   }, 120_000);
 });
 
-test('state filled to its budget is refused by name, survives a restart full, and can be emptied', async () => {
+test('a state at its budget refuses growth, also after a restart, and can be emptied', async () => {
   await db.tenant(tenantId).dropTable('blobs');
   await db.tenant(tenantId).createTable('blobs', { columns: { id: 'int', value: 'text' }, primaryKey: ['id'] });
   const table = blobs();

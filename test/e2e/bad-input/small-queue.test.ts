@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { clusterForTest } from '../../support/cluster.ts';
 
-// More answers than the queue holds were made for it at once, and it was closed for them, again and again.
-test('a client may ask for much at once where little may wait for it', async () => {
+// The replies exceed the queue together, so the node must produce them as the client reads.
+test('a client whose replies exceed clientQueueBytes together stays connected', async () => {
   const settings = { clientQueueBytes: 8_388_608 };
   const cluster = await clusterForTest({ nodes: 1, settings });
   const db = await cluster.connect();

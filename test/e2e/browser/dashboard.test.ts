@@ -83,7 +83,7 @@ async function pressByKeyboard(
   await page.keyboard.press('Enter');
 }
 
-test('the page is complete in itself, and carries the licences of its libraries', async () => {
+test('the page loads nothing external, and carries the licences of its libraries', async () => {
   const html = await (await fetch(adminUrl(0))).text();
   expect(html).not.toMatch(/(src|href)="(https?:)?\/\//);
   for (const part of ['lang="en"', 'name="viewport"', 'Jason Miller', 'Leon Sorokin']) expect(html).toContain(part);
@@ -229,7 +229,7 @@ test('says that a custom state machine has no tables', async () => {
   await page.getByText('runs a custom state machine').waitFor();
 });
 
-test('keeps working when the primary that served it dies, and says so when all nodes have', async () => {
+test('keeps working when the primary that served it dies, and reports when all nodes are down', async () => {
   const primary = await cluster.primary();
   const [second = 0, third = 0] = [0, 1, 2].filter((replica) => replica !== primary);
   const page = await visit('', '#summary.good', primary);

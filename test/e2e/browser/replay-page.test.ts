@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 
-// The kernel that a node runs, unchanged, in a browser's tab: from the node's files it comes to the node's state.
+// The node's own kernel runs in a browser tab, and replays the node's files to the node's state.
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -39,7 +39,7 @@ test('replays the directory of a node to the state hash of that node', async () 
       .tenant(1)
       .table('t')
       .insert({ id, text: `Zeile ${id} ☃`, at: id / 7 });
-  // Browsers have their own opinion of what a text may begin with.
+  // A browser's TextDecoder drops a leading byte order mark by default.
   await db
     .tenant(1)
     .table('t')
@@ -54,13 +54,13 @@ test('replays the directory of a node to the state hash of that node', async () 
   expect(await verdict(page)).toEqual({ kind: 'good', text: 'The state hashes match.' });
   await expect(page.locator('#facts').textContent()).resolves.toContain(status.stateHash);
 
-  // A hash may also be written down afterwards.
+  // The expected hash can also be entered after the replay.
   await page.locator('#expected').fill('0'.repeat(32));
   expect((await verdict(page)).kind).toBe('bad');
   await page.locator('#expected').fill(status.stateHash);
   expect((await verdict(page)).kind).toBe('good');
 
-  // The directory above holds those of all nodes.
+  // The parent directory is not a data directory.
   await page.locator('#directory').setInputFiles(cluster.directory);
   await page.locator('#verdict.bad', { hasText: 'The directory has no superblock' }).waitFor();
 

@@ -10,7 +10,7 @@ import { Browser, requireBrowser } from '../../support/browser.ts';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { repository } from '../../support/files.ts';
 
-// The SDK as a web application has it: bundled with a bundler's defaults, on a page of its own, at a cluster that knows the page.
+// The SDK in a web application: bundled with default settings, and served from its own origin.
 
 const here = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const browser = new Browser();
@@ -55,9 +55,7 @@ afterAll(async () => {
 const roundTrip = (page: Page): Promise<unknown> =>
   page.evaluate(`roundTrip(${JSON.stringify(cluster.endpoints[0])}).catch((error) => error.message)`);
 
-test('an application in a browser reads, writes and watches, and hears why a node may turn its page away', async ({
-  skip,
-}) => {
+test('a page reads, writes and watches, and a page of another origin learns why it is refused', async ({ skip }) => {
   requireBrowser({ skip });
   const content = await bundle();
   const { page } = await browser.visit(`${addressOf(known)}/`, 'p');
@@ -70,7 +68,7 @@ test('an application in a browser reads, writes and watches, and hears why a nod
   expect(await roundTrip(stranger)).toContain(`allowedOrigins; this page's origin is ${addressOf(strange)}`);
 });
 
-test('an application compiles with what the SDK alone says of its types', () => {
+test("an application compiles with only the SDK's type declarations", () => {
   const compiler = join(repository, 'node_modules/typescript/bin/tsc');
   const { stdout, status } = spawnSync(process.execPath, [compiler, '-p', here('web-application')], {
     encoding: 'utf8',

@@ -185,7 +185,7 @@ it('dev does not restart a node that was removed from the cluster', async () => 
   await dev.stop();
 });
 
-it('a node whose parent went while it was still loading its code stops as well', async () => {
+it('a node stops if its parent exits while the node is still loading', async () => {
   const node = [
     ...['--cluster-id', 'c'.repeat(32), '--replica', '0', '--data-dir', directoryForTest()],
     ...['--replicas', `127.0.0.1:${await freePort()}`, '--client', '127.0.0.1:0', '--admin', '127.0.0.1:0'],
@@ -197,7 +197,7 @@ it('a node whose parent went while it was still loading its code stops as well',
   expect(code).toBe(0);
 });
 
-it('the package is found by its name, from the built output', () => {
+it('a checkout resolves the SDK and the CLI by name', () => {
   expect(existsSync(join(repository, 'node_modules/@kimberlite/client/dist/index.js'))).toBe(true);
   expect(existsSync(join(repository, 'node_modules/.bin/kimberlite'))).toBe(true);
 });

@@ -16,7 +16,7 @@ it('a command whose output does not fit onto the disk fails', async () => {
   const directory = temporaryDirectory();
   const file = join(directory.path, 'help.txt');
   try {
-    // The last write is cut short, with no error: so does a disk that becomes full.
+    // The limit cuts the last write short without an error, as a disk does when it fills up.
     const cut = await shell(`ulimit -f 1; ${help} > '${file}'`);
     expect(cut).toEqual({ code: 1, err: expect.stringContaining('incomplete: EFBIG') });
     expect(readFileSync(file, 'utf8')).toMatch(/^Usage: /);
@@ -26,7 +26,7 @@ it('a command whose output does not fit onto the disk fails', async () => {
   expect(await shell(`${help} > /dev/full`)).toEqual({ code: 1, err: expect.stringContaining('incomplete: ENOSPC') });
 });
 
-it('a reader that leaves early is no failure', async () => {
+it('a reader that closes the pipe early causes no failure', async () => {
   expect(await shell(`{ ${help}; echo $? >&2; } | true`)).toEqual({ code: 0, err: '0\n' });
 });
 

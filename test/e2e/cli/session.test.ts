@@ -8,10 +8,9 @@ import { freeBasePort } from '../../support/ports.ts';
 import { TestProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
 
-// Real processes, several a test: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
 
-// The session of the product's description, on a cluster of real processes, as somebody would type it.
+// A typical CLI session on a dev cluster. The tests run in order.
 
 const directory = temporaryDirectory();
 let dev: DevCluster;
@@ -41,7 +40,7 @@ interface Status {
 }
 const status = async (): Promise<Status> => JSON.parse((await on('status')).out) as Status;
 
-describe('through the CLI', () => {
+describe('the CLI', () => {
   it('creates a tenant and a table, writes, and reads what it wrote', async () => {
     const table = { columns: { id: 'int', name: 'text', born: 'timestamp?' }, primaryKey: ['id'] };
     const made = await exec([
@@ -79,7 +78,7 @@ describe('through the CLI', () => {
     });
   });
 
-  it('goes on after a rejection, and says so by the exit code', async () => {
+  it('continues after a rejection, and exits with 1', async () => {
     const { code, rows } = await exec([
       { type: 'Insert', tenantId: 1, table: 'patients', row: { id: 1, name: 'twice' } },
       { type: 'Insert', tenantId: 1, table: 'patients', row: { id: 2, name: 'Grace' } },
@@ -96,7 +95,7 @@ describe('through the CLI', () => {
     expect(rows[0]).toHaveProperty('position');
   });
 
-  it('changes rows together or not at all', async () => {
+  it('applies a transaction entirely or not at all', async () => {
     const [table, name] = ['patients', 'Grace H.'];
     const rename = { type: 'Update', table, key: { id: 2 }, set: { name } };
     const whole = (where: object, ...commands: object[]) => ({
@@ -155,7 +154,7 @@ describe('through the CLI', () => {
     expect(JSON.parse(nowhere.out)).toMatchObject({ ok: false, error: { code: 'TableNotFound' } });
   });
 
-  it('shows a row a node with equal state hashes at equal ops', async () => {
+  it('shows one status row per node, with equal state hashes at equal ops', async () => {
     let seen = await status();
     await until('all replicas have applied the same op', async () => {
       seen = await status();
@@ -176,7 +175,7 @@ describe('through the CLI', () => {
     }
   });
 
-  it('verifies the directory of a running node: the replay gives the state hash of all', async () => {
+  it('verifies the directory of each running node to its state hash', async () => {
     const { replicas } = await status();
     for (const { replica, stateHash, stateHashOp } of replicas) {
       const { code, out } = await cli(['verify', join(dev.directory, `node-${replica}`), '--json']);
@@ -186,7 +185,7 @@ describe('through the CLI', () => {
     }
   });
 
-  it('looks into a directory beside the running node', async () => {
+  it('inspects the directory of a running node', async () => {
     const node = join(dev.directory, 'node-0');
     const superblock = JSON.parse((await cli(['inspect', 'superblock', node, '--json'])).out) as object;
     expect(superblock).toMatchObject({ cluster: (await status()).cluster, replica: 0, checkpoint: 0 });
@@ -205,7 +204,7 @@ describe('through the CLI', () => {
     expect((await cli(['inspect', 'op', '999999', node])).code).toBe(1);
   });
 
-  it('takes statements at the prompt', async () => {
+  it('runs statements in the REPL', async () => {
     const lines = ['use 1', 'insert patients {"id": 7, "name": "Eva"}', 'get patients {"id": 7}', 'what?', ''];
     const { code, out, err } = await cli(['repl', '--endpoints', dev.endpoints], {
       stdin: lines.join('\n'),
@@ -216,7 +215,7 @@ describe('through the CLI', () => {
     expect(code).toBe(1);
   });
 
-  it('measures', async () => {
+  it('runs a benchmark and removes its tenant', async () => {
     const { code, out } = await on(
       'bench',
       '--seconds',
@@ -239,8 +238,8 @@ describe('through the CLI', () => {
   });
 });
 
-it('through the SDK, in ten lines of plain JavaScript', async () => {
-  // In the repository, as a user of the package would have it in node_modules.
+it('a plain JavaScript program writes and reads through the SDK', async () => {
+  // The script lies in node_modules, so that it resolves the SDK by name.
   const script = join(repository, 'node_modules', `.kimberlite-session-${process.pid}.mjs`);
   const endpoints = JSON.stringify(dev.endpoints.split(','));
   writeFileSync(
@@ -273,7 +272,7 @@ try {
   }
 });
 
-it('a node that is killed comes back by itself, with the same state', async () => {
+it('dev restarts a killed node, which catches up', async () => {
   const before = await status();
   const victim = before.replicas.find((row) => row['role'] === 'backup');
   process.kill(Number(victim?.['pid']), 'SIGKILL');
@@ -289,7 +288,7 @@ it('a node that is killed comes back by itself, with the same state', async () =
   expect(dev.process.err).toContain('starting it again');
 });
 
-it('says what is wrong with a second cluster in the same place', async () => {
+it('a second cluster or node on the same directory or port is refused with the reason', async () => {
   const same = await cli(['dev', '--data-dir', dev.directory, '--base-port', String(await freeBasePort())]);
   expect(same.code).toBe(1);
   expect(same.err).toMatch(/already running in /);

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { until } from '../../support/wait.ts';
 
-// Each effect of the kernel, seen to happen in running nodes, and not to happen again when they replay their logs.
+// Running nodes perform each kernel effect, and do not repeat it when they replay their logs.
 
 vi.setConfig({ testTimeout: 240_000 });
 
@@ -20,7 +20,7 @@ afterAll(() => cluster?.destroy());
 const checkpointsOf = (replica: number): readonly string[] =>
   readdirSync(join(cluster.directory, `node-${replica}`)).filter((file) => /^checkpoint-\d+\.ckp$/.test(file));
 
-/** Alerts that were raised by each node since it started. */
+/** The number of alerts that each node has raised since it started. */
 const alerts = (): Promise<number[]> =>
   Promise.all(
     replicas.map(async (replica) => {
@@ -30,7 +30,7 @@ const alerts = (): Promise<number[]> =>
     }),
   );
 
-test('FlushToDisk and DeleteFile: every replica writes a checkpoint, and Compact leaves the newest alone', async () => {
+test('FlushToDisk and DeleteFile: every replica writes checkpoints, and Compact keeps only the newest', async () => {
   await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 90_000 });
   const { op: first } = await db.exec({ type: 'Checkpoint' });
   const has = (op: number) => (replica: number) => checkpointsOf(replica).some((file) => file.includes(String(op)));
@@ -43,12 +43,12 @@ test('FlushToDisk and DeleteFile: every replica writes a checkpoint, and Compact
   expect(replicas.every(has(second))).toBe(true);
 });
 
-test('SendMessage, TriggerAlert and BroadcastMessage: told once, to those whom they concern, and not on replay', async () => {
-  const heard: Notice[] = [];
-  const overheard: Notice[] = [];
+test('SendMessage, TriggerAlert and BroadcastMessage reach only their recipients, once, and not on replay', async () => {
+  const notices: Notice[] = [];
+  const otherNotices: Notice[] = [];
   const { endpoints } = cluster;
-  const db = await connect({ endpoints, timeoutMs: 90_000, onNotice: (notice) => heard.push(notice) });
-  const other = await connect({ endpoints, timeoutMs: 90_000, onNotice: (notice) => overheard.push(notice) });
+  const db = await connect({ endpoints, timeoutMs: 90_000, onNotice: (notice) => notices.push(notice) });
+  const other = await connect({ endpoints, timeoutMs: 90_000, onNotice: (notice) => otherNotices.push(notice) });
   await db.createTenant({ tenantId: 1, name: 'small', quotaBytes: 10_000 });
   await other.createTenant({ tenantId: 2, name: 'other' });
   await db.tenant(1).createTable('t', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
@@ -62,11 +62,11 @@ test('SendMessage, TriggerAlert and BroadcastMessage: told once, to those whom t
   const table = db.tenant(1).table('t');
   const positions: number[] = [];
   for (let id = 0; id < 8; id++) positions.push((await table.insert({ id, text: 'x'.repeat(1_000) })).position);
-  await until('the client has heard', () => heard.length > 0);
-  expect(heard).toEqual([
+  await until('the client gets a notice', () => notices.length > 0);
+  expect(notices).toEqual([
     { code: 'QuotaNearlyUsed', message: expect.stringContaining('tenant 1'), position: expect.any(Number) },
   ]);
-  expect(positions).toContain(heard[0]?.position);
+  expect(positions).toContain(notices[0]?.position);
   expect((await alerts()).sort()).toEqual([0, 0, 1]);
   await db.deleteTenant(1);
   expect(await ended).toBe('Resync');
@@ -74,6 +74,6 @@ test('SendMessage, TriggerAlert and BroadcastMessage: told once, to those whom t
   cluster.startAll();
   await cluster.converged(200_000);
   await other.createTenant({ tenantId: 3, name: 'later' });
-  expect([await alerts(), heard.length, overheard]).toEqual([[0, 0, 0], 1, []]);
+  expect([await alerts(), notices.length, otherNotices]).toEqual([[0, 0, 0], 1, []]);
   await Promise.all([db.close(), other.close()]);
 });

@@ -5,7 +5,7 @@ import { until } from '../../support/wait.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
-// What is too much for one command is finished by the cluster itself, while nobody asks for anything.
+// The cluster finishes work that is too large for one command, even while no client sends anything.
 
 let cluster: TestCluster;
 let db: Database;

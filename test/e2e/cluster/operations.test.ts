@@ -18,7 +18,7 @@ import { createCluster, startCluster, type TestCluster } from '../../support/clu
 import { upLine } from '../../support/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
 
-// What operators do to a cluster of real processes, and that nothing acknowledged is lost by it.
+// Operator procedures on real processes lose no acknowledged write. The tests run in order.
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -37,7 +37,7 @@ const configOf = (replica: number): string => cluster.member(replica).config;
 
 const columns = { id: 'int', text: 'text' } as const;
 
-/** So many inserts, one op each. */
+/** Inserts `many` rows, one op each. */
 async function insert(endpoints: readonly string[], from: number, many: number): Promise<void> {
   await using db = await connect({ endpoints: [...endpoints] });
   const table = db.tenant(1).table('t');
@@ -53,7 +53,7 @@ async function ids(endpoints: readonly string[]): Promise<unknown[]> {
   return rows.map(({ id }) => id);
 }
 
-/** What a write leaves that loses its power before its first block has reached the disk. */
+/** Leaves what a power cut can leave of a write: its later blocks without the first. */
 function cutOffWrite(data: string): void {
   const segments = readdirSync(data).filter((name) => name.startsWith('segment-'));
   const ends = segments.map((name) => ({
@@ -69,7 +69,7 @@ function cutOffWrite(data: string): void {
 
 const count = (to: number): number[] => Array.from({ length: to }, (_, i) => i);
 
-test('checkpoints are taken, a lost directory is replaced, and the new machine counts', async () => {
+test('recover replaces a lost data directory, and the new node counts towards the quorum', async () => {
   const db = await connect({ endpoints: cluster.endpoints });
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('t', { columns, primaryKey: ['id'] });
@@ -79,7 +79,7 @@ test('checkpoints are taken, a lost directory is replaced, and the new machine c
     return readdirSync(dataDir(2)).some((file) => file.startsWith('checkpoint-')) ? true : undefined;
   });
 
-  // Whoever does not vouch, whose node runs, or whose directory is there, is told what to do.
+  // `recover` needs the confirmation flag and an empty directory.
   expect((await on('recover', '--config', configOf(2))).code).toBe(2);
   const running = await on('recover', '--config', configOf(2), '--old-machine-is-gone');
   expect(running.code).toBe(1);
@@ -94,7 +94,7 @@ test('checkpoints are taken, a lost directory is replaced, and the new machine c
   await cluster.converged();
   expect(existsSync(join(dataDir(2), 'superblock'))).toBe(true);
 
-  // Now the new one is needed for every write.
+  // Every write now needs the recovered node.
   await cluster.signal(0, 'SIGKILL');
   await insert(cluster.endpoints, 25, 5);
   expect(await ids(cluster.endpoints)).toEqual(count(30));
@@ -104,17 +104,17 @@ test('checkpoints are taken, a lost directory is replaced, and the new machine c
   expect(JSON.parse(verified.out)).toMatchObject({ ok: true });
 });
 
-test('a directory that was formatted anew under a used identity is refused, and told what to run', async () => {
+test('a reformatted directory with a used identity is refused, and its log names recover', async () => {
   await cluster.signal(2, 'SIGKILL');
   rmSync(dataDir(2), { recursive: true });
   expect((await cli(['format', '--config', configOf(2), '--json'])).code).toBe(0);
   cluster.start(2);
-  await waitFor('the others to refuse it', async () =>
+  await waitFor('its peers to refuse it', async () =>
     cluster.logTail(2).includes('kimberlite recover') ? true : undefined,
   );
-  // Whoever it greeted first: it may not come to the other.
+  // The node may stop after its first handshake, so only one peer is sure to log the refusal.
   const refusal = /refused a replica: .*another machine has replaced this replica/;
-  await waitFor('one of them to say so', async () =>
+  await waitFor('a peer to log the refusal', async () =>
     [0, 1].some((replica) => refusal.test(cluster.logTail(replica))) ? true : undefined,
   );
   await insert(cluster.endpoints, 30, 1);
@@ -125,8 +125,8 @@ test('a directory that was formatted anew under a used identity is refused, and 
   await cluster.converged();
 });
 
-test('transfer moves the primary where it is wanted, and back', async () => {
-  // The machine that was just recovered may bring about another view at any moment: who led until now is not certain.
+test('transfer moves the primary to the given replica, and does nothing if it is there', async () => {
+  // The recovered node may cause a view change at any moment, so the previous primary is not asserted.
   const to = ((await cluster.primary()) + 2) % 3;
   expect(JSON.parse((await on('transfer', '--to', `${to}`)).out)).toMatchObject({ ok: true, to });
   expect(await cluster.primary()).toBe(to);
@@ -135,14 +135,14 @@ test('transfer moves the primary where it is wanted, and back', async () => {
   expect(await ids(cluster.endpoints)).toEqual(count(32));
 });
 
-test('a backup of a running node begins another cluster, which has all of it and goes on', async () => {
+test('a backup of a running node restores to a new cluster that has all rows and accepts writes', async () => {
   const backup = join(cluster.directory, 'backup');
   const made = await cli(['backup', dataDir(1), backup, '--json']);
   expect(JSON.parse(made.out)).toMatchObject({ ok: true });
   expect(JSON.parse((await cli(['verify', backup, '--json'])).out)).toMatchObject({ ok: true });
   expect((await cli(['backup', dataDir(1), backup, '--json'])).code).toBe(1);
 
-  // The same of a node that lost its power, and was not started since.
+  // Back up a node that lost power and has not restarted.
   const stopped = join(cluster.directory, 'stopped');
   cpSync(backup, stopped, { recursive: true });
   cutOffWrite(stopped);
@@ -152,7 +152,7 @@ test('a backup of a running node begins another cluster, which has all of it and
   rmSync(backup, { recursive: true });
   expect(JSON.parse((await cli(['backup', stopped, backup, '--json'])).out)).toMatchObject({ ok: true });
 
-  // What is left of one that was cut off: its checkpoints are there, and nothing behind them.
+  // An interrupted backup has its checkpoints, but no log after them.
   const part = join(cluster.directory, 'part-of-a-backup');
   cpSync(backup, part, { recursive: true });
   for (const file of readdirSync(part)) if (!/^(superblock|checkpoint)/.test(file)) rmSync(join(part, file));
@@ -160,11 +160,11 @@ test('a backup of a running node begins another cluster, which has all of it and
   const elsewhere = join(cluster.directory, 'elsewhere');
   const other = await createCluster({ directory: elsewhere, settings: { checkpointInterval: interval } });
   try {
-    // Two that are empty would outvote the one that has the data.
+    // Two empty nodes would outvote the restored one, so they must refuse each other.
     rmSync(join(elsewhere, 'node-0'), { recursive: true });
     expect((await cli(['restore', backup, '--config', join(elsewhere, 'node-0.json')])).code).toBe(0);
     other.startAll();
-    await waitFor('the restored one to be told apart', async () =>
+    await waitFor('the restored node to report the mismatch', async () =>
       other.logTail(0).includes('restore all from one backup') ? true : undefined,
     );
     await Promise.all([0, 1, 2].map((replica) => other.signal(replica, 'SIGKILL')));
@@ -187,7 +187,7 @@ test('a backup of a running node begins another cluster, which has all of it and
     await other.converged();
     expect(JSON.parse((await cli(['verify', join(elsewhere, 'node-0'), '--json'])).out)).toMatchObject({ ok: true });
 
-    // Under the old identity it would be a fork.
+    // A restore under the old cluster id would fork its history.
     const config = JSON.parse(readFileSync(configOf(0), 'utf8')) as Record<string, unknown>;
     const forged = join(cluster.directory, 'forged.json');
     writeFileSync(forged, JSON.stringify({ ...config, dataDir: join(cluster.directory, 'forged') }));
@@ -198,10 +198,10 @@ test('a backup of a running node begins another cluster, which has all of it and
   }
 });
 
-test('a fork shows the data as it was behind one command, and leaves nothing', async () => {
+test('a fork shows the data as of one command, and leaves no files', async () => {
   const rows = [40, 41, 42].map((id) => ({ type: 'Insert', tenantId: 1, table: 't', row: { id, text: 'new' } }));
   const written = JSON.parse((await on('exec', JSON.stringify(rows))).out) as { op: number; position: number }[];
-  // In one op: the copy ends in the middle of it.
+  // The commands share one op, so the fork ends inside an op.
   expect(new Set(written.map(({ op }) => op)).size).toBe(1);
   const basePort = await freeBasePort();
   const at = ['--at', String(written[1]?.position), '--base-port', String(basePort)];

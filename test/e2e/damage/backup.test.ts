@@ -153,7 +153,7 @@ function filesOf(image: Image): Files {
   return files;
 }
 
-test('what a power cut leaves of the last appends restores, also with a flipped bit beside it', async () => {
+test('every state that a power cut leaves of the last appends restores, also with a flipped bit', async () => {
   const before = load();
   before.get(segment)?.fill(0, placeOf(head - 2).offset);
   before.get(headers)?.fill(0, slotOf(head - 2));

@@ -7,11 +7,11 @@ import { cleanUp } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { missing, problemsOf, startTableCluster, write } from '../disk/table-cluster.ts';
 
-// The only checkpoint of every node is damaged, each in another place, and the log does not go back to the first op.
+// Each node's only checkpoint is damaged in a different part, and the log no longer starts at the first op.
 
 const replicas = [0, 1, 2];
 
-test('nodes that all start with a damaged checkpoint put it together from what each of them has', async () => {
+test('nodes that all start with a damaged checkpoint rebuild it from their intact parts', async () => {
   const nodes = await startTableCluster();
   cleanUp(nodes.cluster.destroy);
   const { cluster, db } = nodes;

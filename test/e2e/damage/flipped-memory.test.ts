@@ -4,12 +4,12 @@ import { until } from '../../support/wait.ts';
 import { missing, rows, startTableCluster, type TableCluster, write } from '../disk/table-cluster.ts';
 import { asIdempotencyId, asLastCell, asString, countText, flipText, whyNoMemory } from './process-memory.ts';
 
-// One value of one running node changes behind its back.
+// One value is corrupted in the memory of one running node.
 
 const skipped = whyNoMemory();
 const title = skipped === null ? 'values that change in memory' : `values that change in memory (skipped: ${skipped})`;
 
-/** A text that is in nothing but the value it is put into. */
+/** Returns a text that occurs nowhere else in a node's memory. */
 const unique = (): string => randomBytes(24).toString('hex');
 
 describe.skipIf(skipped !== null)(title, () => {
@@ -31,7 +31,7 @@ describe.skipIf(skipped !== null)(title, () => {
     void (await rows(fixture).upsert({ id: 1001, value: 0, text: '' }, { idempotencyKey }));
   const keepName = async (name: string) => void (await fixture.db.createTenant({ tenantId: 2, name }));
 
-  /** Clients that write and read while `act` runs: what they were told that they should not have been. */
+  /** Writes and reads while `act` runs, and returns the errors and wrong results. */
   async function problemsDuring(act: () => Promise<void>): Promise<readonly unknown[]> {
     const problems: unknown[] = [];
     let stopped = false;
@@ -55,10 +55,10 @@ describe.skipIf(skipped !== null)(title, () => {
   test.each([
     { what: 'a row of a backup', keep: keepText, form: asLastCell, pick: backup },
     { what: 'a row of the primary', keep: keepText, form: asLastCell, pick: primary },
-    { what: 'an idempotency id of a backup', keep: keepOutcome, form: asIdempotencyId, pick: backup },
+    { what: 'an idempotency key of a backup', keep: keepOutcome, form: asIdempotencyId, pick: backup },
     { what: 'the name of a tenant of a backup', keep: keepName, form: asString, pick: backup },
   ])(
-    '$what: it is quarantined within seconds, heals by itself, and clients notice nothing',
+    '$what: the replica is quarantined within seconds and rebuilds its state, and no client notices',
     async ({ keep, form, pick }) => {
       const text = unique();
       await keep(text);
@@ -69,13 +69,13 @@ describe.skipIf(skipped !== null)(title, () => {
 
       const problems = await problemsDuring(async () => {
         expect(flipText(pid, text, form)).toBeGreaterThan(0);
-        await until('the replica to be quarantined', async () => quarantines(replica) > (before[replica] ?? 0), 10_000);
-        await until('its state to be right again', async () => countText(pid, text, form) > 0);
+        await until('the replica is quarantined', async () => quarantines(replica) > (before[replica] ?? 0), 10_000);
+        await until('its state is rebuilt', async () => countText(pid, text, form) > 0);
       });
       expect(problems).toEqual([]);
       await fixture.cluster.converged();
-      const isTold = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
-      expect(isTold).toEqual([0, 1, 2].map((other) => other === replica));
+      const wasQuarantined = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
+      expect(wasQuarantined).toEqual([0, 1, 2].map((other) => other === replica));
       expect(fixture.cluster.pid(replica)).toBe(pid);
       expect(await missing(fixture)).toEqual([]);
     },

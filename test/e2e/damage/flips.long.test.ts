@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 const run = promisify(execFile);
 const command = fileURLToPath(new URL('flips.mjs', import.meta.url));
 
-// The campaign of ten thousand flips a kind is the same command with its defaults.
-test('bits turned over in a real data directory are found and named, and a replay gives the state the node had', async () => {
+// With its defaults, the same script flips 10,000 bits per kind of file.
+test("verify finds and locates flipped bits in a real data directory, whose replay gives the node's state", async () => {
   const seed = String(1 + Math.floor(Math.random() * 1e6));
   const args = ['--flips', '60', '--ops', '800', '--command-runs', '3', '--seed', seed, '--json'];
   const { stdout } = await run(process.execPath, [command, ...args]);

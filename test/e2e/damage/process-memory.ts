@@ -1,15 +1,15 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs';
 
-// Memory that rots, in processes that know nothing of it: texts of a node's state are found and changed from outside.
+// Corrupts the memory of a running node from outside, by finding and changing a text in its state.
 
-/** A stretch of memory that the process may write to: its heap, and whatever else it has. */
+/** A writable range of a process's memory. */
 interface Region {
   readonly start: number;
   readonly bytes: number;
 }
 
-/** Address space that is reserved and not used is read as zeros; more than this at once is none of the heap's. */
+/** A larger region is reserved address space, not heap, and would only read as zeros. */
 const regionBytesMax = 1 << 30;
 
 function writableRegions(pid: number): readonly Region[] {
@@ -23,7 +23,7 @@ function writableRegions(pid: number): readonly Region[] {
   });
 }
 
-/** Some regions are the kernel's, whatever the map says. */
+/** Returns no bytes for a region that the kernel refuses to read, although the map lists it. */
 function read(memory: number, { start, bytes }: Region): Buffer {
   const buffer = Buffer.alloc(bytes);
   try {
@@ -63,8 +63,8 @@ function placesOf(memory: number, regions: readonly Region[], text: string, isSt
   });
 }
 
-/** While the process stands still, so that nothing moves. */
-function standingStill<T>(pid: number, act: (memory: number) => T): T {
+/** Pauses the process during `act`, so that the garbage collector moves nothing. */
+function whilePaused<T>(pid: number, act: (memory: number) => T): T {
   const memory = openSync(`/proc/${pid}/mem`, 'r+');
   process.kill(pid, 'SIGSTOP');
   try {
@@ -77,19 +77,19 @@ function standingStill<T>(pid: number, act: (memory: number) => T): T {
 
 /** How often the process holds the text in its state. */
 export const countText = (pid: number, text: string, isState: IsState): number =>
-  standingStill(pid, (memory) => placesOf(memory, writableRegions(pid), text, isState).length);
+  whilePaused(pid, (memory) => placesOf(memory, writableRegions(pid), text, isState).length);
 
-/** Flips the lowest bit of the last character, wherever the process holds the text in its state. Says how often it did. */
+/** Flips the lowest bit of the text's last character wherever the state holds it. Returns the number of places. */
 export function flipText(pid: number, text: string, isState: IsState): number {
   const flipped = Uint8Array.of(text.charCodeAt(text.length - 1) ^ 1);
-  return standingStill(pid, (memory) => {
+  return whilePaused(pid, (memory) => {
     const places = placesOf(memory, writableRegions(pid), text, isState);
     for (const place of places) writeSync(memory, flipped, 0, 1, place + text.length - 1);
     return places.length;
   });
 }
 
-/** Why the memory of a child process cannot be changed here; null: it can. */
+/** Returns why this system cannot change a child's memory, or null if it can. */
 export function whyNoMemory(): string | null {
   if (process.platform !== 'linux') return '/proc/PID/mem is there on Linux alone';
   const child = spawn('sleep', ['60'], { stdio: 'ignore' });

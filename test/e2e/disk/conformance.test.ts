@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createFileDisk } from '../../../packages/node/src/storage/file-disk.ts';
 import { createSimDisk } from '../../../sim/src/environment/disk.ts';
 
-// What the log may expect of any disk, held against the real one and the simulated one alike.
+// The log's expectations of a disk, checked on both the real and the simulated one.
 
 interface Subject {
   readonly disk: Disk;
@@ -32,7 +32,7 @@ const subjects: Record<string, () => Promise<Subject>> = {
   },
 };
 
-/** The call's result; fails when a completion comes at once or twice. */
+/** Returns the call's result. Rejects if the call completes synchronously or twice. */
 function call<T>(start: (done: (result: Result<T, DiskError>) => void) => void): Promise<Result<T, DiskError>> {
   return new Promise((resolve, reject) => {
     let returned = false;
@@ -71,7 +71,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     call<void>((done) => disk.write(file, offset, bytes, done));
   const list = () => call<readonly string[]>((done) => disk.list(done));
 
-  it('creates files of zeros, lists them in order and tells their size', async () => {
+  it('creates zero-filled files, lists them in order and reports their size', async () => {
     expect(valueOf(await list())).toEqual([]);
     expect(code(await create('b', 3_000_000))).toBe('ok');
     expect(code(await create('a', 0))).toBe('ok');
@@ -83,7 +83,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(code(await create('b', 1))).toBe('exists');
   });
 
-  it('reads back what was written, exactly, and nothing else changes', async () => {
+  it('reads back a write, and leaves the bytes around it unchanged', async () => {
     await create('f', 10_000);
     const bytes = new Uint8Array(5000).map((_, i) => i + 1);
     expect(code(await write('f', 1234, bytes))).toBe('ok');
@@ -93,14 +93,14 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(valueOf(await read('f', 10_000, 0))).toHaveLength(0);
   });
 
-  it('hands out bytes that belong to the caller', async () => {
+  it('returns bytes that the caller may modify', async () => {
     await create('f', 100);
     const first = valueOf(await read('f', 0, 100));
     first.fill(9);
     expect(valueOf(await read('f', 0, 100)).every((byte) => byte === 0)).toBe(true);
   });
 
-  it('says what is missing and what is too short', async () => {
+  it('reports a missing file and a read past the end', async () => {
     expect(code(await read('none', 0, 1))).toBe('missing');
     expect(code(await write('none', 0, new Uint8Array(1)))).toBe('missing');
     expect(code(await call<void>((done) => disk.sync('none', done)))).toBe('missing');
@@ -128,7 +128,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(valueOf(await read('h', 0, 1))).toEqual(new Uint8Array([1]));
   });
 
-  it('writes durably into old files and new ones, and says what is missing', async () => {
+  it('writes durably before and after a rename, and reports a missing file', async () => {
     const writeDurable = (file: string, offset: number, bytes: Uint8Array) =>
       call<void>((done) => disk.writeDurable(file, offset, bytes, done));
     await create('f', 8192);
@@ -140,7 +140,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(code(await writeDurable('f', 0, new Uint8Array(1)))).toBe('missing');
   });
 
-  it('grows files at their end, also under another name and after a sync', async () => {
+  it('appends to a file, also after a sync and a rename', async () => {
     const append = (file: string, bytes: Uint8Array) => call<void>((done) => disk.append(file, bytes, done));
     const sync = (file: string) => call<void>((done) => disk.sync(file, done));
     expect(code(await append('f', new Uint8Array(1)))).toBe('missing');
@@ -160,7 +160,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(valueOf(await read('g', 8999, 2))).toEqual(new Uint8Array([4, 5]));
   });
 
-  it('a file may be removed or replaced while it is read', async () => {
+  it('lets a file be removed or replaced during reads', async () => {
     await create('f', 4096);
     await create('g', 4096);
     await write('g', 0, new Uint8Array([7]));
@@ -175,7 +175,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(code(await read('f', 0, 1))).toBe('missing');
   });
 
-  it('a renamed file replaces one of that name', async () => {
+  it('replaces an existing file on rename', async () => {
     await create('old', 10);
     await create('new', 20);
     await read('old', 0, 1);
@@ -185,7 +185,7 @@ describe.each(Object.keys(subjects))('%s disk', (name) => {
     expect(valueOf(await read('old', 0, 20))).toHaveLength(20);
   });
 
-  it('takes many calls at once, on one file and on many', async () => {
+  it('handles concurrent calls on one file and on many', async () => {
     const files = Array.from({ length: 100 }, (_, i) => `f${i}`);
     for (const result of await Promise.all(files.map((file) => create(file, 4096)))) expect(code(result)).toBe('ok');
     await Promise.all(files.map((file, i) => write(file, i, new Uint8Array([i + 1]))));

@@ -3,7 +3,7 @@ import { until } from '../../support/wait.ts';
 import { Preload, whyNoPreload } from './preload.ts';
 import { missing, problemsOf, startTableCluster, type TableCluster, write } from './table-cluster.ts';
 
-// Real nodes whose reads, writes and syncs fail or take long, by a library of the test's in front of libc.
+// Real nodes whose reads, writes and syncs fail or stall, through a library preloaded before libc.
 
 const skipped = whyNoPreload();
 const title = skipped === null ? 'failing and slow disks' : `failing and slow disks (skipped: ${skipped})`;
@@ -36,7 +36,9 @@ describe.skipIf(skipped !== null)(title, () => {
   const backup = async (): Promise<number> => ((await fixture.cluster.primary()) + 1) % 3;
   const gone = (replica: number) => until('it stops', async () => fixture.cluster.pid(replica) === undefined);
 
-  /** The node stops for it, and says why and what to do; the others go on; and it comes back once its disk is well. */
+  /**
+   * Expects the node to stop and log each text, the cluster to continue, and the node to rejoin once its disk works.
+   */
   async function stopsFor(replica: number, said: readonly string[]): Promise<void> {
     const stopped = gone(replica);
     await writeSome(30);
@@ -49,27 +51,27 @@ describe.skipIf(skipped !== null)(title, () => {
     expect(await missing(fixture)).toEqual([]);
   }
 
-  test('a write that fails stops the node, primary or not', async () => {
+  test('a failed write stops a backup or a primary', async () => {
     for (const replica of [await backup(), await fixture.cluster.primary()]) {
       preload.set(replica, [{ what: 'fail', call: 'write', file: 'segment-', error: 'EIO' }]);
       await stopsFor(replica, ['The disk failed (io, segment-', 'replace the disk if it is failing']);
     }
   }, 180_000);
 
-  test('a sync that fails stops the node: it is never believed a second time', async () => {
+  test('a failed sync stops the node without a retry', async () => {
     const replica = await backup();
     // The superblock is synced at each checkpoint.
     preload.set(replica, [{ what: 'fail', call: 'sync', file: 'superblock', error: 'EIO' }]);
     await stopsFor(replica, ['The disk failed (io, superblock', 'instead of retrying']);
   }, 180_000);
 
-  test('a file system that takes no writes any more stops the node', async () => {
+  test('a read-only file system stops the node', async () => {
     const replica = await backup();
     preload.set(replica, [{ what: 'fail', call: 'write', file: '*', error: 'EROFS' }]);
     await stopsFor(replica, ['The disk failed (read-only', 'read-only, which often follows a device error']);
   }, 180_000);
 
-  test('prepares that cannot be read are damage: found at the start, and repaired from the others', async () => {
+  test('unreadable prepares are found at startup and repaired from peers', async () => {
     const replica = await backup();
     await writeSome(40);
     await fixture.cluster.converged();
@@ -79,7 +81,7 @@ describe.skipIf(skipped !== null)(title, () => {
     await fixture.cluster.converged();
     const recovered = [...fixture.cluster.log(replica).matchAll(/"faulty":(\d+)/g)].map(([, faulty]) => Number(faulty));
     expect(recovered.at(-1)).toBeGreaterThan(0);
-    // What was repaired lies elsewhere now, so the next start finds it although the place is as bad as before.
+    // Repairs are written elsewhere, so a later start finds no fault although the range still fails.
     await until('it is repaired', async () => {
       await writeSome(5);
       await fixture.cluster.converged();
@@ -92,12 +94,12 @@ describe.skipIf(skipped !== null)(title, () => {
     expect(await missing(fixture)).toEqual([]);
   }, 180_000);
 
-  test('a very slow disk: at a backup nobody notices, and a primary leaves the view to another', async () => {
+  test('a very slow disk does not delay writes on a backup, and makes a primary step down', async () => {
     const slow = await backup();
     preload.set(slow, [{ what: 'slow', call: 'write', file: 'segment-', us: 3_000_000 }]);
     const began = performance.now();
     await writeSome(50);
-    // Each of these would take three seconds at that disk.
+    // Each write would take three seconds on that disk.
     expect(performance.now() - began).toBeLessThan(20_000);
     preload.set(slow, []);
     await fixture.cluster.converged();
@@ -115,7 +117,7 @@ describe.skipIf(skipped !== null)(title, () => {
     expect(await missing(fixture)).toEqual([]);
   }, 180_000);
 
-  test('in the end every log is intact', async () => {
+  test('afterwards, every log is intact', async () => {
     for (const replica of [0, 1, 2]) {
       await fixture.cluster.signal(replica, 'SIGTERM');
       expect(await problemsOf(fixture.cluster.member(replica).dataDir)).toEqual([]);

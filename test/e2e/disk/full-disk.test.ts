@@ -4,11 +4,11 @@ import { until } from '../../support/wait.ts';
 import { empty, fill, freeBytes, Mounts, whyNoMounts } from './mounts.ts';
 import { diskRoom, missing, problemsOf, rows, startTableCluster, type TableCluster, write } from './table-cluster.ts';
 
-// Real nodes on small file systems, filled from outside by somebody else's file.
+// Real nodes on small file systems, which a foreign file fills up.
 
 const skipped = whyNoMounts();
 const title = skipped === null ? 'full disks' : `full disks (skipped: ${skipped})`;
-/** Less than a segment, and more than anything that only changes what is there. */
+/** Too little for a new segment, but enough for writes to existing files. */
 const leftBytes = 300_000;
 
 describe.skipIf(skipped !== null)(title, () => {
@@ -20,7 +20,7 @@ describe.skipIf(skipped !== null)(title, () => {
   beforeAll(async () => {
     mounts = new Mounts();
     for (const replica of [0, 1, 2]) disks.push(mounts.small(`node-${replica}`, 96));
-    // No checkpoint comes while a disk is full: it would make room.
+    // No checkpoint may happen while a disk is full, because it would free space.
     fixture = await startTableCluster({ directory: mounts.directory, settings: { checkpointInterval: 2000 } });
   }, 120_000);
 
@@ -35,7 +35,7 @@ describe.skipIf(skipped !== null)(title, () => {
     }
   });
 
-  /** Writes until `holds`; every error is given to `onError`. */
+  /** Writes until `holds` returns true, and passes every error to `onError`. */
   async function writeUntil(
     what: string,
     holds: () => Promise<boolean>,
@@ -46,7 +46,7 @@ describe.skipIf(skipped !== null)(title, () => {
       for (let i = 0; i < 20; i++) {
         const id = next++ % 50;
         const error = await write(fixture, id, next, { timeoutMs });
-        // What was not acknowledged may be there or not.
+        // An unacknowledged write may or may not have been applied.
         if (error !== null) fixture.acknowledged.delete(id);
         if (error !== null) onError(error);
         if (await holds()) return true;
@@ -59,7 +59,7 @@ describe.skipIf(skipped !== null)(title, () => {
     throw error;
   };
 
-  test('one full disk: the cluster goes on without it, whoever is primary, and it catches up when there is room', async () => {
+  test("with the primary's disk full, the cluster continues, and the node catches up once it has space", async () => {
     const primary = await fixture.cluster.primary();
     fill(disks[primary] ?? '', leftBytes);
     await writeUntil(
@@ -67,18 +67,18 @@ describe.skipIf(skipped !== null)(title, () => {
       async () => (await diskRoom(fixture, primary)) === 'none',
       unexpected,
     );
-    // Further writes go on at once or after somebody else took over.
+    // Writes continue, at the latest after a view change.
     for (let i = 0; i < 200; i++) expect(await write(fixture, next++ % 50, next)).toBeNull();
     expect(await fixture.cluster.primary()).not.toBe(primary);
     expect(fixture.cluster.log(primary)).toContain('the disk is full');
     empty(disks[primary] ?? '');
-    await until('it has room', async () => (await diskRoom(fixture, primary)) === 'enough');
+    await until('it has space', async () => (await diskRoom(fixture, primary)) === 'enough');
     await fixture.cluster.converged();
     expect(fixture.cluster.log(primary)).toContain('disk space is available again');
     expect(await missing(fixture)).toEqual([]);
   }, 180_000);
 
-  test('all disks full: writes are refused retryably, reads go on, nobody stops; with room it goes on by itself', async () => {
+  test('with all disks full, writes are refused as retryable and reads continue, until space is freed', async () => {
     const pids = [0, 1, 2].map((replica) => fixture.cluster.pid(replica));
     await fixture.cluster.converged();
     for (const disk of disks) fill(disk, leftBytes);
@@ -94,9 +94,9 @@ describe.skipIf(skipped !== null)(title, () => {
     );
     const refused = await write(fixture, 1000, 1);
     expect(refused).toMatchObject({ code: 'DiskFull', retryable: true, outcome: 'not-applied' });
-    // What was in flight when the room ended has an unknown outcome; all else certainly came to nothing.
+    // A write in flight when space ran out has an unknown outcome. All others were not applied.
     for (const { code, outcome } of errors) expect(['DiskFull', 'Timeout']).toContain(code ?? outcome);
-    // Reads, linearizable ones, while writes are refused.
+    // Linearizable reads work while writes are refused.
     expect(await missing(fixture)).toEqual([]);
     expect(await rows(fixture).get({ id: 1000 })).toBeNull();
     expect(disks.every((disk) => freeBytes(disk) >= 0)).toBe(true);
@@ -108,7 +108,7 @@ describe.skipIf(skipped !== null)(title, () => {
     for (const replica of [0, 1, 2]) expect(fixture.cluster.log(replica)).not.toContain('cannot continue');
   }, 180_000);
 
-  test('a node that was full is restarted, full or not, and every log is intact', async () => {
+  test('a node restarts on a full disk, and every log is intact', async () => {
     fill(disks[0] ?? '', 0);
     await fixture.cluster.signal(0, 'SIGKILL');
     fixture.cluster.start(0);

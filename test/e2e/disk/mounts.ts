@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-// File systems of the tests' own: small ones that can be filled. Mounting takes rights that not every machine gives.
+// Small file systems that tests can fill. Mounting needs privileges that not every machine grants.
 
 const mount = (...args: readonly string[]): string | null => {
   const { status, stderr, error } = spawnSync('mount', args, { encoding: 'utf8' });
@@ -11,12 +11,12 @@ const mount = (...args: readonly string[]): string | null => {
   return status === 0 ? null : stderr.trim();
 };
 
-/** Directories below one of its own, each a file system of its own; `remove` leaves nothing mounted. */
+/** A temporary directory with mounts below it. `remove` unmounts them all. */
 export class Mounts {
   readonly directory = mkdtempSync(join(tmpdir(), 'kimberlite-mounts-'));
   private readonly mounted: string[] = [];
 
-  /** A tmpfs of that size. Throws where mounting is refused. */
+  /** Mounts a tmpfs. Throws if mounting is refused. */
   small(name: string, mebibytes: number): string {
     const path = join(this.directory, name);
     mkdirSync(path, { recursive: true });
@@ -37,7 +37,7 @@ export class Mounts {
   }
 }
 
-/** Why nothing can be mounted here; null: it can. */
+/** Returns why this system cannot mount a tmpfs, or null if it can. */
 export function whyNoMounts(): string | null {
   if (process.platform !== 'linux') return 'tmpfs is mounted on Linux alone';
   const mounts = new Mounts();
@@ -51,7 +51,7 @@ export function whyNoMounts(): string | null {
   }
 }
 
-/** The name of the file that takes up room in a full file system. */
+/** The file that fills a file system. */
 const ballast = 'ballast';
 
 export const freeBytes = (path: string): number => {

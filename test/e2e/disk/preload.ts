@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-// A disk that fails or is slow, for processes that know nothing of it: a library in front of libc, compiled here.
+// Makes the disk of an unmodified process fail or stall, through a library that is compiled here and preloaded.
 
 export type TroubleRule =
   | {
@@ -20,7 +20,7 @@ export type TroubleRule =
 const numbers: Readonly<Record<'EIO' | 'EROFS', number>> = { EIO: 5, EROFS: 30 };
 const everywhere = 1e15;
 
-/** One for each node: what its disk does can be changed while it runs. */
+/** Holds one rule file per node, which can be changed while the node runs. */
 export class Preload {
   readonly directory = mkdtempSync(join(tmpdir(), 'kimberlite-preload-'));
   private readonly library = join(this.directory, 'trouble.so');
@@ -56,7 +56,7 @@ export class Preload {
   }
 }
 
-/** Why no library can be put in front of libc here; null: it can. */
+/** Returns why this system cannot preload the library, or null if it can. */
 export function whyNoPreload(): string | null {
   if (process.platform !== 'linux') return 'LD_PRELOAD is used on Linux alone';
   try {

@@ -29,7 +29,7 @@ export async function startTableCluster(options: ClusterOptions = {}): Promise<T
 
 export const rows = ({ db }: TableCluster) => db.tenant(tenantId).table('rows');
 
-/** How a write ended: null when it was acknowledged, else its error. */
+/** Returns null if the write was acknowledged, and otherwise its error. */
 export async function write(
   fixture: TableCluster,
   id: number,
@@ -47,7 +47,7 @@ export async function write(
   }
 }
 
-/** Every acknowledged row, read back. */
+/** Returns the ids whose acknowledged value does not read back. */
 export async function missing(fixture: TableCluster): Promise<readonly number[]> {
   const found: number[] = [];
   for (const [id, value] of fixture.acknowledged) {
@@ -60,7 +60,7 @@ export async function missing(fixture: TableCluster): Promise<readonly number[]>
 export const diskRoom = async ({ cluster }: TableCluster, replica: number): Promise<unknown> =>
   (await cluster.status(replica))?.diskRoom;
 
-/** Problems that `kimberlite verify` finds in a directory that no node uses. */
+/** Returns the problems that `kimberlite verify` finds in a directory. */
 export async function problemsOf(directory: string): Promise<unknown> {
   const { out, err } = await cli(['verify', directory, '--json']);
   const document: unknown = JSON.parse(out === '' ? JSON.stringify(err) : out);

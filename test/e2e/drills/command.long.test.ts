@@ -35,7 +35,7 @@ describe('--all', () => {
 });
 
 describe('a drill on a running cluster', () => {
-  it('kills a node of it, and leaves it and its tenants as they were', async () => {
+  it("kills the primary, and leaves the cluster's tenants unchanged", async () => {
     const dev = await startDev(join(place.path, 'dev'), await freeBasePort());
     const on = ['--endpoints', dev.endpoints, '--json'];
     try {

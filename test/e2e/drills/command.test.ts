@@ -10,10 +10,9 @@ import { TestProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
 import { DrillPlace } from './drill-place.ts';
 
-// Real processes, several a test: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
 
-// `kimberlite drill` as an operator or a script would type it.
+// `kimberlite drill`, run as an operator or a script would.
 
 let place: DrillPlace;
 beforeEach(() => {
@@ -23,7 +22,7 @@ beforeEach(() => {
 const isStopped = (pid: number): boolean => / T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 
 describe('a drill', () => {
-  it('ends with a report, as one document for a script, and leaves nothing behind', async () => {
+  it('prints its report as one JSON document, and leaves no process or file', async () => {
     const run = place.drill('kill-all', '--rounds', '1', '--acknowledged', '200', '--json');
     expect((await run.ended).code).toBe(0);
     const report = JSON.parse(run.out) as Record<string, unknown>;
@@ -47,7 +46,7 @@ describe('a drill', () => {
     expect(readdirSync(place.temporary)).toEqual([]);
   });
 
-  it('keeps data and logs where it was told to, and starts with nothing of somebody else', async () => {
+  it('keeps data and logs in --out, and refuses a directory that is not empty', async () => {
     const out = join(place.path, 'kept');
     const run = place.drill('kill-primary', '--rounds', '1', '--acknowledged', '200', '--out', out);
     expect((await run.ended).code).toBe(0);
@@ -81,7 +80,7 @@ describe('a drill', () => {
     expect(connections).toBe(0);
   });
 
-  it('is no verdict when there can be no cluster', async () => {
+  it('fails without a verdict if it cannot create its cluster', async () => {
     writeFileSync(join(place.path, 'file'), '');
     const run = place.drill('kill-all', '--out', join(place.path, 'file', 'below'), '--json');
     expect((await run.ended).code).toBe(1);
@@ -112,11 +111,11 @@ describe('a drill does not start', () => {
   });
 });
 
-describe('the command with everything that can be turned', () => {
+describe("the drill package's own command", () => {
   it.each([
     { args: ['kill-all', '--cliens', '2'], why: "Unknown option '--cliens'" },
     { args: ['kill-two', '--nodes', '3'], why: 'kill-two needs --nodes 5' },
-  ])('says what is wrong with $args', async ({ args, why }) => {
+  ])('explains the mistake in $args', async ({ args, why }) => {
     const run = new TestProcess(process.execPath, [join(repository, 'packages/drill/dist/main.js'), ...args]);
     expect((await run.ended).code).toBe(2);
     expect(run.err.startsWith(why)).toBe(true);
@@ -141,7 +140,7 @@ describe('Ctrl-C', () => {
     return run;
   };
 
-  it('ends it, its nodes and its directory, as a terminal sends it: to all of them', async () => {
+  it('to the process group ends the drill and its nodes, and removes its directory', async () => {
     const run = await interrupt(
       'nodes are up',
       (r) => r.signalGroup('SIGINT'),
@@ -154,7 +153,7 @@ describe('Ctrl-C', () => {
     expect(readdirSync(place.temporary)).toEqual([]);
   });
 
-  it('ends a node that stands still too', async () => {
+  it('also ends a paused node', async () => {
     const press = (run: TestProcess): void => {
       expect(place.nodePids().filter((pid) => pid !== run.pid && isStopped(pid))).toHaveLength(1);
       run.child.kill('SIGINT');
@@ -163,7 +162,7 @@ describe('Ctrl-C', () => {
     expect(readdirSync(place.temporary)).toEqual([]);
   });
 
-  it('before there is a cluster is a stop as well', async () => {
+  it('ends a drill that has no cluster yet', async () => {
     const run = place.drill('kill-all', '--rounds', '1');
     await until('its directory is there', () => readdirSync(place.temporary).length > 0);
     run.signalGroup('SIGINT');

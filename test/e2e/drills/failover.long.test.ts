@@ -6,8 +6,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { featureBugs } from './feature-bugs.ts';
 import { executedTwice, patchedCopy, readsAtOnce, shippedBin } from './patched-copy.ts';
 
-// The short form of the drills; the long one is a command: node packages/drill/dist/main.js kill-primary --rounds 20.
-// kill -9 loses no page cache, so that nothing un-synced is acknowledged is not shown here but in the simulator.
+// Short drills, and injected bugs that must fail them. `failover.test.ts` has the plain kill of the primary.
 
 const scratch = mkdtempSync(join(tmpdir(), 'kimberlite-failover-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
@@ -23,7 +22,7 @@ const drill = (name: ScenarioName, bin: string, more: More) =>
     ...more,
   });
 
-describe('acknowledged writes, exactly once, in one order', () => {
+describe('acknowledged writes apply once and in one order', () => {
   it('through kill -9 of all nodes at once', { timeout: 300_000 }, async () => {
     const report = await drill('kill-all', shippedBin, { rounds: 1 });
     expect(report).toMatchObject({ verdict: 'pass', lost: 0, duplicated: 0, linearizable: true });
@@ -33,13 +32,13 @@ describe('acknowledged writes, exactly once, in one order', () => {
 const kinds = ['transactions', 'watches', 'timers', 'locks'];
 
 describe('transactions, watches, timers and locks', () => {
-  it('keep what they promise through kill -9 of the primary', { timeout: 600_000 }, async () => {
+  it('keep their guarantees through kill -9 of the primary', { timeout: 600_000 }, async () => {
     const report = await drill('kill-primary', shippedBin, { rounds: 1, workload: 'mixed' });
     expect(report).toMatchObject({ verdict: 'pass', problems: [] });
     expect(report.kinds.map(({ kind, violations }) => [kind, violations])).toEqual(kinds.map((kind) => [kind, 0]));
   });
 
-  it('are each seen to break it when a bug is planted', { timeout: 600_000 }, async () => {
+  it('each report a violation when a bug is injected', { timeout: 600_000 }, async () => {
     const bin = patchedCopy(join(scratch, 'features'), featureBugs);
     const report = await drill('kill-primary', bin, { rounds: 2, workload: 'mixed' });
     expect(report).toMatchObject({ verdict: 'fail', lost: 0, duplicated: 0, linearizable: true });
@@ -48,7 +47,7 @@ describe('transactions, watches, timers and locks', () => {
   });
 });
 
-/** Drills of one round each that a planted bug may survive. Most show it in the first or the second. */
+/** The number of one-round drills that an injected bug may survive. Most bugs show in the first two. */
 const drillsMax = 20;
 
 async function caught(

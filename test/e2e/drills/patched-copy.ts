@@ -2,15 +2,15 @@ import { host, vsr } from '../../../sim/canaries/canary.ts';
 import { readsWithoutRound } from '../../../sim/canaries/execution.ts';
 import { type Patch, shippedBin as findShippedBin } from '../../../sim/canaries/patched-copy.ts';
 
-// The simulator's canaries (`sim/canaries`) own how bugs are planted, and most of these bugs are among them.
+// Bugs are injected as in `sim/canaries`, where most of these are defined.
 export { executedTwice, readsWithoutRound } from '../../../sim/canaries/execution.ts';
 export { patchedCopy } from '../../../sim/canaries/patched-copy.ts';
 
 export const shippedBin: string = findShippedBin();
 
 /**
- * Queries are answered without a round, and as they are read. A turn of a node reads all its sockets before it looks at any
- * query, and one frame of a peer that tells it of the next view would hide what it does.
+ * Queries are answered without a confirmation round, and as soon as they are read. A node otherwise reads all sockets
+ * first, and a peer's message about the next view would hide the bug.
  */
 export const readsAtOnce: readonly Patch[] = [
   ...readsWithoutRound,

@@ -42,7 +42,7 @@ test('transfer and observe need only the address of a balancer', { timeout: 600_
   expect(reportOf(failing).problems).toEqual(['the command exited with code 3: echo noise; exit 3']);
   expect(readFileSync(repaired, 'utf8')).toBe('1\n');
 
-  // So is one that is interrupted.
+  // An interrupted command is repaired too.
   const running = join(nodes.directory, 'running');
   const interrupted = drill('observe', '--command', `touch ${running}; sleep 600`, ...repair);
   await until('the command runs', () => existsSync(running), 120_000);

@@ -21,7 +21,7 @@ import { clientMessage, peerHello, peerMessage, serverMessage } from '../../../p
 const codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
 const runs = { numRuns: 2000 };
 
-/** Every decoder that ever sees bytes from outside, by what it takes. */
+/** The decoders that see untrusted bytes. */
 const frameDecoders = {
   decodePeerMessage: codec.decodePeerMessage,
   decodePeerHello: codec.decodePeerHello,
@@ -69,7 +69,7 @@ const edits = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-/** Flips bits, and now and then cuts the end off. */
+/** Flips bits, and sometimes truncates. */
 function edited(bytes: Uint8Array, list: readonly Edit[]): Uint8Array {
   let copy = bytes.slice();
   for (const { at, bits, cut } of list) {
@@ -122,7 +122,7 @@ function packs(list: readonly unknown[]): boolean {
   }
 }
 
-describe('no value makes the admission throw', () => {
+describe('no value makes validation throw', () => {
   const anything = fc.anything({
     withBigInt: true,
     withDate: true,

@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 const run = promisify(execFile);
 const command = fileURLToPath(new URL('frames.mjs', import.meta.url));
 
-// The campaign of a million frames is the same command with its default; here a few thousand, on real processes.
-test('nodes under bad frames on all ports live, agree, and serve an ordinary client', async () => {
+// By default, the same script sends a million frames.
+test('nodes that receive bad frames on all ports keep running, agree and serve a client', async () => {
   const seed = String(1 + Math.floor(Math.random() * 1e6));
   const { stdout } = await run(process.execPath, [command, '--frames', '6000', '--seed', seed, '--json']);
   const report: unknown = JSON.parse(stdout);
@@ -16,7 +16,7 @@ test('nodes under bad frames on all ports live, agree, and serve an ordinary cli
     'frames',
     expect.toSatisfy((frames: number) => frames >= 6000),
   );
-  // A campaign that never reached the other side would pass everything.
+  // A run whose frames never reached the nodes would pass trivially.
   expect(report).toHaveProperty(
     'witness.writes',
     expect.toSatisfy((writes: number) => writes > 500),

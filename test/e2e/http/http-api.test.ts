@@ -64,7 +64,7 @@ test('every node writes and reads, without dialling an advertised address', asyn
   expect(advertisedDials).toBe(before);
 });
 
-test('the documents are those of the CLI', async () => {
+test("the responses equal the CLI's JSON output", async () => {
   cluster.write('admin.token', admin);
   const access = ['--endpoints', cluster.endpoint(await primary()), '--ca', cluster.path('ca.pem')];
   const viaCli = async (verb: string, body: unknown): Promise<string> =>
@@ -82,7 +82,7 @@ test('the documents are those of the CLI', async () => {
   }
 });
 
-test('a status tells the kind of rejection', async () => {
+test('the HTTP status reflects the kind of rejection', async () => {
   const bodies = [
     insert(10),
     insert(10),
@@ -115,7 +115,7 @@ test('an Idempotency-Key applies a request once, on whichever node', async () =>
   expect(reused).toMatchObject({ status: 409, body: [{ error: { code: 'DuplicateIdempotencyId' } }] });
 });
 
-test('an Idempotency-Key that is reused with another body is refused whole', async () => {
+test('an Idempotency-Key that is reused with another body refuses the whole request', async () => {
   const [a, b, c, d] = [50, 51, 52, 53].map((id) => insert(id));
   const other = [
     { type: 'CreateTenant', tenantId: 5, name: 'other' },

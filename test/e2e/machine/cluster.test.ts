@@ -107,7 +107,7 @@ test('a machine survives a failover and state sync, upgrades, and is restored fr
   expect(resumed).toMatchObject([{ code: 'Resync' }]);
 });
 
-test('an added node fetches the state and the messages, and goes on alone', async () => {
+test('an added node fetches the state and the messages, and continues alone', async () => {
   const cluster = await machineCluster('grown', 1, modules.v1);
   cluster.startAll();
   await cluster.converged();

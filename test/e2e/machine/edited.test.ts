@@ -77,7 +77,7 @@ async function revenueWith(node: PlannedNode, machine: string): Promise<number> 
   return value;
 }
 
-test('a single node refuses an edit that changes its past, changes nothing, and accepts the ways out', async () => {
+test('a single node refuses an edit that changes its past, keeps its files, and starts after each remedy', async () => {
   const space = workspace();
   module(space, 'price', 'export const price = 10;');
   const imported = shop({ price: 'price', more: "import { price } from './price.mjs';" });
@@ -155,7 +155,7 @@ test('a cluster refuses the edit after kill -9, also if only its last op shows i
   const client = await open(cluster.endpoints);
   await client.call('buy', {});
   await client.call('buy', {});
-  // The backups have not yet heard that this op is committed.
+  // The backups do not yet know that this op is committed.
   await client.call('refund', {});
   await killAll();
   deploy(shop({ refund: '7' }));

@@ -55,7 +55,7 @@ test.each([
     'isOpen: true, id: (globalThis.id = (globalThis.id ?? 0) + 1), bids',
     'another outcome',
   ],
-])('a planted bug is reported as %s, with a seed that reproduces it', async (kind, from, to, message) => {
+])('an injected bug is reported as %s, with a seed that reproduces it', async (kind, from, to, message) => {
   const found = await simulate('sim', '--machine', auction(kind, from, to), '--seed', '1', '--runs', '20');
   expect(found).toMatchObject({ code: 1, failure: { kind, message: expect.stringContaining(message) } });
   const again = await simulate(...found.failure.replay.split(' ').slice(1));

@@ -77,7 +77,7 @@ it('works through a port-forward to one backup', async () => {
   const nodes = await startNodes({ advertise: 'closed' });
   const { base, front } = nodes;
   const primary = await nodes.primary();
-  // The next in turn takes over, so this one stays a backup.
+  // The next replica in order takes over, so this one stays a backup.
   const backup = (primary + 2) % 3;
   await relay(front, () => base + backup);
   const notices: string[] = [];

@@ -42,7 +42,7 @@ test.each([
   const text = (await received).toString('latin1');
   expect(text).toContain('written before');
   expect(text).not.toContain(`written after it ${name}`);
-  // A refusal in the stream would stop a follower whose token file has been renewed.
+  // A refusal in the stream would stop an archiver whose token file has been renewed.
   expect(text).not.toContain('"ok":false');
   expect((await cluster.http('POST', '/backup/log', token)).status).toBe(401);
 });

@@ -45,9 +45,9 @@ test("clients outlive the runbook's CA rotation, and renewals work after it", { 
   const [rereading, fixed] = [await open(() => readFile(path('ca.pem'))), await open(readFileSync(path('ca.pem')))];
   const notes = await createNotes(rereading, 1);
   await notes.insert({ id: 1, text: 'before the rotation' });
-  const follower = spawn('backup', '--follow', path('archive'), '--json', ...login);
+  const archiver = spawn('backup', '--follow', path('archive'), '--json', ...login);
   const watcher = spawn('watch', 'notes', '--tenant', '1', '--from', '0', '--json', ...login);
-  await Promise.all([follower.prints('"base"'), watcher.prints('before the rotation')]);
+  await Promise.all([archiver.prints('"base"'), watcher.prints('before the rotation')]);
 
   const steps = commandsUnder('Replace the CA');
   expect(steps).toHaveLength(3);

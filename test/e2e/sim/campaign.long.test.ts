@@ -5,7 +5,7 @@ import { campaign } from './run-campaign.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 
-/** Others for each commit, the same for the same one; without a repository around it, always the same. */
+/** Derives a seed from the commit hash. Outside a git checkout, the seed is fixed. */
 function freshSeed(): number {
   try {
     const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: repository, encoding: 'utf8' });
@@ -15,7 +15,7 @@ function freshSeed(): number {
   }
 }
 
-it('two seeds pass with clients that follow all changes', async () => {
+it('two seeds pass with clients that watch all changes', async () => {
   await campaign(100, 2, '--watchers', '2');
 });
 

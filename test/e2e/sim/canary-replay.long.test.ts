@@ -5,7 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { cli } from '../../support/cli.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 
-// What `kimberlite sim canaries` prints about a canary it found, typed again as it is printed. Needs a build.
+// Runs the replay commands that `kimberlite sim canaries` prints for a caught canary.
 
 const { path: directory, remove } = temporaryDirectory();
 
@@ -21,8 +21,8 @@ const found = (text: string, pattern: RegExp): string => pattern.exec(text)?.[1]
 
 afterAll(remove);
 
-test('the printed commands of a canary give the same traces again, of the run as found and of the shrunk one', async () => {
-  // Pitfall 42: a request sent again is another request. A seed that finds it late: a short run has little to lose.
+test('the printed commands reproduce the traces of the original and the shrunk run', async () => {
+  // Canary 42 treats a retried request as a new one. This seed catches it late, which leaves much to shrink.
   const first = await type(`kimberlite sim canaries --only 42 --seed 1 --shrink 90 --out ${directory}`);
   expect(first.code).toBe(1);
   expect(first.text).toMatch(/^seed 1: exactly-once: /);

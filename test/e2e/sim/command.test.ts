@@ -2,7 +2,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { cli, startCli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
 
-// Real processes and threads: a busy machine takes its time.
 vi.setConfig({ testTimeout: 180_000 });
 
 interface Report {
@@ -29,7 +28,7 @@ describe('kimberlite sim', () => {
     expect(Object.keys(three?.summary.faults ?? {})).toEqual(['crash', 'pause']);
   });
 
-  it('prints what there is on Ctrl-C', async () => {
+  it('prints the results so far on Ctrl-C', async () => {
     const campaign = startCli(['sim', ...small, '--minutes', '10', '--jobs', '2']);
     await until('the campaign has begun', () => campaign.err.includes('in parallel; Ctrl-C'), 60_000);
     campaign.signalGroup('SIGINT');
@@ -39,7 +38,7 @@ describe('kimberlite sim', () => {
     expect(report.runs).toBeLessThan(1000);
   });
 
-  it('names the kinds of fault when it knows one of them not', async () => {
+  it('lists the known faults when given an unknown one', async () => {
     const { code, err } = await cli(['sim', '--faults', 'crash,earthquake']);
     expect(code).not.toBe(0);
     expect(err).toMatch(/earthquake.*crash-mid-turn/s);

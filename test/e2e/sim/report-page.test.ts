@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { staleReadAfter } from '../../../sim/test/stale-read.ts';
 import { Browser, type Opened, pixelsOf, requireBrowser } from '../../support/browser.ts';
 
-// The page of a run that fails, in a real browser, from a file. Needs a build: the page's script is bundled there.
+// The report page of a failing run, opened from a file in a real browser. The build bundles its script.
 
 const page = (name: string): string =>
   readFileSync(new URL(`../../../sim/dist/report-page/${name}`, import.meta.url), 'utf8');
@@ -31,7 +31,7 @@ function staleRead(): ReportData {
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-page-'));
 const browser = new Browser();
 const data = staleRead();
-/** The call that found something old. */
+/** The stale read. */
 const staleGet = data.calls.findLast(({ suspect }) => suspect);
 if (staleGet === undefined) throw new Error('no call is marked');
 const reader = `client ${staleGet.client}`;
@@ -42,7 +42,7 @@ async function openPage(name: string, of: ReportData): Promise<Opened> {
   return browser.open(file);
 }
 
-/** Waits until the canvas has drawn what was asked for last. */
+/** Waits until the canvas has been redrawn. */
 const drawn = (of: Page): Promise<void> =>
   of.evaluate(() => new Promise<void>((done) => requestAnimationFrame(() => requestAnimationFrame(() => done()))));
 
@@ -61,7 +61,7 @@ describe('the page of a failing run', () => {
     opened ??= await openPage('stale', data);
   });
 
-  test('says what failed and how to run it again', async () => {
+  test('shows the failure and its replay command', async () => {
     expect(await seen('#failure')).toBe(`stale-read: ${data.failure?.message}`);
     expect(await seen('#replay code')).toBe(data.replay);
     expect(await opened.page.title()).toContain('stale-read');
@@ -79,18 +79,18 @@ describe('the page of a failing run', () => {
     const suspect = opened.page.locator('#register .suspect[aria-label*=": get"]');
     expect(await suspect.isVisible()).toBe(true);
     expect(await suspect.getAttribute('aria-label')).toContain(`violation: ${reader}, call ${staleGet.id}: get`);
-    // And beside it what was acknowledged before it began, on whatever row that was.
+    // The write that was acknowledged before the read began is marked too, whichever row it changed.
     expect(await opened.page.locator('#register .suspect').count()).toBe(2);
     const acknowledged = opened.page.locator('#register .suspect:not([aria-label*=": get"])');
     expect(await acknowledged.isVisible()).toBe(true);
     expect(await acknowledged.getAttribute('aria-label')).toMatch(/, done at position \d+/);
   });
 
-  test('shows a message that is clicked, with its way and what it did', async () => {
+  test('shows the sender, receiver and delay of a clicked message', async () => {
     const { page: at } = opened;
     await at.click('#to-failure');
     await drawn(at);
-    // What the read was told is always the last message before it is found out.
+    // The reply to the read is always the last message before the failure.
     const heads = await pixelsOf(at, '--reply');
     const lowest = heads.reduce((low, point) => (point.y > low.y ? point : low), { x: 0, y: 0 });
     await at.locator('canvas').click({ position: lowest });
@@ -108,7 +108,7 @@ describe('the page of a failing run', () => {
     const views = (): Promise<string[]> => at.locator('#states tr:has(th:text-is("view")) td').allInnerTexts();
     const late = (await views()).map(Number);
     expect(late).toHaveLength(3);
-    // A primary that is new: that is how this read becomes stale.
+    // The read is stale because a new primary exists.
     expect(Math.max(...late)).toBeGreaterThan(1);
     await at.locator('#list button').first().click();
     for (let steps = 0; steps < 40; steps++) await at.locator('#list button').first().click();
@@ -126,7 +126,7 @@ describe('the page of a failing run', () => {
     expect(await seen('#details dl')).toMatch(new RegExp(`actor\\s+${reader}`));
   });
 
-  test('goes from event to event by keyboard, and back to the failure', async () => {
+  test('moves between events by keyboard, and back to the failure', async () => {
     const { page: at } = opened;
     await at.click('#to-failure');
     await at.focus('#diagram');
@@ -152,7 +152,7 @@ describe('the page of a failing run', () => {
     expect(await shown()).toBe(before);
   });
 
-  test('zooms about the selected event, which stays where it was', async () => {
+  test('zooms around the selected event, which stays in view', async () => {
     const { page: at } = opened;
     await at.click('#to-failure');
     const height = (): Promise<number> => at.evaluate(() => document.querySelector('#diagram')?.scrollHeight ?? 0);
@@ -165,12 +165,12 @@ describe('the page of a failing run', () => {
     expect(await height()).toBe(before);
   });
 
-  test('asks nothing of any network and complains of nothing', () => {
+  test('makes no network request and logs no error', () => {
     expect(opened.complaints).toEqual([]);
   });
 });
 
-/** The same rows again and again, later each time, and the failure at the end. */
+/** Repeats the run's rows until there are enough, with the failure in the last copy. */
 function lengthened(rowsWanted: number): ReportData {
   const times = Math.ceil(rowsWanted / data.rows.length);
   const offsetOf = (copy: number): number => copy * data.rows.length;
@@ -224,7 +224,7 @@ test('text of a run cannot become markup or script', async () => {
   expect(complaints).toEqual([]);
 });
 
-test('the dark scheme has colours of its own', async () => {
+test('the diagram follows the dark colour scheme', async () => {
   const dark = new Browser();
   await dark.start('dark');
   try {

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { until } from '../../support/wait.ts';
 
-// Time on real nodes: rows that expire, and locks, through failovers and a restart of everybody.
+// Row expiry and locks on real nodes, through failovers and a full restart.
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -21,7 +21,7 @@ afterAll(() => cluster?.destroy());
 const rows = () => db.tenant(1).table('t');
 const isGone = async (id: number): Promise<boolean> => (await rows().get({ id })) === null;
 
-/** Kills the primary; gives it back, to be started again. */
+/** Kills the primary and returns its replica number. */
 async function killPrimary(): Promise<number> {
   const primary = await cluster.primary();
   await cluster.signal(primary, 'SIGKILL');
@@ -48,7 +48,7 @@ test('a row expires though the primary that armed its timer is gone', async () =
   await cluster.converged();
 });
 
-test('a row whose time comes while no node runs expires when they are back', async () => {
+test('a row that falls due while all nodes are down expires after their restart', async () => {
   await rows().insert({ id: 3 }, { ttlMs: 1500 });
   await Promise.all([0, 1, 2].map((replica) => cluster.signal(replica, 'SIGKILL')));
   cluster.startAll();
@@ -56,7 +56,7 @@ test('a row whose time comes while no node runs expires when they are back', asy
   await until('the row has expired', () => isGone(3));
 });
 
-test('a lock is held through a failover, waited for, and given on with a greater token', async () => {
+test('a lock survives a failover, and passes to a waiter with a greater token', async () => {
   const tenant = db.tenant(1);
   const first = await tenant.lock('job', { ttlMs: 4000 });
   const killed = await killPrimary();
@@ -70,10 +70,7 @@ test('a lock is held through a failover, waited for, and given on with a greater
     return Number(row?.['$expiresAt']);
   };
   const before = await expiresAt();
-  await until(
-    'it has lived longer than it would without being renewed',
-    async () => (await expiresAt()) > before + 4e6,
-  );
+  await until('the lock has been renewed past its TTL', async () => (await expiresAt()) > before + 4e6);
   expect(second).toBeNull();
   expect(first.lost.aborted).toBe(false);
   await first.release();
@@ -85,13 +82,13 @@ test('a lock is held through a failover, waited for, and given on with a greater
   await cluster.converged();
 });
 
-test('a lock whose holder is gone is free after its time, and one that was taken away says so', async () => {
+test('an abandoned lock expires, and a holder notices that its lock was deleted', async () => {
   const other = await connect({ endpoints: cluster.endpoints });
   const left = await other.tenant(1).lock('left', { ttlMs: 1000 });
   await other.close();
   const mine = await db.tenant(1).lock('left', { ttlMs: 1000 });
   expect(mine.token).toBeGreaterThan(left.token);
-  await until('the one who left knows that it is lost', () => left.lost.aborted);
+  await until('the closed holder reports the loss', () => left.lost.aborted);
   await db.tenant(1).table('_locks').delete({ name: 'left' });
   await until('the loss is noticed', () => mine.lost.aborted);
   await mine.release();

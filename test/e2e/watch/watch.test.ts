@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { startCli } from '../../support/cli.ts';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 
-// Watches on real processes, while those die.
+// Watches on real processes, some of which are killed.
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -32,10 +32,10 @@ async function readUntil(watch: Watch, id: number): Promise<RowChange[]> {
   return changes;
 }
 
-test('a watch tells every change once and in order while each node in turn is killed', async () => {
+test('a watch yields every change once and in order while each node in turn is killed', async () => {
   const table = db.tenant(1).table('t');
   const rows = 600;
-  // Each begins at a replica of its own choosing; one reads nothing until the end.
+  // Each client picks its own replica. One reads nothing until the end.
   const clients = await Promise.all(
     [0, 1, 2, 3].map(() => connect({ endpoints: cluster.endpoints, timeoutMs: 90_000 })),
   );
@@ -52,14 +52,14 @@ test('a watch tells every change once and in order while each node in turn is ki
     positions.push((await table.insert({ id, text: `row ${id}` })).position);
   }
   const expected = positions.map((position, i) => [position, i + 1]);
-  const told = (changes: readonly RowChange[]) => changes.map(({ position, after }) => [position, after?.['id']]);
-  for (const changes of await Promise.all(seen)) expect(told(changes)).toEqual(expected);
+  const pairsOf = (changes: readonly RowChange[]) => changes.map(({ position, after }) => [position, after?.['id']]);
+  for (const changes of await Promise.all(seen)) expect(pairsOf(changes)).toEqual(expected);
   if (late === undefined) throw new Error('there are four');
-  expect(told(await readUntil(late, rows))).toEqual(expected);
+  expect(pairsOf(await readUntil(late, rows))).toEqual(expected);
   await Promise.all(clients.map((client) => client.close()));
 });
 
-test('without a position it begins with what is written after it was asked for', async () => {
+test('a watch without a position starts with the writes that follow its call', async () => {
   const table = db.tenant(2).table('t');
   await table.insert({ id: 1, text: 'before' });
   const watch = table.watch({ where: { text: 'after' } });
@@ -76,7 +76,7 @@ test('without a position it begins with what is written after it was asked for',
   ]);
 });
 
-test('a change names the session of who made it, and $sessions shows that', async () => {
+test('a change names the session that made it, which $sessions lists', async () => {
   const other = await connect({ endpoints: cluster.endpoints, timeoutMs: 90_000 });
   const watch = db.tenant(2).watch();
   const { timestamp } = await other.tenant(2).table('t').insert({ id: 20, text: 'from elsewhere' });
@@ -84,12 +84,12 @@ test('a change names the session of who made it, and $sessions shows that', asyn
   const sessions = { tenantId: 0, table: '$sessions' } as const;
   const { rows } = await db.query({ ...sessions, where: { session: change?.session ?? 0 } });
   expect(rows).toMatchObject([{ requestNumber: 1, lastAt: timestamp, outcomes: 1 }]);
-  // What every replica has to answer alike cannot ask for it.
+  // A query in the log must give the same answer on every replica, so it cannot read $sessions.
   await expect(db.exec({ type: 'Query', ...sessions })).rejects.toMatchObject({ code: 'StateTransitionFailed' });
   await other.close();
 });
 
-test('a projection has no changes of its own, which is said at once', async () => {
+test('watching a projection is rejected at once, with the name of its table', async () => {
   await db.tenant(2).createProjection('counted', { table: 't', aggregates: { rows: 'count' } });
   const changes = db.tenant(2).table('counted').watch()[Symbol.asyncIterator]();
   await expect(changes.next()).rejects.toMatchObject({
@@ -98,7 +98,7 @@ test('a projection has no changes of its own, which is said at once', async () =
   });
 });
 
-test('the changes of a transaction come together', async () => {
+test('the changes of a transaction arrive in one batch', async () => {
   const watch = db.tenant(2).watch();
   const { position } = await db.tenant(2).transaction((tx) => {
     tx.table('t').insert({ id: 10, text: 'a' }).insert({ id: 11, text: 'b' }).delete({ id: 10 });
@@ -111,7 +111,7 @@ test('the changes of a transaction come together', async () => {
   }
 });
 
-test('what cannot be watched without a gap is told as Resync, what does not exist at once', async () => {
+test('a watch that would have a gap ends with Resync, and one on a missing name fails at once', async () => {
   const first = async (watch: Watch): Promise<unknown> => {
     for await (const change of watch) return change;
     return 'nothing';
@@ -136,13 +136,13 @@ test('what cannot be watched without a gap is told as Resync, what does not exis
   await clinic.alterTable('t', { rename: { text: 'body' } });
   await unfit;
   const gone = first(clinic.watch());
-  // Its beginning is decided before the tenant goes.
+  // The query ensures that the watch has its start position before the tenant is deleted.
   await clinic.table('t').query();
   await db.deleteTenant(2);
   await expect(gone).rejects.toMatchObject({ code: 'Resync' });
 });
 
-test('the command prints a line a change, and Ctrl-C ends it', async () => {
+test('kimberlite watch prints one line per change until Ctrl-C', async () => {
   const args = ['--endpoints', cluster.endpoints.join(',')];
   const json = startCli(['watch', 't', '--tenant', '1', '--from', '0', '--json', ...args]);
   const text = startCli(['watch', 't', ...args, '--from', '0']);

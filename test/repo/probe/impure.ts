@@ -1,5 +1,5 @@
-// This file must NOT compile with the settings of a pure package, and the linter must refuse each marked line.
-// `test/repo/boundaries.test.ts` runs both on it and counts: the day one of them falls silent, the wall is down.
+// This file must not compile with the settings of a pure package, and the linter must refuse each import and export.
+// `test/repo/boundaries.test.ts` checks both.
 export { readFileSync } from 'node:fs';
 
 export const buffer = Buffer.alloc(1);

@@ -1,6 +1,6 @@
 import { connect, type Row } from '@kimberlite/client';
 
-// What a team writes that has nothing but the SDK: `tsconfig.json` beside this is theirs as well, as strict as they come.
+// An application that has only the SDK. It is compiled with the strict `tsconfig.json` beside it.
 
 type Patient = { id: number; name: string };
 
