@@ -1,8 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 export type { AccessOptions, TlsOptions } from './access/access.ts';
 export type { Token } from './access/token-source.ts';
-export type { Credential, Credentials } from './session/credentials.ts';
-export { type Derived, isBuilding, untilBuilt } from './calls/await-build.ts';
 export { connect, type ConnectOptions } from './connect.ts';
 export type {
   ExecResult,
@@ -47,7 +45,6 @@ export {
 } from './watch/watch.ts';
 export type { CallOptions } from './driver/call-options.ts';
 export {
-  type CallFailure,
   type CallOutcome,
   type ClientErrorCode,
   type ErrorCode,
@@ -55,10 +52,7 @@ export {
 } from './session/failure.ts';
 export { Lock, type LockOptions } from './api/lock.ts';
 export { type ClientTiming, defaultTiming } from './session/limits.ts';
-export { createClientSession } from './session/session.ts';
-export type * from './session/session-types.ts';
-export { WatchSession } from './session/watch-session.ts';
-export type { WatchInput, WatchOutput, WatchSessionOptions } from './session/watch-types.ts';
+export type { Notice } from './session/session-types.ts';
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
 export type { PreconditionInput, TransactionBuilder, TransactionTable } from './api/transaction.ts';
 export type { Columns, Found, RowInput, WhereInput } from './calls/typed-rows.ts';
@@ -81,3 +75,30 @@ export type {
   Value,
   Where,
 } from '@kimberlite/kernel';
+
+// For the CLI, the simulator and custom transports. They stay compatible, but the SDK reference leaves them out.
+
+/** @internal */
+export { type Derived, isBuilding, untilBuilt } from './calls/await-build.ts';
+/** @internal */
+export type { Credential, Credentials } from './session/credentials.ts';
+/** @internal */
+export type { CallFailure } from './session/failure.ts';
+/** @internal */
+export { createClientSession } from './session/session.ts';
+/** @internal */
+export type {
+  CallId,
+  CallResult,
+  ClientSession,
+  ConnectionNumber,
+  Level,
+  SessionInput,
+  SessionOptions,
+  SessionOutput,
+  SessionView,
+} from './session/session-types.ts';
+/** @internal */
+export { WatchSession } from './session/watch-session.ts';
+/** @internal */
+export type { WatchInput, WatchOutput, WatchSessionOptions } from './session/watch-types.ts';

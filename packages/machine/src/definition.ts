@@ -13,6 +13,7 @@ export interface CommandSchema {
       };
 }
 
+/** Maps command names to the schemas of their fields. */
 export type CommandSchemas = Readonly<Record<string, CommandSchema>>;
 
 /** The fields of a command, as sent (`input`) or after parsing (`output`). */
@@ -56,7 +57,9 @@ export type Transition<State, Command = NamedCommand> =
 
 /** Encodes a state that is not plain data. Equal states must give equal bytes. */
 export interface StateCodec<State> {
+  /** Returns the bytes that stand for a state. */
   encode(state: State): Uint8Array;
+  /** Reverses `encode`. */
   decode(bytes: Uint8Array): State;
 }
 
@@ -64,6 +67,7 @@ export interface StateCodec<State> {
 export interface Upgrade<State, OldState> {
   /** The previous version, unchanged. It applies every command before the upgrade, also on replay. */
   readonly from: AnyMachine & { readonly initial: () => OldState };
+  /** Converts the previous version's state, as a pure function. */
   migrate(state: OldState): State;
   /** Versions after `from` whose migration failed in the log, and which never took effect. */
   readonly skips?: readonly number[];
@@ -72,6 +76,7 @@ export interface Upgrade<State, OldState> {
 /** Who may issue a command: a token with the write role, a token with the admin role, or only a timer. */
 export type CommandAccess = 'write' | 'admin' | 'timer';
 
+/** Maps query names to read-only functions of the state. */
 export type Queries<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
 
 /** The argument and result of `defineMachine`. */
@@ -80,17 +85,25 @@ export interface Machine<Name extends string, State, Commands extends CommandSch
   readonly name: Name;
   /** A positive integer. Raise it with every change to what `commands` or `apply` do. */
   readonly version: number;
+  /** Returns the state of a new cluster. */
   readonly initial: () => State;
   /** The schema of each command's fields, by command name. */
   readonly commands: Commands;
-  /** @default 'write' for every command */
+  /**
+   * Who may issue each command.
+   * @default `'write'` for every command
+   */
   readonly access?: { readonly [Command in keyof NoInfer<Commands>]?: CommandAccess };
   /** A pure function. It must not change `state`, read a clock, use randomness or do I/O. */
   readonly apply: (state: NoInfer<State>, command: CommandOf<Commands>, context: ApplyContext) => Out;
   /** Read-only functions of the state. Their input is unvalidated JSON from a client. */
   readonly queries?: Reads & Queries<NoInfer<State>>;
-  /** @default the state is plain data */
+  /**
+   * Encodes the state.
+   * @default the state is plain data
+   */
   readonly codec?: StateCodec<NoInfer<State>>;
+  /** How this version follows the previous one. Omit it in the first version. */
   readonly upgrade?: Upgrade<NoInfer<State>, OldState>;
 }
 

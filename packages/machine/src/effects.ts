@@ -34,6 +34,7 @@ export interface CancelTimer {
   readonly name: string;
 }
 
+/** What `apply` may return in `effects`. Effects take place only when the command commits. */
 export type MachineEffect<Command = NamedCommand> = Broadcast | SendMessage | SetTimer<Command> | CancelTimer;
 
 /** Creates a {@link Broadcast} effect. */

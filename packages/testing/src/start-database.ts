@@ -78,6 +78,10 @@ async function untilNewestProtocol(database: Database, signal: AbortSignal): Pro
   throw new StartError(`the node was not ready within ${readyTimeoutMs} ms; pass onLog to see its log`);
 }
 
+/** Starts a single node, with a client that returns every int column as a bigint. */
+export function startDatabase(
+  options: TestDatabaseOptions & { readonly ints: 'bigint' },
+): Promise<BigintDatabase & Pick<TestDatabase, 'endpoint'>>;
 /**
  * Starts a single node in this process, on free loopback ports, and returns a client that is connected to it.
  * @throws `TypeError` for an invalid option, and an `Error` if the directory is in use or holds other files.
@@ -85,9 +89,6 @@ async function untilNewestProtocol(database: Database, signal: AbortSignal): Pro
  * await using db = await startDatabase();
  * await db.createTenant({ tenantId: 1, name: 'clinic' });
  */
-export function startDatabase(
-  options: TestDatabaseOptions & { readonly ints: 'bigint' },
-): Promise<BigintDatabase & Pick<TestDatabase, 'endpoint'>>;
 export function startDatabase(options?: TestDatabaseOptions): Promise<TestDatabase>;
 export async function startDatabase(options: TestDatabaseOptions = {}): Promise<Pick<TestDatabase, 'endpoint'>> {
   checkOptions(options);

@@ -171,7 +171,10 @@ export class Database implements Executor {
    * Creates a tenant: a namespace for tables, with its own quotas. An omitted quota is unlimited.
    * @throws `TenantAlreadyExists` if the id is taken.
    */
-  createTenant(tenant: { readonly tenantId: number; readonly name: string } & Quotas, options?: CreateOptions) {
+  createTenant(
+    tenant: { readonly tenantId: number; readonly name: string } & Quotas,
+    options?: CreateOptions,
+  ): Promise<SchemaResult> {
     return execSchemaCommand(this, { type: 'CreateTenant', ...tenant }, options);
   }
 

@@ -71,6 +71,7 @@ async function changeOf(
  * {@link token} to the protected resource, which must refuse any token lower than the highest it has seen.
  */
 export class Lock {
+  /** The name that was passed to `Tenant.lock`. */
   readonly name: string;
   /** The fencing token. It is greater than the token of every earlier holder. */
   readonly token: number;

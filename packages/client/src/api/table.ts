@@ -41,9 +41,13 @@ type LiveInput = Omit<ScanQuery, 'at'>;
 /**
  * A handle for one table, returned by `Tenant.table`. Rows and keys are plain objects that map column names to values.
  * A failed call rejects with a {@link KimberliteError}.
+ *
+ * A write's result has `row`, or `rows` for several, only if you pass `returning`.
  */
 export class Table<R extends object = Row, New extends object = RowInput<R>> {
+  /** The id of the tenant that owns the table. */
   readonly tenantId: number;
+  /** The name of the table or projection. */
   readonly name: string;
   private readonly database: Executor;
   private readonly mapping: RowMapping | undefined;
@@ -73,7 +77,10 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     return this.writeRow({ type: 'Insert', tenantId: this.tenantId, table: this.name, row }, options);
   }
 
-  /** Inserts up to 10,000 rows: all of them or none. */
+  /**
+   * Inserts up to 10,000 rows: all of them or none.
+   * @throws `DuplicateKey` if a row has one of the primary keys.
+   */
   insertMany<const Names extends ReturningInput = never>(
     rows: readonly (New | Dated<New>)[],
     options?: WriteOptions & InsertSettings<Names>,
@@ -132,7 +139,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   }
 
   /**
-   * Atomically updates the first rows that match. `{}` matches every row.
+   * Atomically updates up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
+   * true if further rows matched.
    * @example
    * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
    */
@@ -145,7 +153,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   }
 
   /**
-   * Inserts a row, or replaces the entire row with that primary key, including its expiry.
+   * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column
+   * takes its default, not its old value; use {@link update} to change some columns.
    * @throws `PreconditionFailed` if `ifVersion` does not match.
    */
   upsert<const Names extends ReturningInput = never>(
@@ -170,7 +179,10 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     return this.writeRow({ type: 'Delete', tenantId: this.tenantId, table: this.name, key }, options);
   }
 
-  /** Atomically deletes the first rows that match. `{}` matches every row. */
+  /**
+   * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
+   * true if further rows matched.
+   */
   deleteWhere<const Names extends ReturningInput = never>(
     where: WhereInput,
     options?: WriteOptions & DeleteWhereSettings<Names>,
@@ -255,15 +267,12 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    *   console.log(change, before, after);
    * }
    */
-  watch({
-    where,
-    nulls,
-    ...options
-  }: Omit<TableWatchOptions, 'where'> & { readonly where?: WhereInput } = {}): Watch<R> {
+  watch(options: Omit<TableWatchOptions, 'where'> & { readonly where?: WhereInput } = {}): Watch<R> {
+    const { where, nulls, ...rest } = options;
     const { database, mapping } = this;
     const filter = { ...this.names(), ...(where === undefined ? {} : { where }), nulls } as ChangeFilter;
     const watch: Watch<object> =
-      (mapping && internals.get(database)?.watch(filter, options, mapping)) ?? database.watch(filter, options);
+      (mapping && internals.get(database)?.watch(filter, rest, mapping)) ?? database.watch(filter, rest);
     return watch as Watch<R>;
   }
 

@@ -18,6 +18,7 @@ import { runTransaction, scheduleCommand, type TransactionBuilder } from './tran
 
 /** A handle for one tenant's tables, transactions, messages, timers and locks, returned by {@link Database.tenant}. */
 export class Tenant {
+  /** The id that was passed to `Database.tenant`. */
   readonly tenantId: number;
   private readonly database: Executor;
 
@@ -160,7 +161,8 @@ export class Tenant {
 
   /**
    * Changes rows of this tenant atomically. On rejection nothing changes, and the error's `details.at` names the
-   * failing part, such as `if[0]` or `commands[2]`.
+   * failing part, such as `if[0]` or `commands[2]`. A guard covers only its own row: it does not notice rows that were
+   * inserted since a query.
    * @param build Records up to 256 preconditions and 256 writes, which are sent as one command. It must be synchronous:
    * read first, and guard what you read with `ifVersion`. If it returns writes that have results, alone or in a list or
    * an object, the transaction's `returned` holds those results in the same shape.

@@ -131,7 +131,7 @@ export class TransactionTable<R extends object = Row> {
     return this.note({ type: 'Increment', key, max: values }, options);
   }
 
-  /** Updates the first rows that match, if there are any. */
+  /** Updates up to `limit` matching rows, if there are any. */
   updateWhere<const Names extends ReturningInput = never>(
     where: WhereInput,
     set: Fields<R>,
@@ -156,7 +156,7 @@ export class TransactionTable<R extends object = Row> {
     return this.note({ type: 'Delete', key }, options);
   }
 
-  /** Deletes the first rows that match, if there are any. */
+  /** Deletes up to `limit` matching rows, if there are any. */
   deleteWhere<const Names extends ReturningInput = never>(
     where: WhereInput,
     options?: DeleteWhereSettings<Names>,
@@ -245,6 +245,7 @@ export class TransactionBuilder {
   /**
    * Returns the recorded command. The SDK calls this after the callback. Later additions throw, because they would not
    * be sent.
+   * @internal
    */
   close(tenantId: number): CommandInput {
     const { recording } = this;

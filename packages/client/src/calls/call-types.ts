@@ -42,7 +42,7 @@ export interface RowWriteOptions extends InsertOptions {
 /** Options for any read. */
 export interface ReadOptions extends CallOptions {
   /**
-   * How current the result must be.
+   * How current the result must be:
    * - `'linearizable'`: the primary answers, and the result includes every acknowledged write.
    * - `{ atLeast: position }`: any replica answers once it has applied that position.
    * - `'local'`: any replica answers from its own state, which may be stale.
@@ -123,7 +123,7 @@ export interface QueryResult<R = Row> {
 export interface TableQuery {
   /**
    * Conditions that must all hold: `eq` (or a bare value), `ne`, `lt`, `lte`, `gt`, `gte`, `in`, `prefix` and
-   * `contains`. Combine them with `and`, `or` and `not`.
+   * `contains`. Combine them with `and`, `or` and `not`. `in` takes up to 256 values.
    * @example { ward: 2, name: { prefix: 'A' } }
    */
   readonly where?: Where;
@@ -169,10 +169,10 @@ export interface TableQuery {
   readonly at?: MomentInput;
 }
 
-/** A {@link TableQuery} that may hold Dates. */
+/** The argument of `Table.query`: every field of a {@link TableQuery}, with Dates allowed. */
 export interface TableQueryInput extends Omit<TableQuery, 'where' | 'at'> {
-  /** Conditions that must all hold. See {@link TableQuery.where}. */
+  /** Conditions that must all hold. {@link TableQuery} lists the operators. */
   readonly where?: WhereInput;
-  /** Reads the rows as of a past position or time. See {@link TableQuery.at}. */
+  /** Reads the rows as of a past position or time. A number is a position. */
   readonly at?: MomentInput | Date;
 }

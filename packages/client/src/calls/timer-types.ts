@@ -4,7 +4,7 @@ import type { WriteResult } from './call-types.ts';
 export interface Timing {
   /** The first due time: a Date, an ISO 8601 time or microseconds since 1970. A time in the past is due at once. */
   readonly at?: Date | string | number;
-  /** The first due time in milliseconds from the commit. @default everyMs */
+  /** The first due time in milliseconds from the commit. @default `everyMs` */
   readonly afterMs?: number;
   /** The interval in milliseconds, at least 10. Due times that an outage covers result in a single run. */
   readonly everyMs?: number;
@@ -12,6 +12,7 @@ export interface Timing {
   readonly ifNotExists?: boolean;
 }
 
+/** The result of `Tenant.schedule`. */
 export interface ScheduleResult extends WriteResult {
   /** When the timer is next due, in microseconds since 1970. */
   readonly dueAt: number;
@@ -19,6 +20,7 @@ export interface ScheduleResult extends WriteResult {
   readonly skipped: boolean;
 }
 
+/** The result of `Tenant.cancel`. */
 export interface CancelResult extends WriteResult {
   /** Whether the timer was pending. False if it had already run, or never existed. */
   readonly cancelled: boolean;

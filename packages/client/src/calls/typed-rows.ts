@@ -29,7 +29,7 @@ type DatedCondition = {
   readonly [Operator in keyof Condition]: Condition[Operator] | Date | readonly (Value | Date)[];
 };
 
-/** A `Where` that may hold Dates. */
+/** A {@link Where} that may hold Dates. */
 export type WhereInput = {
   readonly [columnOrKeyword: string]: DatedCondition | Value | Date | readonly WhereInput[] | WhereInput;
 };
@@ -54,10 +54,10 @@ export type Returned<R, Names> = 0 extends 1 & Names
 /** Keeps an untyped argument, such as parsed JSON, from selecting an overload that needs to know its type. */
 export type Known<T> = T & (0 extends 1 & T ? never : unknown);
 
-/** No option at all. */
+/** An object without options. @internal */
 export type Default = Readonly<Record<never, never>>;
 
-/** Refuses members that `Known` does not have: an inferred type alone would take them. */
+/** Rejects members that `Known` lacks, which inference alone would accept. @internal */
 export type Only<Given, Known> = Readonly<Record<Exclude<keyof Given, keyof Known>, never>>;
 
 /** Those options of a query that say which columns there are. */

@@ -15,6 +15,7 @@ export interface Expiry<Time> {
   readonly ttlMs?: number;
 }
 
+/** Guards a write by the row's version. */
 export interface IfVersion {
   /**
    * Writes only if the row's `$version` equals this value; otherwise fails with `PreconditionFailed`. In an upsert, 0
@@ -26,6 +27,7 @@ export interface IfVersion {
 /** What a write returns: `true` for all columns, or a list that may include `$version` and `$expiresAt`. */
 export type ReturningInput<Name = string> = true | readonly Name[];
 
+/** Makes a write return its rows, as `row` or `rows` in the result. */
 export interface Returning<Columns> {
   /** Returns each row as written, or as it was when deleted: `true` for all columns, or a list of them. */
   readonly returning?: Columns;
@@ -43,6 +45,7 @@ export interface Assignments<Values, Amounts = Values, Bounds = Values> {
   readonly max?: Bounds;
 }
 
+/** Guards a write by the row's values. */
 export interface Guard<Where> {
   /** Writes only if the row matches before the change; otherwise fails with `PreconditionFailed`. */
   readonly where?: Where;
@@ -50,7 +53,10 @@ export interface Guard<Where> {
 
 /** Which of the matching rows `updateWhere` and `deleteWhere` change. */
 export interface FirstRows<Order = OrderBy> {
-  /** @default primary key order */
+  /**
+   * The order in which rows are chosen, which matters if more than `limit` match.
+   * @default primary key order
+   */
   readonly orderBy?: readonly Order[];
   /**
    * The maximum number of rows, up to 10,000.

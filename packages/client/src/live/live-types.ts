@@ -12,6 +12,7 @@ export interface LiveOptions {
 
 /** The result of a live query in one committed state. */
 export interface LiveResult<R = Row> {
+  /** Distinguishes a result from the other states of a {@link LiveSnapshot}. */
   readonly status: 'ready';
   /** The matching rows. An unchanged row is the same object as in the previous result, so do not modify it. */
   readonly rows: readonly R[];

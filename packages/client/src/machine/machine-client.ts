@@ -112,6 +112,7 @@ export class MachineClient<M extends AnyMachine> {
     return this.driver.close();
   }
 
+  /** Closes the client at the end of an `await using` scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -10,7 +10,9 @@ type EffectIn<Out> = ItemOf<FieldIn<Out, 'effects'>>;
 type MessageIn<Effect, Kind> = Effect extends Kind & { readonly message: infer Message } ? Message : never;
 type Queries<M extends AnyMachine> = NonNullable<M['queries']>;
 
+/** The union of a machine's command names. */
 export type CommandName<M extends AnyMachine> = keyof M['commands'] & string;
+/** The fields that a command takes. */
 export type CommandInput<M extends AnyMachine, Name extends CommandName<M>> = FieldsOf<M['commands'][Name], 'input'>;
 
 /** The union of the results that `apply` returns. */
@@ -22,16 +24,20 @@ export type BroadcastOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>
 /** The union of the messages that `apply` sends to one caller. */
 export type DirectMessageOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, SendMessage>;
 
+/** The union of a machine's query names. */
 export type QueryName<M extends AnyMachine> = keyof {
   [Name in keyof Queries<M> as string extends Name ? never : Name]: unknown;
 } &
   keyof Queries<M> &
   string;
+/** The input that a query takes. */
 export type QueryInput<M extends AnyMachine, Name extends QueryName<M>> = Parameters<Queries<M>[Name]>[1];
+/** The value that a query returns. */
 export type QueryValue<M extends AnyMachine, Name extends QueryName<M>> = ReturnType<Queries<M>[Name]>;
 
 /** A place in the cluster's history. */
 export interface Moment {
+  /** The command's sequence number in the cluster. */
   readonly position: number;
   /** Microseconds since 1970. */
   readonly timestamp: number;
@@ -43,11 +49,13 @@ export type Called<Result, Error> = Moment &
 
 /** A query's value, and the last command that it reflects. */
 export interface Answered<Value> extends Moment {
+  /** What the query function returned. */
   readonly value: Value;
 }
 
 /** A message, and the command that sent it. */
 export interface Received<Message> extends Moment {
+  /** What `apply` passed to `broadcast` or `sendMessage`. */
   readonly message: Message;
 }
 

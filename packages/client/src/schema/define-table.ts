@@ -31,6 +31,7 @@ export type ColumnDefinitions = Readonly<Record<string, ColumnDefinition>>;
 
 /** An index of a {@link TableDefinition}. */
 export interface IndexDefinition<Name extends string = string> {
+  /** The indexed columns, in sort order. */
   readonly columns: readonly Name[];
   /**
    * Whether to reject duplicates. Rows with a null in an indexed column are exempt.
@@ -41,9 +42,13 @@ export interface IndexDefinition<Name extends string = string> {
 
 /** A table's name and schema, returned by {@link defineTable}. It is plain data, and belongs to no tenant. */
 export interface TableDefinition<C extends ColumnDefinitions = ColumnDefinitions, K extends string = string> {
+  /** The name of the table. */
   readonly name: string;
+  /** Maps column names to their definitions. */
   readonly columns: C;
+  /** The columns that identify a row, in sort order. */
   readonly primaryKey: readonly K[];
+  /** Maps index names to their definitions. */
   readonly indexes: Readonly<Record<string, IndexDefinition>>;
 }
 

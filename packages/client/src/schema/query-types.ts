@@ -6,22 +6,31 @@ import type { Flat, Names, Read, RowOf, Selectable, Written } from './row-types.
 
 /** Operators for any column. `eq: null` and `ne: null` test for null. */
 export interface Equality<V> {
+  /** Equals this value. A bare value means the same. */
   readonly eq?: V;
+  /** Differs from this value. */
   readonly ne?: V;
+  /** Equals one of up to 256 values. */
   readonly in?: readonly V[];
 }
 
 /** Operators for a column whose values have an order. */
 export interface Comparison<V, Null = never> extends Equality<V | Null> {
+  /** Less than. */
   readonly lt?: V;
+  /** Less than or equal. */
   readonly lte?: V;
+  /** Greater than. */
   readonly gt?: V;
+  /** Greater than or equal. */
   readonly gte?: V;
 }
 
 /** Operators for a text column. */
 export interface TextComparison<V = string, Null = never> extends Comparison<V, Null> {
+  /** Starts with this text. */
   readonly prefix?: string;
+  /** Contains this text. */
   readonly contains?: string;
   /** Makes `eq`, `ne`, `in`, `prefix` and `contains` ignore case. */
   readonly ignoreCase?: boolean;
@@ -29,12 +38,15 @@ export interface TextComparison<V = string, Null = never> extends Comparison<V, 
 
 /** Operators for a bytes column. */
 export interface BytesComparison<Null = never> extends Comparison<Uint8Array, Null> {
+  /** Starts with these bytes. */
   readonly prefix?: Uint8Array;
+  /** Contains these bytes. */
   readonly contains?: Uint8Array;
 }
 
-/** Operators for a json column. `contains` matches a list that has the item. */
+/** Operators for a json column. */
 export interface JsonComparison extends Equality<JsonValue> {
+  /** Is a list that has this item. */
   readonly contains?: JsonValue;
 }
 
@@ -58,7 +70,11 @@ type ConditionOf<Column> =
 
 type JsonPath<D extends TableDefinition> = `${NamesOfType<D['columns'], 'json'> & string}${'.' | '['}${string}`;
 
-/** Conditions on a typed table, all of which must hold. A path such as `'meta.tags[0]'` reads inside a json column. */
+/**
+ * Conditions on a typed table, all of which must hold. Each column takes a bare value or the operators of its type:
+ * {@link Comparison}, {@link TextComparison}, {@link BytesComparison} or {@link JsonComparison}. Combine conditions with
+ * `and`, `or` and `not`. A path such as `'meta.tags[0]'` reads inside a json column.
+ */
 export type WhereOf<D extends TableDefinition> = {
   readonly [N in Names<D> | JsonPath<D> | 'and' | 'or' | 'not']?: N extends Names<D>
     ? ConditionOf<D['columns'][N]>
@@ -113,13 +129,25 @@ export type SelectNames<D extends TableDefinition, G, A> = [G | keyof A] extends
   ? Selectable<D>
   : G | (keyof A & string);
 
-/** The part of a typed query that `query`, `scan` and `live` share. Its members mean what those of `TableQuery` do. */
+/** The part of a typed query that `query`, `scan` and `live` share. */
 export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never> {
+  /** Conditions that must all hold. */
   readonly where?: WhereOf<D>;
+  /** Returns one row for each combination of these columns' values. */
   readonly groupBy?: readonly G[];
+  /** Values to compute for each group, by result column; see {@link AggregatesOf}. */
   readonly aggregates?: A;
+  /**
+   * The columns to return. May include `*`, `$version` and `$expiresAt`.
+   * @default all columns of the table
+   */
   readonly select?: readonly S[];
+  /** The sort order. The primary key breaks ties. */
   readonly orderBy?: readonly Ordering<O>[];
+  /**
+   * The maximum number of rows: up to 10,000 for `query` and `live`, and any number for `scan`.
+   * @default 1000, but unlimited for `scan`
+   */
   readonly limit?: number;
   /**
    * How conditions treat null.

@@ -6,7 +6,7 @@ import type { Listed, NamesOfType, NullOf, TableDefinition, TypeOf, WrittenValue
 /** Makes editors and compiler errors show the members of a type instead of its derivation. */
 export type Flat<T> = { [K in keyof T]: T[K] } & {};
 
-/** A column's value as it is written, without null. */
+/** A column's value as it is written, without null. See {@link WrittenValues}. */
 export type Written<Column> = WrittenValues[TypeOf<Column>];
 
 /** A column's value as it is read. */

@@ -64,11 +64,13 @@ type UpdateWhereSettings<D extends TableDefinition, Columns> = DeleteWhereSettin
 
 type NoAggregates = Record<never, never>;
 
+/** The member that `query` and `scan` add to a {@link TypedQuery}. */
 interface Past {
   /** Reads the rows as of a past position or time, within the retained history. */
   readonly at?: MomentInput | Date;
 }
 
+/** The members that `query` adds to a {@link TypedQuery}. */
 interface Page extends Past {
   /** The `cursor` of the previous page. Omit it for the first page. */
   readonly cursor?: string | undefined;
@@ -82,7 +84,9 @@ interface Page extends Past {
  * @typeParam Int How int columns are returned: `bigint` for a client with `ints: 'bigint'`.
  */
 export interface TypedTable<D extends TableDefinition, Int = number> {
+  /** The id of the tenant that owns the table. */
   readonly tenantId: number;
+  /** The name of the table. */
   readonly name: string;
 
   /**
@@ -102,7 +106,10 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
     options?: WriteOptions & InsertSettings<Columns>,
   ): Promise<WriteResult & Counted & WithRows<Inserted<D, Columns, Int>>>;
 
-  /** Inserts a row, or replaces the entire row with that primary key, including its expiry. */
+  /**
+   * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column takes its
+   * default, not its old value; use {@link update} to change some columns.
+   */
   upsert<const Columns extends Returnable<D> = never>(
     row: InsertOf<D>,
     options?: WriteOptions & RowSettings<Columns>,
@@ -145,7 +152,8 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
 
   /**
-   * Atomically updates the first rows that match. `{}` matches every row.
+   * Atomically updates up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
+   * true if further rows matched.
    * @example
    * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
    */
@@ -164,7 +172,10 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
     options?: WriteOptions & IfVersion & Returning<Columns>,
   ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
 
-  /** Atomically deletes the first rows that match. `{}` matches every row. */
+  /**
+   * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
+   * true if further rows matched.
+   */
   deleteWhere<const Columns extends Returnable<D> = never>(
     where: WhereOf<D>,
     options?: WriteOptions & DeleteWhereSettings<D, Columns>,
@@ -225,56 +236,66 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
     condition?: { readonly exists?: boolean; readonly version?: number; readonly where?: WhereOf<D> },
   ): TypedTransactionTable<D, Int>;
 
+  /** Inserts a row. The transaction fails if a row has that primary key. */
   insert<const Columns extends Returnable<D> = never>(
     row: InsertOf<D>,
     options?: InsertSettings<Columns>,
   ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
 
+  /** Inserts several rows, as one of the transaction's commands. */
   insertMany<const Columns extends Returnable<D> = never>(
     rows: readonly InsertOf<D>[],
     options?: InsertSettings<Columns>,
   ): TypedTransactionTable<D, Int> & Pending<Counted & WithRows<Inserted<D, Columns, Int>>>;
 
+  /** Inserts a row, or replaces the entire row. `ifVersion: 0` requires that the row does not exist. */
   upsert<const Columns extends Returnable<D> = never>(
     row: InsertOf<D>,
     options?: RowSettings<Columns>,
   ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
 
+  /** Changes columns outside the primary key. The transaction fails if the row does not exist. */
   update<const Columns extends Returnable<D> = never>(
     key: KeyOf<D>,
     set: UpdateOf<D>,
     options?: RowSettings<Columns>,
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
+  /** Adds to columns. The transaction fails if the row does not exist or does not match `where`. */
   increment<const Columns extends Returnable<D> = never>(
     key: KeyOf<D>,
     amounts: AmountsOf<D>,
     options?: GuardedSettings<D, Columns, 'add'>,
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
+  /** Like {@link increment}, but stores the lesser of each current and given value. */
   min<const Columns extends Returnable<D> = never>(
     key: KeyOf<D>,
     values: BoundsOf<D>,
     options?: GuardedSettings<D, Columns, 'min'>,
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
+  /** Like {@link increment}, but stores the greater of each current and given value. */
   max<const Columns extends Returnable<D> = never>(
     key: KeyOf<D>,
     values: BoundsOf<D>,
     options?: GuardedSettings<D, Columns, 'max'>,
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
+  /** Updates up to `limit` matching rows, if there are any. */
   updateWhere<const Columns extends Returnable<D> = never>(
     where: WhereOf<D>,
     set: UpdateOf<D>,
     options?: UpdateWhereSettings<D, Columns>,
   ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
 
+  /** Deletes a row. The transaction fails if the row does not exist. */
   delete<const Columns extends Returnable<D> = never>(
     key: KeyOf<D>,
     options?: IfVersion & Returning<Columns>,
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
+  /** Deletes up to `limit` matching rows, if there are any. */
   deleteWhere<const Columns extends Returnable<D> = never>(
     where: WhereOf<D>,
     options?: DeleteWhereSettings<D, Columns>,

@@ -6,6 +6,7 @@ import { isUnauthenticated, type Survey, survey } from './status-survey.ts';
 
 /** Why a node gave no status. */
 interface Trouble {
+  /** A human-readable description. */
   readonly trouble: string;
   /** Present if the node refused the token, or the token function failed. */
   readonly code?: 'Unauthenticated';
@@ -32,6 +33,7 @@ export type ReplicaStatus =
 
 /** The status of a cluster. `cluster`, `view` and `primary` are null if no node answered. */
 export interface ClusterStatus {
+  /** The id of the cluster. */
   readonly cluster: ClusterId | null;
   /** The highest view that a replica reported. */
   readonly view: number | null;

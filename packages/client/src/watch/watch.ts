@@ -41,6 +41,7 @@ export interface RowChange<R = Row> {
   readonly timestamp: number;
   /** The session of the client that made the change, as listed in `$sessions`. */
   readonly session: number;
+  /** The table that changed. */
   readonly table: string;
   /**
    * The kind of change. `expire` means that the row reached its expiry time; `drop` that the table and all its rows
@@ -63,6 +64,7 @@ export interface ChangeBatch<R = Row, Item = RowChange<R>> {
 
 /** A message from a topic or an inbox. */
 export interface Message<M = JsonValue> {
+  /** The JSON value that was published or sent. */
   readonly message: M;
   /** The position of the command. All messages of a transaction share it. */
   readonly position: number;
