@@ -324,6 +324,9 @@ importers:
       esbuild:
         specifier: ^0.28.2
         version: 0.28.2
+      typescript:
+        specifier: 7.0.2
+        version: 7.0.2
 
   packages/replay:
     dependencies:

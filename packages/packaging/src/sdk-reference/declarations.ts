@@ -1,0 +1,190 @@
+// Reads what the reference shows from the compiler's syntax trees.
+import * as ast from 'typescript/unstable/ast';
+import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
+import { type Docstring, docstringOf, isInternal, tagsOf } from './docstring.ts';
+
+/** One overload of a function or method. */
+export interface Overload {
+  readonly code: string;
+  readonly doc: Docstring;
+  /** The fields of its `options` parameter by name, each with the type that declares it. */
+  readonly options: readonly { readonly name: string; readonly owner: Declared | undefined }[];
+  /** The types that it names. */
+  readonly uses: readonly Declared[];
+}
+
+export interface Field {
+  readonly name: string;
+  readonly type: string;
+  readonly doc: Docstring;
+  readonly uses: readonly Declared[];
+}
+
+/** A function, class, interface, type alias or constant. */
+export interface Declaration {
+  readonly name: string;
+  /** The name, unless that would give two headings the same anchor. */
+  readonly heading: string;
+  readonly path: string;
+  readonly doc: Docstring;
+  /** How it is declared, without its members; null for a function, or if the name says it all. */
+  readonly code: string | null;
+  /** Whether it is a generic conditional or mapped type, whose definition would not help a reader. */
+  readonly isComputed: boolean;
+  readonly overloads: readonly Overload[];
+  readonly fields: readonly Field[];
+  readonly methods: ReadonlyMap<string, readonly Overload[]>;
+  /** The types that it extends or is defined by. */
+  readonly uses: readonly Declared[];
+}
+
+type Callable = ast.FunctionDeclaration | ast.MethodDeclaration | ast.MethodSignatureDeclaration | ast.ArrowFunction;
+
+export const withoutAlias = (checker: Checker, symbol: Declared): Declared =>
+  symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+
+function descendants(node: ast.Node): ast.Node[] {
+  const found = [node];
+  node.forEachChild((child) => void found.push(...descendants(child)));
+  return found;
+}
+
+function typesIn(checker: Checker, parts: readonly (ast.Node | undefined)[]): Declared[] {
+  const names = parts
+    .flatMap((part) => (part === undefined ? [] : descendants(part)))
+    .flatMap((node): ast.Node[] =>
+      ast.isTypeReferenceNode(node)
+        ? [node.typeName]
+        : ast.isExpressionWithTypeArguments(node)
+          ? [node.expression]
+          : [],
+    );
+  return checker
+    .getSymbolAtLocation(names)
+    .flatMap((symbol) => (symbol === undefined ? [] : [withoutAlias(checker, symbol)]))
+    .filter(({ flags }) => !(flags & SymbolFlags.TypeParameter));
+}
+
+const slice = (node: ast.Node, from: number, to: number): string => node.getSourceFile().text.slice(from, to);
+
+function optionsOf(checker: Checker, { parameters }: Callable): Overload['options'] {
+  const node = parameters.find(({ name }) => name.getText() === 'options')?.type;
+  const type = node && checker.getTypeFromTypeNode(node);
+  if (type === undefined) return [];
+  const properties = checker.getPropertiesOfType(checker.getApparentType(type) ?? type);
+  // The compiler's order depends on which types it has seen before.
+  return properties
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, declarations }) => {
+      const parent = declarations[0]?.resolve()?.parent;
+      return {
+        name,
+        owner: parent && ast.isInterfaceDeclaration(parent) ? checker.getSymbolAtLocation(parent.name) : undefined,
+      };
+    });
+}
+
+/** A function, a method, or a constant or property that holds an arrow function. */
+function callableOf(node: ast.Node): Callable | undefined {
+  if (ast.isFunctionDeclaration(node) || ast.isMethodDeclaration(node) || ast.isMethodSignatureDeclaration(node))
+    return node;
+  const value = ast.isVariableDeclaration(node) || ast.isPropertyDeclaration(node) ? node.initializer : undefined;
+  return value !== undefined && ast.isArrowFunction(value) ? value : undefined;
+}
+
+/** A constant's docstring belongs to its statement. */
+const docOf = (node: ast.Node): Docstring => docstringOf(ast.isVariableDeclaration(node) ? node.parent.parent : node);
+
+/** Leaves out the overloads without a docstring: the implementation, and those that only guide type inference. */
+function overloadsOf(checker: Checker, name: string, nodes: readonly ast.Node[]): Overload[] {
+  const all = nodes.flatMap((node): Overload[] => {
+    const callable = callableOf(node);
+    if (callable === undefined) return [];
+    const { typeParameters = [], parameters, type } = callable;
+    if (type === undefined) throw new Error(`${name} in ${node.getSourceFile().fileName} needs a return type`);
+    const from = ast.isArrowFunction(callable) ? callable.getStart() : (callable.name?.end ?? 0);
+    const code = name + slice(node, from, type.end);
+    return [
+      {
+        code: ast.isFunctionDeclaration(node) || ast.isVariableDeclaration(node) ? code : code.replaceAll('\n  ', '\n'),
+        doc: docOf(node),
+        options: optionsOf(checker, callable),
+        uses: typesIn(checker, [...typeParameters, ...parameters.map((parameter) => parameter.type), type]),
+      },
+    ];
+  });
+  const documented = all.filter(({ doc }) => doc.text !== '');
+  // The overload with an example is the common one.
+  const examples = ({ doc }: Overload): number => tagsOf(doc, 'example').length;
+  return documented.length === 0 ? all.slice(0, 1) : documented.toSorted((a, b) => examples(b) - examples(a));
+}
+
+function membersOf(checker: Checker, members: readonly ast.Node[]): Pick<Declaration, 'fields' | 'methods'> {
+  const fields: Field[] = [];
+  const callables = new Map<string, ast.Node[]>();
+  for (const member of members) {
+    // Constructors have no name. Applications get every instance from a function.
+    const { name, type, postfixToken } = member as Partial<ast.PropertyDeclaration>;
+    if (name === undefined || /^private\b/.test(member.getText()) || isInternal(member)) continue;
+    const text = name.getText();
+    if (callableOf(member) !== undefined) callables.set(text, [...(callables.get(text) ?? []), member]);
+    else if (type !== undefined && !text.startsWith('[')) {
+      const doc = docstringOf(member);
+      fields.push({
+        name: text + (postfixToken?.getText() ?? ''),
+        type: type.getText(),
+        doc,
+        uses: typesIn(checker, [type]),
+      });
+    }
+  }
+  return { fields, methods: new Map([...callables].map(([name, nodes]) => [name, overloadsOf(checker, name, nodes)])) };
+}
+
+export function declarationOf(checker: Checker, { name, declarations }: Declared): Declaration {
+  const nodes = declarations.flatMap((handle) => handle.resolve() ?? []);
+  const [node] = nodes;
+  if (node === undefined) throw new Error(`cannot find the declaration of ${name}`);
+  const path = node.getSourceFile().fileName;
+  const plain = {
+    name,
+    heading: name,
+    path,
+    doc: docOf(node),
+    isComputed: false,
+    overloads: [],
+    fields: [],
+    methods: new Map(),
+    uses: [],
+  };
+  const upTo = (end: number): string => slice(node, node.getStart(), end).replace(/^export /, '');
+  if (callableOf(node) !== undefined) {
+    return { ...plain, doc: { text: '', tags: [] }, code: null, overloads: overloadsOf(checker, name, nodes) };
+  }
+  if (ast.isTypeAliasDeclaration(node)) {
+    const parts = descendants(node.type);
+    const isComputed =
+      node.typeParameters !== undefined &&
+      parts.some((part) => ast.isConditionalTypeNode(part) || ast.isMappedTypeNode(part));
+    // `(typeof roles)[number]` tells a reader less than its members do.
+    const type = parts.some(ast.isTypeQueryNode) ? checker.getTypeFromTypeNode(node.type) : undefined;
+    const members = type?.isUnionType() ? type.getTypes()?.map((member) => checker.typeToString(member)) : undefined;
+    const head = upTo(node.type.pos);
+    const definition = members === undefined ? upTo(node.type.end) : `${head} ${members.sort().join(' | ')}`;
+    const code = isComputed ? head.replace(/\s*=$/, '') : definition;
+    return { ...plain, code, isComputed, uses: typesIn(checker, [node.type]) };
+  }
+  if (ast.isClassDeclaration(node) || ast.isInterfaceDeclaration(node)) {
+    if (node.members.some(ast.isIndexSignatureDeclaration)) {
+      return { ...plain, code: upTo(node.end), uses: typesIn(checker, [node]) };
+    }
+    const bases = (node.heritageClauses ?? []).filter(({ token }) => token === ast.SyntaxKind.ExtendsKeyword);
+    const head = upTo(node.members.pos - 1)
+      .replace(/\s+implements .*/s, '')
+      .trim();
+    const code = bases.length > 0 || node.typeParameters !== undefined ? head : null;
+    return { ...plain, code, ...membersOf(checker, node.members), uses: typesIn(checker, bases) };
+  }
+  const type = ast.isVariableDeclaration(node) ? node.type : undefined;
+  return { ...plain, code: type === undefined ? null : `const ${upTo(type.end)}`, uses: typesIn(checker, [type]) };
+}
