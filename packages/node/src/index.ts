@@ -13,7 +13,8 @@ export {
   type LogLevel,
   type NodeConfig,
 } from './config/config.ts';
-export { type ConfigKey, type ConfigKeyKind, configKeys, flagOf, variableOf } from './config/config-keys.ts';
+export { type ConfigKey, configKeys, flagOf, variableOf } from './config/config-keys.ts';
+export type { ConfigKeyKind } from './config/value-types.ts';
 export { type ConfigProblem, explainProblems } from './config/config-problem.ts';
 export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './storage/data-directory.ts';
 export { isDirectoryLocked, lockDirectory } from './storage/directory-lock.ts';

@@ -1,140 +1,277 @@
-// Every key a node can be given, once: the schema, the flags of the command line, the environment's names and the
-// reference in the documentation all come from this list.
+import { frameBytesMax } from '@kimberlite/base';
+import { scrubSecondsDefault } from '@kimberlite/host';
+import { type Address, formatAddress } from '../network/address.ts';
+import { defaulted, type KeyDefinition, nullable, optional, required } from './key-definition.ts';
+import * as type from './value-types.ts';
 
-export type ConfigKeyKind = 'text' | 'number' | 'list';
+const mebibyte = 1_048_576;
+const gibibyte = 1024 * mebibyte;
+const yearSeconds = 31_536_000;
+const queueBytes = type.integer('bytes', frameBytesMax, gibibyte);
+const loopback = (port: number): Address => ({ host: '127.0.0.1', port });
+
+const asIs = (value: unknown): unknown => value;
+/** Also used for the paths of key files, because a key is easily pasted in place of its path. */
+const presence = (): string => '(set)';
+/** A URL's user, path and query may all hold credentials. */
+const originOnly = (url: string): string => (URL.canParse(url) ? new URL(url).origin : presence());
+
+/**
+ * The one definition of each configuration key. `NodeConfig`, validation, flags, environment variables, bug reports and
+ * docs/reference/configuration.md are derived from it.
+ *
+ * The TLS and token keys get their defaults where they are used, because `securityErrors` needs to know which are set.
+ */
+const definitions = {
+  clusterId: required(type.clusterIdHex, {
+    help: 'cluster id: 32 hex digits, the same on all nodes',
+    details: 'unique to the cluster',
+    report: asIs,
+  }),
+  replica: required(type.replicaIndex, {
+    help: 'index of this node in `replicas`, from 0',
+    report: asIs,
+  }),
+  dataDir: required(type.directory, {
+    help: 'data directory of this node (not shared), prepared once by `kimberlite format`',
+    report: asIs,
+  }),
+  replicas: required(type.list(type.address, '"host:port" addresses'), {
+    help: 'peer addresses "host:port" of all replicas, in the same order on all nodes',
+    report: (all) => all.map(formatAddress),
+  }),
+  machine: optional(type.modulePath, {
+    help: 'module of a custom state machine to run instead of tables, on all nodes',
+    details: 'see [Your own state machine](../guides/state-machines.md)',
+    defaultText: 'Tables',
+    report: asIs,
+  }),
+  client: defaulted(type.address, {
+    help: 'listen address for clients, "host:port" (default 127.0.0.1:7001 + replica)',
+    default: ({ replica }) => loopback(7001 + replica),
+    defaultText: '127.0.0.1, port 7001 + `replica`',
+    report: formatAddress,
+  }),
+  peer: defaulted(type.address, {
+    help: 'listen address for other replicas (default: own entry in `replicas`)',
+    // If the entry is missing, `checkRelations` reports that `replica` is out of range.
+    default: ({ replica, replicas }) => replicas[replica] ?? loopback(7011 + replica),
+    defaultText: 'Own entry in `replicas`',
+    report: formatAddress,
+  }),
+  admin: defaulted(type.address, {
+    help: 'listen address for health checks, metrics and the dashboard, "host:port" (default 127.0.0.1:7021 + replica)',
+    default: ({ replica }) => loopback(7021 + replica),
+    defaultText: '127.0.0.1, port 7021 + `replica`',
+    report: formatAddress,
+  }),
+  advertisedClient: nullable(type.url(['ws:', 'wss:'], '"ws://db-0.example.com:7001"'), {
+    help: 'ws:// or wss:// URL at which clients reach this node',
+    defaultText: 'From `client`',
+    report: originOnly,
+  }),
+  advertisedAdmin: nullable(type.url(['http:', 'https:'], '"http://db-0.example.com:7021"'), {
+    help: 'http:// or https:// URL at which browsers reach the admin port',
+    defaultText: 'From `admin`',
+    report: originOnly,
+  }),
+  allowedOrigins: nullable(type.list(type.origin, 'origins'), {
+    help: "origins of web pages that may connect (default: the cluster's dashboards)",
+    details: 'if you set it, include the dashboards',
+    defaultText: "The cluster's dashboards",
+    report: (all) => all.map(originOnly),
+  }),
+  allowedHosts: defaulted(type.list(type.hostName, 'host names'), {
+    help: 'additional host names accepted in the Host header',
+    default: [],
+    report: asIs,
+  }),
+  clientPortActions: optional(type.oneOf(['allow', 'deny']), {
+    help: 'allow or deny operator actions on the client port (default allow; without required tokens, deny if only `admin` is on loopback)',
+    details: 'these are `transfer`, `member` and `recover`',
+    defaultText: '`allow`; `deny` if tokens are not required, `admin` is on loopback and `client` is not',
+    report: asIs,
+  }),
+  peerSecret: nullable(type.secret, {
+    help: 'shared secret that authenticates replicas to each other',
+    details: 'it does not encrypt, and TLS makes it unnecessary',
+    report: presence,
+  }),
+  tlsCert: optional(type.pemFile, {
+    help: 'PEM file with the certificate of this node; turns TLS on',
+    details: 'it applies to all ports, and intermediates follow the certificate',
+    report: presence,
+  }),
+  tlsKey: optional(type.pemFile, {
+    help: 'PEM file with the private key of `tlsCert`',
+    details: 'it must be unencrypted',
+    defaultText: 'Required with `tlsCert`',
+    report: presence,
+  }),
+  tlsCa: optional(type.pemFile, {
+    help: 'PEM file with the CAs that issue peer certificates',
+    details: 'give the root CAs',
+    defaultText: 'Required with `tlsCert`',
+    report: presence,
+  }),
+  tlsPeerCert: optional(type.pemFile, {
+    help: 'separate certificate for peer connections (default `tlsCert`)',
+    defaultText: '`tlsCert`',
+    report: presence,
+  }),
+  tlsPeerKey: optional(type.pemFile, {
+    help: 'PEM file with the private key of `tlsPeerCert`',
+    defaultText: '`tlsKey`',
+    report: presence,
+  }),
+  tlsPeerName: optional(type.name, {
+    help: 'DNS or URI name required in peer certificates (default urn:kimberlite:cluster:<clusterId>)',
+    defaultText: '`urn:kimberlite:cluster:<clusterId>`',
+    report: presence,
+  }),
+  tlsMode: optional(type.oneOf(['allow', 'prefer', 'require']), {
+    help: 'require, or allow and then prefer while migrating to TLS (default require)',
+    details: '`allow` and `prefer` also accept plain text, and `allow` still dials peers with it',
+    defaultText: '`require`',
+    report: asIs,
+  }),
+  authKeys: optional(type.pemFile, {
+    help: 'PEM file with the public keys that verify tokens; turns authentication on',
+    report: presence,
+  }),
+  authJwksUrl: optional(type.url(['https:', 'http:'], '"https://id.example.com/.well-known/jwks.json"', 'keep'), {
+    help: 'https:// URL of the key set of an identity provider; turns authentication on',
+    report: originOnly,
+  }),
+  authIssuer: optional(type.name, {
+    help: 'issuer of the tokens that `authJwksUrl` verifies',
+    details: 'their `iss` claim must match it',
+    defaultText: 'Required with `authJwksUrl`',
+    report: presence,
+  }),
+  authAudience: optional(type.name, {
+    help: 'audience that tokens must name, unless they name the cluster id',
+    details: 'if unset, a token without `aud` is valid wherever its key is trusted',
+    defaultText: 'Required with `authJwksUrl`',
+    report: presence,
+  }),
+  authJwksKeepSeconds: optional(type.integer('seconds', 60, yearSeconds), {
+    help: "seconds that the provider's last keys admit logins while it is unreachable (default 86400, a day)",
+    details: 'at least 60; see [Key rotation and outages](../guides/tokens.md#key-rotation-and-outages)',
+    defaultText: '86,400',
+    report: asIs,
+  }),
+  authAudienceClaim: optional(type.claimName, {
+    help: "claim of the provider's tokens that holds the audience (default aud)",
+    defaultText: '`aud`',
+    report: presence,
+  }),
+  authGrantClaim: optional(type.claimName, {
+    help: "claim of the provider's tokens that holds role, tenantId and tables (default kimberlite)",
+    details: 'an object or JSON text',
+    defaultText: '`kimberlite`',
+    report: presence,
+  }),
+  authRoleClaim: optional(type.claimName, {
+    help: "claim of the provider's tokens that `authRoles` maps to a role",
+    details: 'see [Mapping claims](../guides/tokens.md#mapping-claims)',
+    report: presence,
+  }),
+  authRoles: optional(type.nonEmptyList(type.roleRule, 'VALUE=ROLE entries'), {
+    help: 'values of `authRoleClaim` and their roles, such as editors=write',
+    defaultText: 'Required with `authRoleClaim`',
+    report: presence,
+  }),
+  authTenantClaim: optional(type.claimName, {
+    help: "claim of the provider's tokens that names the tenant",
+    defaultText: 'Required with `authRoleClaim`',
+    report: presence,
+  }),
+  authTenants: optional(type.nonEmptyList(type.tenantRule, 'VALUE=TENANT entries'), {
+    help: 'values of `authTenantClaim` and their tenants, such as acme=7 or tenant-*=* (default: the value is the id)',
+    details: '`support=all` maps a value to all tenants',
+    defaultText: 'The value is the tenant id',
+    report: presence,
+  }),
+  authMode: optional(type.oneOf(['allow', 'require']), {
+    help: 'require, or allow while migrating: callers without a token keep full access (default require)',
+    defaultText: '`require`',
+    report: asIs,
+  }),
+  logLevel: defaulted(type.oneOf(['debug', 'info', 'warn', 'error']), {
+    help: 'debug, info, warn or error (default info)',
+    default: 'info',
+    report: asIs,
+  }),
+  peerQueueBytes: defaulted(queueBytes, {
+    help: 'bytes queued for one peer before messages to it are dropped',
+    // Two full pipelines of the largest prepares.
+    default: 24 * mebibyte,
+    report: asIs,
+  }),
+  clientQueueBytes: defaulted(queueBytes, {
+    help: 'bytes queued for one client before it is disconnected',
+    // Holds the replies to one burst of queries until a responsive client has had time to read them.
+    default: 64 * mebibyte,
+    report: asIs,
+  }),
+  clientQueueBytesTotal: defaulted(type.integer('bytes', frameBytesMax, 16 * gibibyte), {
+    help: 'bytes queued for all clients before the slowest is disconnected',
+    default: 256 * mebibyte,
+    report: asIs,
+  }),
+  clientsMax: defaulted(type.integer('connections', 1, 65_536), {
+    help: 'maximum number of client connections',
+    // 10,000 clients, plus this node's share of their watch connections.
+    default: 16_384,
+    report: asIs,
+  }),
+  // Null uses the data directory's value. Below the minimum, the state would be written more often than the log.
+  checkpointInterval: nullable(type.integer('ops', 16, 1_048_576), {
+    help: 'ops between checkpoints; fixed by `format`, and the same on all nodes (default 16384)',
+    defaultText: '16,384',
+    report: asIs,
+  }),
+  scrubSeconds: defaulted(type.integer('seconds', 1, yearSeconds), {
+    help: 'seconds for one scrub of the data directory; small directories finish sooner (default 86400, a day)',
+    details: 'the slowest rate is 256 KiB/s',
+    default: scrubSecondsDefault,
+    report: asIs,
+  }),
+  stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
+    help: 'milliseconds that a stopping primary has to hand over (default 5000)',
+    default: 5000,
+    report: asIs,
+  }),
+};
+
+export type ConfigKeyName = keyof typeof definitions;
+
+/** Each key's value after parsing and defaults. */
+export type ConfigValues = {
+  readonly [Key in keyof typeof definitions]: (typeof definitions)[Key] extends KeyDefinition<infer Value>
+    ? Value
+    : never;
+};
+
+export const keyDefinitions: { readonly [Key in ConfigKeyName]: KeyDefinition<ConfigValues[Key]> } = definitions;
+
+export const keyNames = Object.keys(definitions) as readonly ConfigKeyName[];
 
 /** Describes one configuration key. */
 export interface ConfigKey {
   readonly key: string;
-  readonly kind: ConfigKeyKind;
-  /** One line, for `--help` and the reference. */
+  readonly kind: type.ConfigKeyKind;
+  /** One line of help. */
   readonly about: string;
 }
 
-/** Every configuration key. Flags and environment variables are derived from this list. */
-export const configKeys = [
-  { key: 'clusterId', kind: 'text', about: 'cluster id: 32 hex digits, the same on all nodes' },
-  { key: 'replica', kind: 'number', about: 'index of this node in `replicas`, from 0' },
-  {
-    key: 'dataDir',
-    kind: 'text',
-    about: 'data directory of this node (not shared), prepared once by `kimberlite format`',
-  },
-  {
-    key: 'replicas',
-    kind: 'list',
-    about: 'peer addresses "host:port" of all replicas, in the same order on all nodes',
-  },
-  { key: 'machine', kind: 'text', about: 'module of a custom state machine to run instead of tables, on all nodes' },
-  { key: 'client', kind: 'text', about: 'listen address for clients, "host:port" (default 127.0.0.1:7001 + replica)' },
-  { key: 'peer', kind: 'text', about: 'listen address for other replicas (default: own entry in `replicas`)' },
-  {
-    key: 'admin',
-    kind: 'text',
-    about:
-      'listen address for health checks, metrics and the dashboard, "host:port" (default 127.0.0.1:7021 + replica)',
-  },
-  { key: 'advertisedClient', kind: 'text', about: 'ws:// or wss:// URL at which clients reach this node' },
-  { key: 'advertisedAdmin', kind: 'text', about: 'http:// or https:// URL at which browsers reach the admin port' },
-  {
-    key: 'allowedOrigins',
-    kind: 'list',
-    about: "origins of web pages that may connect (default: the cluster's dashboards)",
-  },
-  { key: 'allowedHosts', kind: 'list', about: 'additional host names accepted in the Host header' },
-  {
-    key: 'clientPortActions',
-    kind: 'text',
-    about:
-      'allow or deny operator actions on the client port (default allow; without required tokens, deny if only `admin` is on loopback)',
-  },
-  { key: 'peerSecret', kind: 'text', about: 'shared secret that authenticates replicas to each other' },
-  { key: 'tlsCert', kind: 'text', about: 'PEM file with the certificate of this node; turns TLS on' },
-  { key: 'tlsKey', kind: 'text', about: 'PEM file with the private key of `tlsCert`' },
-  { key: 'tlsCa', kind: 'text', about: 'PEM file with the CAs that issue peer certificates' },
-  { key: 'tlsPeerCert', kind: 'text', about: 'separate certificate for peer connections (default `tlsCert`)' },
-  { key: 'tlsPeerKey', kind: 'text', about: 'PEM file with the private key of `tlsPeerCert`' },
-  {
-    key: 'tlsPeerName',
-    kind: 'text',
-    about: 'DNS or URI name required in peer certificates (default urn:kimberlite:cluster:<clusterId>)',
-  },
-  { key: 'tlsMode', kind: 'text', about: 'require, or allow and then prefer while migrating to TLS (default require)' },
-  { key: 'authKeys', kind: 'text', about: 'PEM file with the public keys that verify tokens; turns authentication on' },
-  {
-    key: 'authJwksUrl',
-    kind: 'text',
-    about: 'https:// URL of the key set of an identity provider; turns authentication on',
-  },
-  { key: 'authIssuer', kind: 'text', about: 'issuer of the tokens that `authJwksUrl` verifies' },
-  { key: 'authAudience', kind: 'text', about: 'audience that tokens must name, unless they name the cluster id' },
-  {
-    key: 'authJwksKeepSeconds',
-    kind: 'number',
-    about: "seconds that the provider's last keys admit logins while it is unreachable (default 86400, a day)",
-  },
-  {
-    key: 'authAudienceClaim',
-    kind: 'text',
-    about: "claim of the provider's tokens that holds the audience (default aud)",
-  },
-  {
-    key: 'authGrantClaim',
-    kind: 'text',
-    about: "claim of the provider's tokens that holds role, tenantId and tables (default kimberlite)",
-  },
-  { key: 'authRoleClaim', kind: 'text', about: "claim of the provider's tokens that `authRoles` maps to a role" },
-  { key: 'authRoles', kind: 'list', about: 'values of `authRoleClaim` and their roles, such as editors=write' },
-  { key: 'authTenantClaim', kind: 'text', about: "claim of the provider's tokens that names the tenant" },
-  {
-    key: 'authTenants',
-    kind: 'list',
-    about: 'values of `authTenantClaim` and their tenants, such as acme=7 or tenant-*=* (default: the value is the id)',
-  },
-  {
-    key: 'authMode',
-    kind: 'text',
-    about: 'require, or allow while migrating: callers without a token keep full access (default require)',
-  },
-  { key: 'logLevel', kind: 'text', about: 'debug, info, warn or error (default info)' },
-  { key: 'peerQueueBytes', kind: 'number', about: 'bytes queued for one peer before messages to it are dropped' },
-  {
-    key: 'clientQueueBytes',
-    kind: 'number',
-    about: 'bytes queued for one client before it is disconnected',
-  },
-  {
-    key: 'clientQueueBytesTotal',
-    kind: 'number',
-    about: 'bytes queued for all clients before the slowest is disconnected',
-  },
-  { key: 'clientsMax', kind: 'number', about: 'maximum number of client connections' },
-  {
-    key: 'checkpointInterval',
-    kind: 'number',
-    about: 'ops between checkpoints; fixed by `format`, and the same on all nodes (default 16384)',
-  },
-  {
-    key: 'scrubSeconds',
-    kind: 'number',
-    about: 'seconds for one scrub of the data directory; small directories finish sooner (default 86400, a day)',
-  },
-  { key: 'stopGraceMs', kind: 'number', about: 'milliseconds that a stopping primary has to hand over (default 5000)' },
-] as const satisfies readonly ConfigKey[];
-
-export type ConfigKeyName = (typeof configKeys)[number]['key'];
-
-/** Keys that hold a path. In a configuration file, a relative one is relative to that file. */
-export const pathKeys: readonly ConfigKeyName[] = [
-  'dataDir',
-  'machine',
-  'tlsCert',
-  'tlsKey',
-  'tlsCa',
-  'tlsPeerCert',
-  'tlsPeerKey',
-  'authKeys',
-];
+/** Every configuration key, in the order of `--help`. */
+export const configKeys: readonly (ConfigKey & { readonly key: ConfigKeyName })[] = keyNames.map((key) => ({
+  key,
+  kind: definitions[key].kind,
+  about: definitions[key].help,
+}));
 
 const isUpper = /[A-Z]/g;
 
@@ -143,31 +280,3 @@ export const flagOf = (key: string): string => `--${key.replace(isUpper, (c) => 
 
 /** `dataDir` → `KIMBERLITE_DATA_DIR`. */
 export const variableOf = (key: string): string => `KIMBERLITE_${key.replace(isUpper, (c) => `_${c}`).toUpperCase()}`;
-
-const byName: ReadonlyMap<string, ConfigKey> = new Map(configKeys.map((entry) => [entry.key, entry]));
-export const kindOf = (key: string): ConfigKeyKind | undefined => byName.get(key)?.kind;
-
-/** The known name nearest to a mistyped one, or undefined when none is near. */
-export function nearestName(wrong: string, names: readonly string[]): string | undefined {
-  const plain = (text: string): string => text.toLowerCase().replace(/[^a-z0-9]/g, '');
-  let best: { readonly name: string; readonly distance: number } | undefined;
-  for (const name of names) {
-    const distance = editDistance(plain(wrong), plain(name));
-    if (best === undefined || distance < best.distance) best = { name, distance };
-  }
-  return best !== undefined && best.distance <= Math.max(2, Math.floor(wrong.length / 3)) ? best.name : undefined;
-}
-
-/** Levenshtein's distance; names are short, so the plain table will do. */
-function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      const change = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(change, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row[b.length] ?? 0;
-}

@@ -4,7 +4,7 @@ import type { NodeConfig } from './config.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import { exposures, securityErrors, tlsModeOf } from './security-config.ts';
 
-// What must hold between keys, each of which is fine by itself.
+// Checks that involve several keys. Each value is already valid by itself.
 
 const error = (key: string, message: string, fix: string): ConfigProblem => ({ severity: 'error', key, message, fix });
 const warning = (key: string, message: string, fix: string): ConfigProblem => ({

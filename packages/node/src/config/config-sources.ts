@@ -3,10 +3,11 @@ import { dirname, resolve } from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
 import { LineCounter, parseDocument } from 'yaml';
 import { decodeTextFile } from '../platform/text-file.ts';
-import { configKeys, kindOf, nearestName, pathKeys, variableOf } from './config-keys.ts';
+import { configKeys, keyDefinitions, keyNames, variableOf } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
+import { nearestName } from './nearest-name.ts';
 
-/** Values as somebody wrote them: text, lists of text, or (a mistake, found later) maps. */
+/** Unvalidated values: text, lists of text, or maps, which validation rejects. */
 export type RawValues = Record<string, unknown>;
 
 const problem = (key: string, message: string, fix: string): ConfigProblem => ({
@@ -16,11 +17,11 @@ const problem = (key: string, message: string, fix: string): ConfigProblem => ({
   fix,
 });
 
-/** Written by people for "not set". */
+/** Common ways to write "not set". */
 const blank = (value: unknown): boolean => value === '' || value === 'null' || value === '~' || value === null;
 
 /**
- * Reads YAML or JSON (which is YAML) without YAML's guesses at types: a cluster id of digits alone stays text.
+ * Reads YAML or JSON (which is YAML) without type inference, so that a cluster id of only digits stays text.
  * A relative path in a file is relative to that file, so that the node may be started from anywhere.
  */
 export function readConfigFile(file: string): Result<RawValues, readonly ConfigProblem[]> {
@@ -34,9 +35,9 @@ export function readConfigFile(file: string): Result<RawValues, readonly ConfigP
   }
   const values = parseConfigText(text, file);
   if (!values.ok) return values;
-  for (const key of pathKeys) {
+  for (const key of keyNames.filter((name) => keyDefinitions[name].isPath)) {
     const path = values.value[key];
-    // What begins with a ~ is refused as it was written.
+    // Leave a leading ~ in place, so that validation rejects it.
     if (typeof path === 'string' && !path.startsWith('~/')) values.value[key] = resolve(dirname(file), path);
   }
   return values;
@@ -92,19 +93,16 @@ const otherVariables = new Set([
 ]);
 
 /**
- * Variables that look like a mistyped key. Only those near to a key: Kubernetes puts `KIMBERLITE_SERVICE_HOST` and
- * its like into every pod beside a service of that name, and they mean nothing here.
+ * Warns about variables that resemble a key. Others are ignored, because Kubernetes sets variables such as
+ * `KIMBERLITE_SERVICE_HOST` in every pod if a service has that name.
  */
-export function strangeVariables(env: Readonly<Record<string, string | undefined>>): readonly ConfigProblem[] {
-  const known = configKeys.map(({ key }) => variableOf(key));
+export function misspelledVariables(env: Readonly<Record<string, string | undefined>>): readonly ConfigProblem[] {
+  const known = keyNames.map(variableOf);
   const problems: ConfigProblem[] = [];
   for (const name of Object.keys(env)) {
     if (!name.startsWith('KIMBERLITE_') || known.includes(name) || otherVariables.has(name)) continue;
     if (/_(SERVICE_(HOST|PORT)|PORT)(_|$)/.test(name)) continue;
-    const near = nearestName(
-      name.slice('KIMBERLITE_'.length),
-      configKeys.map(({ key }) => key),
-    );
+    const near = nearestName(name.slice('KIMBERLITE_'.length), keyNames);
     if (near === undefined) continue;
     const fix = `Did you mean ${variableOf(near)}?`;
     problems.push({ severity: 'warning', key: name, message: 'is not a known variable and is ignored', fix });
@@ -117,7 +115,7 @@ export function readFlags(flags: Readonly<Record<string, unknown>>): RawValues {
   const values: RawValues = Object.create(null) as RawValues;
   for (const [key, value] of Object.entries(flags)) {
     if (value === undefined) continue;
-    if (kindOf(key) === 'list') {
+    if (configKeys.some((known) => known.key === key && known.kind === 'list')) {
       const parts = Array.isArray(value) ? value.map(String) : [String(value)];
       values[key] = parts.flatMap(splitList);
     } else values[key] = typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;

@@ -1,98 +1,32 @@
-import { resolve } from 'node:path';
-import { type ClusterId, err, ok, type ReplicaId, type Result } from '@kimberlite/base';
-import { scrubSecondsDefault } from '@kimberlite/host';
-import { type Address, isLoopback } from '../network/address.ts';
-import { configKeys, type ConfigKeyName, flagOf, nearestName, variableOf } from './config-keys.ts';
+import { err, ok, type Result } from '@kimberlite/base';
+import { z } from 'zod';
+import { isLoopback } from '../network/address.ts';
+import {
+  configKeys,
+  type ConfigKeyName,
+  type ConfigValues,
+  flagOf,
+  keyDefinitions,
+  keyNames,
+  variableOf,
+} from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import { checkRelations } from './config-relations.ts';
-import { configSchema, type ConfigValues, fixOf } from './config-schema.ts';
-import { type RawValues, readConfigFile, readEnvironment, readFlags, strangeVariables } from './config-sources.ts';
-import { authModeOf, type SecurityConfig } from './security-config.ts';
+import { misspelledVariables, type RawValues, readConfigFile, readEnvironment, readFlags } from './config-sources.ts';
+import type { Placement } from './key-definition.ts';
+import { nearestName } from './nearest-name.ts';
+import { authModeOf } from './security-config.ts';
+import { fixOf } from './value-types.ts';
 
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
+type OptionalKey = { [Key in ConfigKeyName]: undefined extends ConfigValues[Key] ? Key : never }[ConfigKeyName];
 
-/** A node's validated configuration, with defaults applied. Only `machine` affects the outcome of a command. */
-export interface NodeConfig extends SecurityConfig {
-  readonly clusterId: ClusterId;
-  /** This node's index in `replicas`. */
-  readonly replica: ReplicaId;
-  /** The absolute path of the data directory. */
-  readonly dataDir: string;
-  /**
-   * The absolute path of a module whose default export is the cluster's state machine.
-   * @default the table kernel
-   */
-  readonly machine?: string | undefined;
-  /** Peer addresses by replica. */
-  readonly replicas: readonly Address[];
-  /**
-   * The listen address for clients.
-   * @default 127.0.0.1, port 7001 + `replica`
-   */
-  readonly client: Address;
-  /**
-   * The listen address for other replicas.
-   * @default this node's entry in `replicas`
-   */
-  readonly peer: Address;
-  /**
-   * The listen address for health checks, metrics and the dashboard.
-   * @default 127.0.0.1, port 7021 + `replica`
-   */
-  readonly admin: Address;
-  /** The URL that clients should dial. Null derives it from `client`. */
-  readonly advertisedClient: string | null;
-  /** The URL that browsers should use. Null derives it from `admin`. */
-  readonly advertisedAdmin: string | null;
-  /** Web origins that may connect. Null allows the cluster's dashboards. */
-  readonly allowedOrigins: readonly string[] | null;
-  /** Additional names accepted in the `Host` header. */
-  readonly allowedHosts: readonly string[];
-  /** The shared secret that authenticates peers. Null disables peer authentication. */
-  readonly peerSecret: string | null;
-  /** @default 'info' */
-  readonly logLevel: LogLevel;
-  /**
-   * Bytes queued for a peer before messages are dropped.
-   * @default 24 MiB
-   */
-  readonly peerQueueBytes: number;
-  /**
-   * Bytes queued for a client before it is disconnected.
-   * @default 64 MiB
-   */
-  readonly clientQueueBytes: number;
-  /**
-   * Bytes queued for all clients before the slowest is disconnected.
-   * @default 256 MiB
-   */
-  readonly clientQueueBytesTotal: number;
-  /**
-   * The maximum number of client connections.
-   * @default 16384
-   */
-  readonly clientsMax: number;
-  /**
-   * Whether the client port serves `transfer`, `member` and `recover`.
-   * @default 'allow', or 'deny' if tokens are not required, `admin` is on loopback and `client` is not
-   */
-  readonly clientPortActions?: 'allow' | 'deny' | undefined;
-  /**
-   * Ops between checkpoints; fixed by `format`, and the same on all nodes. Null uses the directory's value, or 16,384
-   * when formatting.
-   */
-  readonly checkpointInterval: number | null;
-  /**
-   * Seconds for one scrub of the data directory.
-   * @default 86400
-   */
-  readonly scrubSeconds: number;
-  /**
-   * Milliseconds that a stopping primary has to hand over.
-   * @default 5000
-   */
-  readonly stopGraceMs: number;
-}
+/**
+ * A node's validated configuration, with defaults applied and absolute paths. config-keys.ts describes each field. Only
+ * `machine` affects the outcome of a command.
+ */
+export interface NodeConfig extends Omit<ConfigValues, OptionalKey>, Partial<Pick<ConfigValues, OptionalKey>> {}
+
+export type LogLevel = NodeConfig['logLevel'];
 
 /** A valid configuration and its warnings. */
 export interface LoadedConfig {
@@ -123,10 +57,19 @@ export function loadConfig(sources: ConfigSources): Result<LoadedConfig, readonl
   }
   const merged: RawValues = { ...fromFile, ...readEnvironment(env), ...readFlags(sources.flags ?? {}) };
   const checked = checkConfig(merged);
-  const strange = strangeVariables(env);
-  if (!checked.ok) return err([...checked.error, ...strange]);
-  return ok({ config: checked.value.config, warnings: [...checked.value.warnings, ...strange] });
+  const misspelled = misspelledVariables(env);
+  if (!checked.ok) return err([...checked.error, ...misspelled]);
+  return ok({ config: checked.value.config, warnings: [...checked.value.warnings, ...misspelled] });
 }
+
+const configSchema = z.strictObject(
+  Object.fromEntries(
+    Object.entries(keyDefinitions).map(([key, { schema, isRequired }]) => [
+      key,
+      isRequired ? schema : schema.optional(),
+    ]),
+  ),
+);
 
 /** Validates raw values (strings and lists of strings) and applies the defaults. */
 export function checkConfig(values: RawValues): Result<LoadedConfig, readonly ConfigProblem[]> {
@@ -146,12 +89,8 @@ export function checkConfig(values: RawValues): Result<LoadedConfig, readonly Co
 }
 
 function unknownKey(key: string): ConfigProblem {
-  const near = nearestName(
-    key,
-    configKeys.map((entry) => entry.key),
-  );
-  const known = configKeys.map((entry) => entry.key).join(', ');
-  const fix = near === undefined ? `Remove it. Known keys: ${known}.` : `Did you mean "${near}"?`;
+  const near = nearestName(key, keyNames);
+  const fix = near === undefined ? `Remove it. Known keys: ${keyNames.join(', ')}.` : `Did you mean "${near}"?`;
   return { severity: 'error', key, message: 'is not a configuration key', fix };
 }
 
@@ -166,41 +105,17 @@ function fromIssue(path: readonly PropertyKey[], message: string, fix: string | 
   return { severity: 'error', key, message, fix: fix ?? where };
 }
 
-const loopback = '127.0.0.1';
-const mebibyte = 1_048_576;
-
-function withDefaults(values: ConfigValues): NodeConfig {
-  const own = values.replicas[values.replica];
-  return {
-    ...values,
-    dataDir: resolve(values.dataDir),
-    client: values.client ?? { host: loopback, port: 7001 + values.replica },
-    // Without an own entry the relations report the replica as out of range.
-    peer: values.peer ?? own ?? { host: loopback, port: 7011 + values.replica },
-    admin: values.admin ?? { host: loopback, port: 7021 + values.replica },
-    advertisedClient: values.advertisedClient ?? null,
-    advertisedAdmin: values.advertisedAdmin ?? null,
-    allowedOrigins: values.allowedOrigins ?? null,
-    allowedHosts: values.allowedHosts ?? [],
-    peerSecret: values.peerSecret ?? null,
-    logLevel: values.logLevel ?? 'info',
-    // Two full pipelines of the largest prepares.
-    peerQueueBytes: values.peerQueueBytes ?? 24 * mebibyte,
-    // What the answers to one burst of questions may take up before a client that reads has had a turn to read them.
-    clientQueueBytes: values.clientQueueBytes ?? 64 * mebibyte,
-    clientQueueBytesTotal: values.clientQueueBytesTotal ?? 256 * mebibyte,
-    // 10,000 clients, plus this node's share of their watch connections.
-    clientsMax: values.clientsMax ?? 16_384,
-    clientPortActions: values.clientPortActions,
-    checkpointInterval: values.checkpointInterval ?? null,
-    scrubSeconds: values.scrubSeconds ?? scrubSecondsDefault,
-    stopGraceMs: values.stopGraceMs ?? 5000,
-  };
+/** `values` has passed `configSchema`, so each value has the type that its definition declares. */
+function withDefaults(values: Readonly<Record<string, unknown>>): NodeConfig {
+  const config = { ...values };
+  for (const [key, { default: fallback }] of Object.entries(keyDefinitions)) {
+    if (fallback === undefined) continue;
+    config[key] ??= typeof fallback === 'function' ? fallback(values as unknown as Placement) : fallback;
+  }
+  return config as unknown as NodeConfig;
 }
 
-export type { ConfigKeyName };
-
-/** An admin port that is kept on loopback beside a public client port shows that clients are not meant to be operators. */
+/** By default, an admin port on loopback beside a public client port means that clients must not act as operators. */
 export function allowsClientPortActions(config: NodeConfig): boolean {
   const { clientPortActions, admin, client } = config;
   if (clientPortActions !== undefined) return clientPortActions === 'allow';

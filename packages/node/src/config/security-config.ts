@@ -1,50 +1,12 @@
-import type { RoleRule, TenantRule } from '@kimberlite/auth/verifier';
 import { formatAddress, isLoopback } from '../network/address.ts';
 import type { PortKey } from '../network/listen.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import type { NodeConfig } from './config.ts';
 
-export const tlsModes = ['allow', 'prefer', 'require'] as const;
-export type TlsMode = (typeof tlsModes)[number];
-export const authModes = ['allow', 'require'] as const;
-export type AuthMode = (typeof authModes)[number];
-
-/** The keys for TLS and tokens. Files are in PEM format, and are reloaded when they change. */
-export interface SecurityConfig {
-  /** The path of this node's certificate, followed by any intermediates. Turns TLS on. */
-  readonly tlsCert?: string | undefined;
-  readonly tlsKey?: string | undefined;
-  /** The path of the CAs that issue the peers' certificates. */
-  readonly tlsCa?: string | undefined;
-  /** The path of a separate certificate for peer connections. @default `tlsCert` */
-  readonly tlsPeerCert?: string | undefined;
-  readonly tlsPeerKey?: string | undefined;
-  /** The DNS or URI name that a peer's certificate must have. @default `urn:kimberlite:cluster:<clusterId>` */
-  readonly tlsPeerName?: string | undefined;
-  /** `allow` and `prefer` also accept plain text, and `allow` still dials peers with it. @default 'require' */
-  readonly tlsMode?: TlsMode | undefined;
-  /** The path of the public keys that verify tokens. Turns authentication on. */
-  readonly authKeys?: string | undefined;
-  /** An identity provider's key set. Turns authentication on, and needs `authIssuer` and `authAudience`. */
-  readonly authJwksUrl?: string | undefined;
-  readonly authIssuer?: string | undefined;
-  /** If set, every token must name this audience or the cluster's id. */
-  readonly authAudience?: string | undefined;
-  /** Seconds that the provider's last keys admit logins while it is unreachable. @default 86400 */
-  readonly authJwksKeepSeconds?: number | undefined;
-  /** This and the other claim names apply only to the provider's tokens. Dots reach into objects. @default 'aud' */
-  readonly authAudienceClaim?: string | undefined;
-  /** The claim with `role`, `tenantId` and `tables`, as an object or JSON text. @default 'kimberlite' */
-  readonly authGrantClaim?: string | undefined;
-  /** Needs `authRoles` and `authTenantClaim`. */
-  readonly authRoleClaim?: string | undefined;
-  readonly authRoles?: readonly RoleRule[] | undefined;
-  readonly authTenantClaim?: string | undefined;
-  /** @default the tenant claim holds a tenant id */
-  readonly authTenants?: readonly TenantRule[] | undefined;
-  /** With `allow`, a caller without a token may do everything. @default 'require' */
-  readonly authMode?: AuthMode | undefined;
-}
+/** The keys for TLS and tokens. */
+export type SecurityConfig = Pick<NodeConfig, Extract<keyof NodeConfig, `tls${string}` | `auth${string}`>>;
+export type TlsMode = NonNullable<NodeConfig['tlsMode']>;
+export type AuthMode = NonNullable<NodeConfig['authMode']>;
 
 /** Null without TLS. */
 export const tlsModeOf = ({ tlsCert, tlsMode = 'require' }: SecurityConfig): TlsMode | null =>

@@ -2,23 +2,25 @@ import { isIPv6 } from 'node:net';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import type { RoleRule, TenantRule } from '@kimberlite/auth/verifier';
-import {
-  type ClusterId,
-  clusterId,
-  frameBytesMax,
-  type ReplicaId,
-  replicaId,
-  replicasMax,
-  roles,
-} from '@kimberlite/base';
+import { type ClusterId, clusterId, type ReplicaId, replicaId, replicasMax, roles } from '@kimberlite/base';
 import { z } from 'zod';
 import { type Address, parseAddress } from '../network/address.ts';
-import { authModes, tlsModes } from './security-config.ts';
 
-// Values arrive as text from every source, so one schema serves file, environment and flags. Each message is half a
-// sentence that follows the key's name, and each problem carries its fix.
+// Every source supplies text, so one schema serves the file, the environment and flags. An error message continues a
+// sentence that starts with the key's name.
 
-/** The fix that a schema below attached to its issue. */
+/** Selects a flag's placeholder in `--help`. A list is split at commas in flags and environment variables. */
+export type ConfigKeyKind = 'text' | 'number' | 'list';
+
+/** How the text given for a configuration key becomes a `T`. */
+export interface ValueType<T> {
+  readonly kind: ConfigKeyKind;
+  readonly schema: z.ZodType<T>;
+  /** In a configuration file, a relative path starts at that file. */
+  readonly isPath?: true;
+}
+
+/** The fix that one of these schemas attached to its issue. */
 export function fixOf(issue: z.core.$ZodIssue): string | undefined {
   const params = issue.code === 'custom' ? issue.params : undefined;
   const fix: unknown = params?.['fix'];
@@ -40,9 +42,9 @@ class Refused extends Error {
   }
 }
 
-/** A schema from a function that either gives the value or refuses with what is wrong and how to repair it. */
-const parsedText = <T>(parse: Parse<T>) =>
-  text.transform((value, context): T => {
+/** Builds a type from a function that returns the value, or calls `refuse` with the problem and its fix. */
+function parsedText<T>(parse: Parse<T>, kind: ConfigKeyKind = 'text'): ValueType<T> {
+  const schema = text.transform((value, context): T => {
     try {
       return parse(value.trim(), (message, fix) => {
         throw new Refused(message, fix);
@@ -53,18 +55,22 @@ const parsedText = <T>(parse: Parse<T>) =>
       return z.NEVER;
     }
   });
+  return { kind, schema };
+}
+
+const parsedPath = (parse: Parse<string>): ValueType<string> => ({ isPath: true, ...parsedText(parse) });
 
 const howToMakeId =
   'Generate one with `node -p "crypto.randomBytes(16).toString(\'hex\')"` and use it on all nodes of the cluster.';
 
-const cluster = parsedText<ClusterId>((value, refuse) => {
+export const clusterIdHex = parsedText<ClusterId>((value, refuse) => {
   if (/^[0-9a-f]{32}$/.test(value)) return clusterId(value);
   if (/^[0-9a-f-]{32,36}$/i.test(value) && value.replaceAll('-', '').length === 32)
     return refuse('must be written in lower case without dashes', `Write ${value.replaceAll('-', '').toLowerCase()}.`);
   return refuse(`must be 32 hex digits, not ${quote(value)}`, howToMakeId);
 });
 
-const whole = (unit: string, low: number, high: number) =>
+export const integer = (unit: string, low: number, high: number) =>
   parsedText<number>((value, refuse) => {
     const number = Number(value.replaceAll('_', ''));
     if (value !== '' && Number.isSafeInteger(number) && number >= low && number <= high) return number;
@@ -72,26 +78,36 @@ const whole = (unit: string, low: number, high: number) =>
       `must be a whole number of ${unit} from ${low} to ${high}, not ${quote(value)}`,
       `Write digits only, at least ${low} and at most ${high}.`,
     );
-  });
+  }, 'number');
 
-const replica = parsedText<ReplicaId>((value, refuse) => {
+export const replicaIndex = parsedText<ReplicaId>((value, refuse) => {
   if (/^\d(\.0+)?$/.test(value) && Number(value) < replicasMax) return replicaId(Number(value));
   return refuse(
     `must be a number from 0 to ${replicasMax - 1}, not ${quote(value)}`,
     'Write the index of this node in `replicas`, counting from 0.',
   );
-});
+}, 'number');
 
-const address = parsedText<Address>((value, refuse) => {
+export const address = parsedText<Address>((value, refuse) => {
   const parsed = parseAddress(value);
   if (parsed.ok) return parsed.value;
   return refuse(`is ${parsed.error} (${quote(value)})`, 'Write "host:port", for example "127.0.0.1:7001".');
 });
 
-const list = <T extends z.ZodType>(item: T, what: string) =>
-  z.array(item, { error: (issue) => missing(issue.input, `must be a list of ${what}`) });
+const arrayOf = <T>(item: ValueType<T>, what: string) =>
+  z.array(item.schema, { error: (issue) => missing(issue.input, `must be a list of ${what}`) });
 
-const url = (schemes: readonly string[], example: string, trailingSlash: 'keep' | 'drop' = 'drop') =>
+export const list = <T>(item: ValueType<T>, what: string): ValueType<readonly T[]> => ({
+  kind: 'list',
+  schema: arrayOf(item, what),
+});
+
+export const nonEmptyList = <T>(item: ValueType<T>, what: string): ValueType<readonly T[]> => ({
+  kind: 'list',
+  schema: arrayOf(item, what).min(1, 'is empty'),
+});
+
+export const url = (schemes: readonly string[], example: string, trailingSlash: 'keep' | 'drop' = 'drop') =>
   parsedText<string>((value, refuse) => {
     const parsed = URL.canParse(value) ? new URL(value) : undefined;
     if (parsed !== undefined && schemes.includes(parsed.protocol) && parsed.username === '' && parsed.hash === '')
@@ -100,7 +116,7 @@ const url = (schemes: readonly string[], example: string, trailingSlash: 'keep' 
   });
 
 /** `http://host:port`, exactly as a browser sends it. */
-const origin = parsedText<string>((value, refuse) => {
+export const origin = parsedText<string>((value, refuse) => {
   const parsed = URL.canParse(value) ? new URL(value) : undefined;
   if (value === '*')
     return refuse('must not be "*": any web page could then use the cluster', 'List the origins of your own pages.');
@@ -112,14 +128,14 @@ const origin = parsedText<string>((value, refuse) => {
   );
 });
 
-const allowedHost = parsedText<string>((value, refuse) => {
+export const hostName = parsedText<string>((value, refuse) => {
   const bare = value.replace(/^\[(.*)\]$/, '$1');
   if (/^[a-z0-9._-]+$/i.test(value) || isIPv6(bare)) return bare.toLowerCase();
   return refuse(`is not a plain host name (${quote(value)})`, 'Use the host name without a scheme or port.');
 });
 
 const secretLengthMin = 16;
-const secret = parsedText<string>((value, refuse) =>
+export const secret = parsedText<string>((value, refuse) =>
   value.length >= secretLengthMin
     ? value
     : refuse(
@@ -128,19 +144,21 @@ const secret = parsedText<string>((value, refuse) =>
       ),
 );
 
-const oneOf = <const T extends string>(choices: readonly T[]) =>
+export const oneOf = <const T extends string>(choices: readonly T[]) =>
   parsedText<T>(
     (value, refuse) =>
       choices.find((known) => known === value) ??
       refuse(`is unknown (${quote(value)})`, `Use one of ${choices.join(', ')}.`),
   );
 
-const name = parsedText<string>((value, refuse) => value || refuse('is empty', 'Give it a value, or remove it.'));
+export const name = parsedText<string>(
+  (value, refuse) => value || refuse('is empty', 'Give it a value, or remove it.'),
+);
 
 /** Supabase, Auth0 and Clerk let users write these parts of their own profile. */
 const userEditable = /(^|[./])(user|unsafe)_metadata(\.|$)/;
 
-const claimName = parsedText<string>((value, refuse) => {
+export const claimName = parsedText<string>((value, refuse) => {
   if (value === '') return refuse('is empty', 'Give it a value, or remove it.');
   if (!userEditable.test(value)) return value;
   return refuse(
@@ -149,13 +167,13 @@ const claimName = parsedText<string>((value, refuse) => {
   );
 });
 
-/** Splits at the last `=`, because a group's name can be an LDAP name with others. */
+/** Splits at the last `=`, because a group's name may be an LDAP name, which contains `=`. */
 function splitRule(rule: string): readonly [value: string, target: string] {
   const at = rule.lastIndexOf('=');
   return [rule.slice(0, Math.max(0, at)).trim(), rule.slice(at + 1).trim()];
 }
 
-const roleRule = parsedText<RoleRule>((rule, refuse) => {
+export const roleRule = parsedText<RoleRule>((rule, refuse) => {
   const [value, target] = splitRule(rule);
   const role = roles.find((known) => known === target);
   if (value !== '' && role !== undefined) return { value, role };
@@ -165,7 +183,7 @@ const roleRule = parsedText<RoleRule>((rule, refuse) => {
   );
 });
 
-const tenantRule = parsedText<TenantRule>((rule, refuse) => {
+export const tenantRule = parsedText<TenantRule>((rule, refuse) => {
   const [value, target] = splitRule(rule);
   const stars = value.split('*').length - 1;
   if (target === '*' && stars === 1) return { value, tenantId: target };
@@ -180,19 +198,19 @@ const tenantRule = parsedText<TenantRule>((rule, refuse) => {
 });
 
 /** The value is never quoted: a private key may have been pasted in place of its path. */
-const file = parsedText<string>((value, refuse) =>
+export const pemFile = parsedPath((value, refuse) =>
   /^$|^~\/|-----BEGIN|[\0\n]/.test(value)
     ? refuse('is not a path', 'Give the path of a PEM file, without a leading ~.')
     : resolve(value),
 );
 
-const modulePath = parsedText<string>((value, refuse) =>
+export const modulePath = parsedPath((value, refuse) =>
   /^$|^~\/|\0/.test(value)
     ? refuse('is not a path', 'Give the path of a JavaScript module, without a leading ~.')
     : resolve(value),
 );
 
-const dataDir = parsedText<string>((value, refuse) => {
+export const directory = parsedPath((value, refuse) => {
   if (value === '' || value.includes('\0')) {
     return refuse('is not a path', 'Give the path of a directory that no other node uses.');
   }
@@ -201,59 +219,9 @@ const dataDir = parsedText<string>((value, refuse) => {
         `begins with a ~ that only a shell expands (${quote(value)})`,
         `Write ${homedir()}${value.slice(1)}. If the node has data in a directory named ~, move it there first.`,
       )
-    : value;
+    : resolve(value);
 });
 
 function quote(value: string): string {
   return value.length > 64 ? `"${value.slice(0, 61)}…"` : `"${value}"`;
 }
-
-const gibibyte = 1_073_741_824;
-const queueBytes = whole('bytes', frameBytesMax, gibibyte);
-
-export const configSchema = z.strictObject({
-  clusterId: cluster,
-  replica,
-  dataDir,
-  replicas: list(address, '"host:port" addresses'),
-  machine: modulePath.optional(),
-  client: address.optional(),
-  peer: address.optional(),
-  admin: address.optional(),
-  advertisedClient: url(['ws:', 'wss:'], '"ws://db-0.example.com:7001"').optional(),
-  advertisedAdmin: url(['http:', 'https:'], '"http://db-0.example.com:7021"').optional(),
-  allowedOrigins: list(origin, 'origins').optional(),
-  allowedHosts: list(allowedHost, 'host names').optional(),
-  clientPortActions: oneOf(['allow', 'deny']).optional(),
-  peerSecret: secret.optional(),
-  tlsCert: file.optional(),
-  tlsKey: file.optional(),
-  tlsCa: file.optional(),
-  tlsPeerCert: file.optional(),
-  tlsPeerKey: file.optional(),
-  tlsPeerName: name.optional(),
-  tlsMode: oneOf(tlsModes).optional(),
-  authKeys: file.optional(),
-  authJwksUrl: url(['https:', 'http:'], '"https://id.example.com/.well-known/jwks.json"', 'keep').optional(),
-  authIssuer: name.optional(),
-  authAudience: name.optional(),
-  authJwksKeepSeconds: whole('seconds', 60, 31_536_000).optional(),
-  authAudienceClaim: claimName.optional(),
-  authGrantClaim: claimName.optional(),
-  authRoleClaim: claimName.optional(),
-  authRoles: list(roleRule, 'VALUE=ROLE entries').min(1, 'is empty').optional(),
-  authTenantClaim: claimName.optional(),
-  authTenants: list(tenantRule, 'VALUE=TENANT entries').min(1, 'is empty').optional(),
-  authMode: oneOf(authModes).optional(),
-  logLevel: oneOf(['debug', 'info', 'warn', 'error']).optional(),
-  peerQueueBytes: queueBytes.optional(),
-  clientQueueBytes: queueBytes.optional(),
-  clientQueueBytesTotal: whole('bytes', frameBytesMax, 16 * gibibyte).optional(),
-  clientsMax: whole('connections', 1, 65_536).optional(),
-  // Fewer ops would write the state more often than the log.
-  checkpointInterval: whole('ops', 16, 1_048_576).optional(),
-  scrubSeconds: whole('seconds', 1, 31_536_000).optional(),
-  stopGraceMs: whole('milliseconds', 0, 60_000).optional(),
-});
-
-export type ConfigValues = z.infer<typeof configSchema>;
