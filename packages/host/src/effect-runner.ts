@@ -8,7 +8,7 @@ import {
   type Group,
   type Message,
 } from '@kimberlite/vsr';
-import { FewATurn } from './clients/work-slices.ts';
+import { WorkSlices } from './clients/work-slices.ts';
 import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
 import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
 
@@ -17,7 +17,7 @@ export interface EffectRunnerOptions<State> {
   /** Undefined until it is open. */
   readonly log: () => Log | undefined;
   readonly scrub: ScrubSchedule;
-  /** Of this replica, as peers are told it. */
+  /** This replica's incarnation, which every peer message carries. */
   readonly incarnation: () => number;
   readonly post: (event: Event) => void;
   readonly reply: (client: ClientId, reply: ClientReply) => void;
@@ -29,22 +29,22 @@ export interface EffectRunnerOptions<State> {
   readonly onStopped: () => void;
 }
 
-/** Does what the steps of a replica ask for: each effect once, in their order, answers coming back as events. */
+/** Executes the replica's effects, each once and in order. Completions come back as events. */
 export class EffectRunner<State> {
   private readonly options: EffectRunnerOptions<State>;
-  /** Who waits for the answer to a ticket. */
+  /** The callbacks of pending operator requests, by ticket. */
   private readonly replacing = new Map<number, (result: Replaced) => void>();
   private readonly changing = new Map<number, (result: MembersChanged) => void>();
   private nextTicket = 1;
-  /** What was read for the replica itself: it decodes or applies it. */
-  private readonly readings: FewATurn;
+  /** Delivers one completed read per event-loop iteration, because the replica then decodes or applies it. */
+  private readonly readResults: WorkSlices;
 
   constructor(options: EffectRunnerOptions<State>) {
     this.options = options;
-    this.readings = new FewATurn((turn) => options.host.ports.timers.defer(turn), 1);
+    this.readResults = new WorkSlices((callback) => options.host.ports.timers.defer(callback), 1);
   }
 
-  /** A ticket for `replace-member`, with whom its answer is for. */
+  /** Registers a callback for `replace-member`, and returns its ticket. */
   awaitReplaced(done: (result: Replaced) => void): number {
     this.replacing.set(this.nextTicket, done);
     return this.nextTicket++;
@@ -84,7 +84,9 @@ export class EffectRunner<State> {
       }
       case 'read-from-log': {
         const { op, id } = effect;
-        return log.read(op, id, (prepare) => this.readings.add(() => post({ type: 'prepare-read', op, id, prepare })));
+        return log.read(op, id, (prepare) =>
+          this.readResults.add(() => post({ type: 'prepare-read', op, id, prepare })),
+        );
       }
       case 'write-checkpoint': {
         const { op } = effect.header;
@@ -95,7 +97,7 @@ export class EffectRunner<State> {
       case 'read-checkpoint-part': {
         const { ref, part, to } = effect;
         const answer = (bytes: Uint8Array | null): void =>
-          this.readings.add(() => post({ type: 'checkpoint-part-read', ref, part, to, bytes }));
+          this.readResults.add(() => post({ type: 'checkpoint-part-read', ref, part, to, bytes }));
         if (part === checkpointParts(ref.contentBytes)) return log.readManifest(ref, answer);
         return log.readCheckpointPart(ref, part, answer);
       }

@@ -25,14 +25,14 @@ import { QuorumHealth } from './monitors/quorum-health.ts';
 import { MemoryGuards } from './memory/memory-guards.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
-import { type Loading, loadingOf, ProgressLog, waitsForPeople } from './monitors/progress-log.ts';
+import { type Loading, loadingOf, ProgressLog, operatorProblem } from './monitors/progress-log.ts';
 import { DiskSpaceMonitor } from './monitors/disk-space.ts';
 import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './monitors/scrub-schedule.ts';
 import { statusRow } from './monitors/status-row.ts';
 import { WarningLog } from './monitors/warning-log.ts';
 
-/** Bad frames from peers for which one line is written. */
-const badFramesPerLine = 1000;
+/** One in this many bad peer frames is logged, so that a faulty link cannot fill the log. */
+const badFramesPerLogLine = 1000;
 /** How often connections, memory and warnings are checked while no client or operator asks. */
 const monitorIntervalUs = 250_000;
 
@@ -99,7 +99,7 @@ export class Host<State> {
       post,
     });
     this.clock = new ClockMonitor(options.ports);
-    this.progress = new ProgressLog(options.ports, () => this.clients.tellView());
+    this.progress = new ProgressLog(options.ports, () => this.clients.broadcastView());
     this.scrub = new ScrubSchedule({
       ports: options.ports,
       seconds: options.scrubSeconds ?? scrubSecondsDefault,
@@ -156,8 +156,7 @@ export class Host<State> {
     if (!message.ok || message.value.from !== from) {
       this.ports.metrics.count('peer_frames_bad_total', 1);
       const why = message.ok ? `claims to be from replica ${message.value.from}` : message.error.message;
-      // A link that keeps damaging frames must not fill the log with them.
-      if (this.badPeerFrames % badFramesPerLine === 0) {
+      if (this.badPeerFrames % badFramesPerLogLine === 0) {
         this.ports.journal.write('warn', 'dropped a frame from a peer', { from, why, before: this.badPeerFrames });
       }
       this.badPeerFrames += 1;
@@ -165,7 +164,7 @@ export class Host<State> {
     }
     const incarnation = this.options.codec.peerIncarnation(frame);
     if ('view' in message.value) this.ports.network.heard?.(from, incarnation, message.value.view);
-    if (!this.diskSpace.takes(message.value.type)) return;
+    if (!this.diskSpace.accepts(message.value.type)) return;
     this.post({ type: 'message', message: message.value, incarnation });
   }
 
@@ -187,10 +186,10 @@ export class Host<State> {
   }
 
   timerFired(timer: HostTimer): void {
-    if (timer === 'answer') this.clients.lookAfterQueries();
-    if (timer === 'space') this.diskSpace.look();
+    if (timer === 'answer') this.clients.checkLongQueries();
+    if (timer === 'space') this.diskSpace.check();
     else if (timer === 'scrub') this.scrub.due();
-    else if (timer === 'watch') this.clients.watches.look();
+    else if (timer === 'watch') this.clients.watches.check();
     else if (timer === 'watch-drain') this.clients.watches.resumeDrained();
     else this.post({ type: 'timer', timer });
   }
@@ -247,8 +246,13 @@ export class Host<State> {
   }
 
   /** Describes a problem that needs an operator, with its fix. Returns null if there is none. */
+  operatorProblem(): string | null {
+    return operatorProblem(this.replica);
+  }
+
+  /** @deprecated Use {@link Host.operatorProblem}. */
   waitsForPeople(): string | null {
-    return waitsForPeople(this.replica);
+    return this.operatorProblem();
   }
 
   /** Exposes the replica's state, for example to the simulator's checkers. Callers must not modify it. */
@@ -363,23 +367,24 @@ export class Host<State> {
   }
 
   private drain(replica: Replica<State>): void {
-    // By place: to take 100,000 off the front one by one takes longer than all else, and as many waiting writes may end at once.
+    // Iterate by index: 100,000 waiting writes may complete at once, and `shift` would then dominate the cost.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
       const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
       if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
-      // Before what it says on sound ground again, and behind what it said when it did not know yet.
-      if (this.divergence.isTold) this.divergence.look(replica);
+      // Log the end of a quarantine before this step's effects and its start after them, so that no reply appears to be
+      // sent during one.
+      if (this.divergence.isQuarantined) this.divergence.check(replica);
       for (const effect of effects) this.effects.execute(effect);
-      this.divergence.look(replica);
-      if (this.divergence.isTold) this.clients.withholdAnswers();
+      this.divergence.check(replica);
+      if (this.divergence.isQuarantined) this.clients.withholdAnswers();
       if (this.phase === 'failed' || this.phase === 'stopped') break;
     }
     this.queue.length = 0;
     this.options.afterEvents?.(replica);
-    this.progress.look(replica);
-    this.clock.look(replica);
-    if (this.phase === 'running' && this.log !== undefined) this.erasure.look(replica, this.log);
+    this.progress.check(replica);
+    this.clock.check(replica);
+    if (this.phase === 'running' && this.log !== undefined) this.erasure.check(replica, this.log);
     this.scrub.sawCheckpoints(replica.checkpointing.damaged);
     if (replica.now >= this.monitorDueUs) this.monitor(replica);
   }
@@ -406,12 +411,12 @@ export class Host<State> {
     this.ports.removed?.();
   }
 
-  /** Also where nobody asked for it: a replica that was removed stops by itself. */
+  /** Also runs without a call of `stop`: a removed replica stops by itself. */
   private finishStop(): void {
     this.scrub.stop();
     const finish = (): void => {
       if (this.phase === 'failed') return;
-      this.clients.endTurn();
+      this.clients.flush();
       this.phase = 'stopped';
       for (const done of this.whenStopped) done();
       this.whenStopped = [];

@@ -1,4 +1,8 @@
-export { FewATurn } from './clients/work-slices.ts';
+export {
+  WorkSlices,
+  /** @deprecated Use `WorkSlices`. */
+  WorkSlices as FewATurn,
+} from './clients/work-slices.ts';
 export { heapPerBudgetByte } from './memory/heap-meter.ts';
 export type * from './host-options.ts';
 export * from './host.ts';

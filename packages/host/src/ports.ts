@@ -46,7 +46,7 @@ export interface Timers {
   readonly set: (timer: HostTimer, delayMs: number) => void;
   readonly cancel: (timer: HostTimer) => void;
   /** Runs a callback after the current input, so that the work of one event-loop iteration can be batched. */
-  readonly defer: (turn: () => void) => void;
+  readonly defer: (callback: () => void) => void;
 }
 
 /** A `write` is a request of one or more commands, and a `read` is a query. */

@@ -11,7 +11,7 @@ const effects: readonly unknown[] = [
 ];
 
 function run(how: { readonly primary: boolean; readonly isOld: boolean }): unknown[] {
-  const told: unknown[] = [];
+  const sent: unknown[] = [];
   const applied = {
     type: 'apply-effects',
     op: 3 as Op,
@@ -25,32 +25,32 @@ function run(how: { readonly primary: boolean; readonly isOld: boolean }): unkno
     clients: () => [
       ['ada' as ClientId, 1],
       ['bob' as ClientId, 2],
-      ['stranger' as ClientId, 3],
+      ['no-session' as ClientId, 3],
     ],
     mayReceive: () => true,
     sessionOf: (client) => sessions[client],
-    tell: (connection, message) => told.push([connection, message]),
-    news: (topics) => told.push([...topics]),
-    shell: { execute: ({ op }) => told.push(`shell ${op}`) },
+    send: (connection, message) => sent.push([connection, message]),
+    topicsChanged: (topics) => sent.push([...topics]),
+    shell: { execute: ({ op }) => sent.push(`shell ${op}`) },
   });
-  return told;
+  return sent;
 }
 
-test('whoever is connected here is told, by a backup too: a message by its session, news by their topic', () => {
+test('the primary and backups send notices by session and report changes by topic', () => {
   const { position, message } = notice;
   const expected = [['changes/1'], [1, { type: 'notice', position, notice: 'QuotaNearlyUsed', message }], 'shell 3'];
   expect(run({ primary: true, isOld: false })).toEqual(expected);
   expect(run({ primary: false, isOld: false })).toEqual(expected);
 });
 
-test('nobody is told again of an op that is applied again after a boot', () => {
+test('an op that is reapplied after a boot notifies no client', () => {
   expect(run({ primary: false, isOld: true })).toEqual(['shell 3']);
 });
 
-test('many notices do not look through all clients each', () => {
+test('500 notices look up each client only once', () => {
   const many = <T>(make: (i: number) => T): T[] => Array.from({ length: 500 }, (_, i) => make(i));
-  let looked = 0;
-  const told: unknown[] = [];
+  let lookups = 0;
+  const sent: unknown[] = [];
   const applied = { type: 'apply-effects', op: 3 as Op, timestamp: 3 as Timestamp, replay: false } as const;
   const notices = many((i) => ({ type: 'SendMessage', ...notice, session: i }));
   runAppliedEffects(
@@ -60,14 +60,14 @@ test('many notices do not look through all clients each', () => {
       clients: () => many((i) => [`${i}` as ClientId, i] as const),
       mayReceive: () => true,
       sessionOf: (client) => {
-        looked += 1;
+        lookups += 1;
         return Number(client);
       },
-      tell: (connection) => told.push(connection),
-      news: () => {},
+      send: (connection) => sent.push(connection),
+      topicsChanged: () => {},
       shell: { execute: () => {} },
     },
   );
-  expect(told).toEqual(many((i) => i));
-  expect(looked).toBe(500);
+  expect(sent).toEqual(many((i) => i));
+  expect(lookups).toBe(500);
 });

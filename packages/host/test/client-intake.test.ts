@@ -14,7 +14,7 @@ import type { HostOptions } from '../src/index.ts';
 
 const clientOf = (connection: number) => clientId(`${connection}`.repeat(32));
 
-/** Three connections that have said hello, and what each of them hears. */
+/** An intake with three connections that have sent their hello, and a record of what each is sent. */
 function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
   const codec = createCodec();
   const sent = new Map<number, ServerMessage[]>();
@@ -53,14 +53,14 @@ function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
     statusRow: () => ({}) as never,
     post: ({ type }) => posted.push(type),
   });
-  const tell = (connection: number, message: unknown): void =>
+  const deliver = (connection: number, message: unknown): void =>
     intake.receive(connection, codec.encodeClientFrame([message as never]));
   for (const connection of [1, 2, 3]) {
     intake.open(connection);
-    tell(connection, { type: 'hello', protocolVersion, client: clientOf(connection), cluster: null });
+    deliver(connection, { type: 'hello', protocolVersion, client: clientOf(connection), cluster: null });
   }
-  const heard = (connection: number): readonly string[] => (sent.get(connection) ?? []).map(({ type }) => type);
-  return { intake, tell, sent, heard, closed, lines, posted, ports, gauges };
+  const sentTypes = (connection: number): readonly string[] => (sent.get(connection) ?? []).map(({ type }) => type);
+  return { intake, deliver, sent, sentTypes, closed, lines, posted, ports, gauges };
 }
 
 test('the send queues of open connections are summed', () => {
@@ -70,67 +70,67 @@ test('the send queues of open connections are summed', () => {
   expect(gauges.get('client_queue_bytes')?.()).toBe(200);
 });
 
-// Such a client goes to the next node with the same question: were it the end of the process, no node would be left.
-test('what cannot be told to one client costs that one its connection, and the others nothing', () => {
+// A crash instead would spread: the client sends the same request to the next node.
+test('a reply that cannot be encoded disconnects only its client', () => {
   const { encodeServerFrames } = createCodec();
-  const { intake, tell, heard, closed, lines } = intakeWithThree({
+  const { intake, deliver, sentTypes, closed, lines } = intakeWithThree({
     encodeServerFrames: (messages, version) => {
       if (messages.some((message) => message.type === 'reply')) throw new RangeError('far too much');
       return encodeServerFrames(messages, version);
     },
   });
   const body = new Uint8Array(0);
-  tell(2, { type: 'request', request: { session: 0, number: 0, floor: 0, checksum: sha256Hasher(body), body } });
-  intake.endTurn();
-  expect([1, 2, 3].map(heard)).toEqual([['welcome'], ['error'], ['welcome']]);
+  deliver(2, { type: 'request', request: { session: 0, number: 0, floor: 0, checksum: sha256Hasher(body), body } });
+  intake.flush();
+  expect([1, 2, 3].map(sentTypes)).toEqual([['welcome'], ['error'], ['welcome']]);
   expect(closed).toEqual([2]);
   expect(lines).toEqual(['error cannot encode a message for a client']);
-  intake.tellView();
-  intake.endTurn();
-  expect(heard(2)).toHaveLength(1);
+  intake.broadcastView();
+  intake.flush();
+  expect(sentTypes(2)).toHaveLength(1);
 });
 
-test('what was to be told of a state that proves wrong is refused or left out, and the rest is told', () => {
+test('a quarantine refuses queued answers, drops queued outcomes and sends other replies', () => {
   const { intake, sent } = intakeWithThree();
-  intake.endTurn();
+  intake.flush();
   sent.clear();
   const body = new Uint8Array(0);
   const session = sessionNumber(7);
-  const said = { op: op(9), timestamp: timestamp(1), body };
-  intake.reply(clientOf(1), { type: 'answer', query: 5, ...said });
-  intake.reply(clientOf(1), { type: 'outcome', session, number: requestNumber(1), ...said });
+  const result = { op: op(9), timestamp: timestamp(1), body };
+  intake.reply(clientOf(1), { type: 'answer', query: 5, ...result });
+  intake.reply(clientOf(1), { type: 'outcome', session, number: requestNumber(1), ...result });
   intake.reply(clientOf(1), { type: 'evicted', session });
   intake.withholdAnswers();
-  intake.endTurn();
+  intake.flush();
   expect(sent.get(1)).toMatchObject([
     { reply: { type: 'query-refused', query: 5, refusal: { reason: 'quarantined' } } },
     { reply: { type: 'evicted' } },
   ]);
   sent.clear();
-  const outcome = { type: 'outcome', session, number: requestNumber(2), ...said } as const;
+  const outcome = { type: 'outcome', session, number: requestNumber(2), ...result } as const;
   intake.reply(clientOf(1), outcome);
   intake.withholdAnswers();
-  intake.endTurn();
+  intake.flush();
   expect(sent.get(1)).toBeUndefined();
-  // Asked again once the state is right, it is told.
+  // After the quarantine, a resent request gets its outcome.
   intake.reply(clientOf(1), outcome);
-  intake.endTurn();
+  intake.flush();
   expect(sent.get(1)).toMatchObject([{ reply: { type: 'outcome' } }]);
 });
 
 test('a compact request is refused, for a retry, until protocol version 2 is in force', () => {
   const versions = { inForce: 1, range: { oldest: 1, newest: 2 }, said: new Map() };
   const booted = { versions, durable: { logView: 0 }, group: { epoch: 0, voters: [0] } };
-  const { intake, tell, sent, posted } = intakeWithThree({}, booted);
+  const { intake, deliver, sent, posted } = intakeWithThree({}, booted);
   const packed = encodeCompactCommand({ type: 'Delete', tenantId: 1, table: 't', key: { id: 1 } });
   const body = joinCommands([packed ?? expect.unreachable()]);
   const request = { session: 7, number: 1, floor: 1, checksum: sha256Hasher(body), body };
-  tell(1, { type: 'request', request });
-  intake.endTurn();
+  deliver(1, { type: 'request', request });
+  intake.flush();
   expect(sent.get(1)?.at(-1)).toMatchObject({ reply: { type: 'refused', refusal: { reason: 'recovering' } } });
   expect(posted).toEqual([]);
   versions.inForce = 2;
-  tell(1, { type: 'request', request });
-  intake.endTurn();
+  deliver(1, { type: 'request', request });
+  intake.flush();
   expect(posted).toEqual(['client-requests']);
 });

@@ -8,17 +8,17 @@ const half = answerBytesMax / 2;
 test('answers are admitted up to the bound, counting what waits in the socket, and again after a flush', () => {
   const connections = new Connections(answerBytesMax);
   connections.open(1);
-  connections.greet(1, clientId('ab'.repeat(16)), 1);
+  connections.identify(1, clientId('ab'.repeat(16)), 1);
   expect(connections.admitAnswer(1, half, 0)).toBe(true);
   expect(connections.admitAnswer(1, half, 1)).toBe(false);
   expect(connections.admitAnswer(1, half, 0)).toBe(true);
   expect(connections.admitAnswer(1, 1, 0)).toBe(false);
-  connections.tell(1, { type: 'error', code: 'stopping', message: '' });
+  connections.send(1, { type: 'error', code: 'stopping', message: '' });
   connections.flush(() => {});
   expect(connections.admitAnswer(1, 1, 0)).toBe(true);
 });
 
-test('one answer always passes when nothing waits, and none for a connection that is gone', () => {
+test('an oversized answer is admitted if nothing is queued, and none on a closed connection', () => {
   const connections = new Connections(answerBytesMax);
   connections.open(1);
   expect(connections.admitAnswer(1, answerBytesMax + 1, 0)).toBe(true);
@@ -26,25 +26,25 @@ test('one answer always passes when nothing waits, and none for a connection tha
   expect(connections.admitAnswer(1, 1, 0)).toBe(false);
 });
 
-test('an outcome is told once a turn, however often it is asked for', () => {
+test('an outcome is admitted once per flush, however often it is requested', () => {
   const connections = new Connections();
   connections.open(1);
   const admit = (session: number, number: number): boolean =>
     connections.admitOutcome(1, sessionNumber(session), requestNumber(number));
   expect([admit(7, 1), admit(7, 1), admit(7, 2), admit(8, 1)]).toEqual([true, false, true, true]);
-  connections.tell(1, { type: 'error', code: 'stopping', message: '' });
+  connections.send(1, { type: 'error', code: 'stopping', message: '' });
   connections.flush(() => {});
   expect(admit(8, 1)).toBe(true);
   connections.close(1);
   expect(admit(8, 2)).toBe(false);
 });
 
-test('a client that greets once more, and then keeps its first connection after all, is answered there', () => {
+test('a client that closes its second connection is answered on its first', () => {
   const connections = new Connections();
   const client = clientId('ab'.repeat(16));
   for (const id of [1, 2]) {
     connections.open(id);
-    connections.greet(id, client, 1);
+    connections.identify(id, client, 1);
   }
   expect(connections.connectionOf(client)).toBe(2);
   connections.close(2);
@@ -53,12 +53,12 @@ test('a client that greets once more, and then keeps its first connection after 
   expect(connections.connectionOf(client)).toBeUndefined();
 });
 
-test('a client is answered on the connection it has left, in whatever order the others close', () => {
+test('a client is answered on its newest open connection, in whatever order others close', () => {
   const connections = new Connections();
   const client = clientId('ab'.repeat(16));
   for (const id of [1, 2, 3]) {
     connections.open(id);
-    connections.greet(id, client, 1);
+    connections.identify(id, client, 1);
   }
   connections.close(2);
   expect(connections.connectionOf(client)).toBe(3);
@@ -66,10 +66,10 @@ test('a client is answered on the connection it has left, in whatever order the 
   expect(connections.connectionOf(client)).toBe(1);
 });
 
-test('a connection that greets under one name after the other leaves none of them behind', () => {
+test('a connection that changes its client id keeps only the last, until it closes', () => {
   const connections = new Connections();
   connections.open(1);
-  for (const name of ['ab', 'cd', 'cd']) connections.greet(1, clientId(name.repeat(16)), 1);
+  for (const name of ['ab', 'cd', 'cd']) connections.identify(1, clientId(name.repeat(16)), 1);
   expect([...connections.clients()]).toEqual([[clientId('cd'.repeat(16)), 1]]);
   connections.close(1);
   expect([...connections.clients()]).toEqual([]);

@@ -69,7 +69,7 @@ test('backups that answer heartbeats and acknowledge nothing stop writes', () =>
   expect(clusterHealth(hosts.rows())).toMatchObject({ problem: expect.stringContaining('has waited'), canLose: 0 });
 });
 
-test('a backup with a full disk counts neither as a spare nor towards commits', () => {
+test('a backup with a full disk counts towards neither tolerated failures nor commits', () => {
   const hosts = new Hosts();
   const verdicts = hosts.backups.map((backup) => {
     patch(hosts, backup, { diskFull: true });
@@ -82,7 +82,7 @@ test('a backup with a full disk counts neither as a spare nor towards commits', 
   ]);
 });
 
-test('contact with a standby is no quorum', () => {
+test('contact with a standby does not count towards a quorum', () => {
   const hosts = new Hosts({ count: 4 });
   const group = { ...foundingGroup(3), standbys: [3] };
   const quorums = { replication: 2, viewChange: 2, nack: 2, majority: 2 };
@@ -139,14 +139,14 @@ test('replicas at different ops are compared by their recent hashes, which older
   expect([1, 2, 3].map(hasHashes)).toEqual([false, false, true].map((has) => Array(3).fill(has)));
 });
 
-test('a voter with a wrong clock is no spare', () => {
+test('a voter with a wrong clock does not count towards tolerated failures', () => {
   const hosts = new Hosts({ clockErrorMs: (replica) => (replica === 2 ? 5_000 : 0) });
   hosts.run(4_000);
   expect(hosts.host().health()?.writes).toEqual({ problem: null, canLose: 0 });
   expect(clusterHealth(hosts.rows())).toEqual({ ...healthy, canLose: 0 });
 });
 
-test.each(['primary', 'backup'])('a %s whose disk hangs is no spare', (role) => {
+test.each(['primary', 'backup'])('a %s whose disk hangs does not count towards tolerated failures', (role) => {
   const hosts = new Hosts();
   hosts.hungDisk = role === 'primary' ? hosts.primary : hosts.backups[0];
   hosts.send(write);

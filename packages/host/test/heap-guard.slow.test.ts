@@ -165,7 +165,7 @@ test('growth stops at what the smallest memory holds, until deletes free it', ()
   expect(exec([insert(5_000)])).toBe('outcome');
 });
 
-test('history beyond what the base amount covers gives way before the smallest memory refuses a write', () => {
+test('history above the base amount is reclaimed before the smallest memory refuses a write', () => {
   const { hosts, exec } = start(smallMemory);
   exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 1_024 * mebibyte }]);
   exec([{ ...large(10), row: { id: 10, v: 'v'.repeat(250_000) } }]);

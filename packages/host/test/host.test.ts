@@ -10,11 +10,11 @@ import { hasher } from '../../log/test/harness.ts';
 const identity = { cluster: clusterId('00112233445566778899aabbccddeeff'), replica: replicaId(1), hasher, crc32 };
 const ignored = (): void => {};
 
-test('events that come all at once, as when a full disk lets go of what waits, do not hold the node up', () => {
-  const turns: (() => void)[] = [];
-  const disk = createSimDisk({ schedule: (_, turn) => void turns.push(turn), random: seedRandom(1) });
+test('130,000 events that are queued at once do not stall the host', () => {
+  const tasks: (() => void)[] = [];
+  const disk = createSimDisk({ schedule: (_, task) => void tasks.push(task), random: seedRandom(1) });
   const run = (): void => {
-    for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) turn();
+    for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task();
   };
   formatLog({ ...identity, disk, superblock: encodeDurableState(initialDurableState()) }, ignored);
   run();
@@ -24,7 +24,7 @@ test('events that come all at once, as when a full disk lets go of what waits, d
     network: { send: ignored },
     clients: { send: ignored, waitingBytes: () => 0, close: ignored },
     clock: { read: () => ({ monotonicUs: 1, realtimeUs: 1 }) },
-    // While the first event is handled.
+    // Queues all the events while the first is being handled.
     timers: {
       set: () => {
         while (left > 0) {
@@ -57,6 +57,6 @@ test('events that come all at once, as when a full disk lets go of what waits, d
   host.start(ignored);
   run();
   expect([host.phase, left]).toEqual(['running', 0]);
-  // Each taken off the front by itself takes ten times as long.
+  // Dequeuing with `shift` takes ten times as long.
   expect(performance.now() - startedMs).toBeLessThan(10_000);
 });

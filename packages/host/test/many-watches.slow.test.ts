@@ -28,7 +28,7 @@ class Rig {
     state: () => this.state,
     keepsUp: () => true,
     versionOf: (connection) => (connection === 2 ? 2 : 3),
-    tell: (_, message) => this.receive(message),
+    send: (_, message) => this.receive(message),
     schedule: () => {
       this.isScheduled = true;
     },
@@ -47,7 +47,7 @@ class Rig {
     const request = { op, timestamp: op, client: '', session: 1, checksum: '', version: 3 };
     const { state, effects } = this.machine.apply(this.state, { ...request, body: encodeCommands(commands) });
     this.state = state;
-    this.watches.news(this.machine.messages(effects).topics);
+    this.watches.topicsChanged(this.machine.messages(effects).topics);
     return effects;
   }
 
@@ -60,19 +60,19 @@ class Rig {
     return client;
   }
 
-  turn(): void {
+  runSlice(): void {
     this.isScheduled = false;
-    this.watches.turn();
+    this.watches.runSlice();
   }
 
   /** Returns the number of event-loop iterations. */
   settle(): number {
-    let turns = 0;
-    for (; this.isScheduled; turns++) {
-      if (turns > 100_000) throw new Error('the watches never become idle');
-      this.turn();
+    let iterations = 0;
+    for (; this.isScheduled; iterations++) {
+      if (iterations > 100_000) throw new Error('the watches never become idle');
+      this.runSlice();
     }
-    return turns;
+    return iterations;
   }
 
   private receive(message): void {
@@ -156,7 +156,7 @@ describe('the work for 2,000 watches', () => {
     rig.run(publish('news', 2, 2));
     for (const expected of [1, 0, 0]) {
       rig.messages = 0;
-      rig.watches.look();
+      rig.watches.check();
       rig.settle();
       expect(rig.messages).toBe(expected);
     }
@@ -181,7 +181,7 @@ describe('the work for 2,000 watches', () => {
     const other = rig.open({ tenantId: 2, topic: 'news' });
     rig.settle();
     rig.run(publish('news', 'x'.repeat(50_000)), publish('news', 1, 2));
-    rig.turn();
+    rig.runSlice();
     expect(other.changes).toHaveLength(1);
     expect(crowd.filter(({ changes }) => changes.length > 0).length).toBeLessThan(200);
     rig.settle();
@@ -193,7 +193,7 @@ test('a schema change is reported to the watches of that table, and its index fo
   const rig = new Rig();
   const [own, other] = ['t', 'u'].map((table) => rig.open({ table, where: { group: 1 } }));
   const review = () => {
-    rig.watches.look();
+    rig.watches.check();
     rig.settle();
     return [own?.altered, other?.altered];
   };
@@ -307,9 +307,9 @@ test.each(range(12))('every watch gets exactly its changes, whenever it joins, s
       rig.isCongested = below(4) === 0;
       rig.watches.resumeDrained();
     },
-    () => rig.watches.look(),
-    () => rig.turn(),
-    () => rig.turn(),
+    () => rig.watches.check(),
+    () => rig.runSlice(),
+    () => rig.runSlice(),
   ];
   for (let step = 0; step < 250; step++) actions[below(actions.length)]?.();
   rig.run(publish('a', 0, 2), publish('a', 0, 2));
@@ -318,7 +318,7 @@ test.each(range(12))('every watch gets exactly its changes, whenever it joins, s
   rig.watches.resumeDrained();
   for (let i = 0; i < 2; i++) {
     rig.settle();
-    rig.watches.look();
+    rig.watches.check();
   }
   rig.settle();
   const floor = rig.state.changes.get(tenantKey(1))?.floor ?? 0;

@@ -9,11 +9,11 @@ import {
   step,
 } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
-import { ProgressLog, waitsForPeople } from '../src/monitors/progress-log.ts';
+import { ProgressLog, operatorProblem } from '../src/monitors/progress-log.ts';
 
 const cluster = clusterId('ab'.repeat(16));
 
-const nothing: StateMachine<null> = {
+const emptyMachine: StateMachine<null> = {
   initial: () => null,
   apply: () => ({ state: null, reply: new Uint8Array(0), effects: [] }),
   query: () => new Uint8Array(0),
@@ -23,8 +23,8 @@ const nothing: StateMachine<null> = {
   decoder: () => ({ push: () => ok(undefined), finish: () => ok(null) }),
 };
 
-/** One that came back without its memory, and whom nobody answers. */
-function forgetful(): { readonly replica: Replica<null>; readonly ask: () => void } {
+/** A replacement replica with no data, which no peer answers. */
+function wipedReplica(): { readonly replica: Replica<null>; readonly retry: () => void } {
   const replica = createReplica({
     cluster,
     replica: replicaId(0),
@@ -32,51 +32,51 @@ function forgetful(): { readonly replica: Replica<null>; readonly ask: () => voi
     hasher: sha256Hasher,
     seed: 1,
     nonce: 'n',
-    stateMachine: nothing,
+    stateMachine: emptyMachine,
     durable: { ...initialDurableState(), replaced: true },
     recovered: { slots: [], head: toOp(0), headCertain: true },
   });
   let monotonicUs = 1;
   const at = () => ({ monotonicUs: (monotonicUs += 1_000_000), realtimeUs: 1_700_000_000_000_000 + monotonicUs });
   step(replica, { type: 'start' }, at());
-  return { replica, ask: () => void step(replica, { type: 'timer', timer: 'sync' }, at()) };
+  return { replica, retry: () => void step(replica, { type: 'timer', timer: 'sync' }, at()) };
 }
 
-test('a replica that finds no checkpoint to trust says so once, with what can be done', () => {
+test('a replica that finds no trusted checkpoint logs one error with the fix', () => {
   const lines: string[] = [];
   const logger = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressLog({ journal: logger, network: {} as never }, () => {});
-  const { replica, ask } = forgetful();
-  teller.look(replica);
+  const progress = new ProgressLog({ journal: logger, network: {} as never }, () => {});
+  const { replica, retry } = wipedReplica();
+  progress.check(replica);
   expect(lines).toContain('info state sync: this replica has no usable state');
-  expect(waitsForPeople(replica)).toBe(null);
+  expect(operatorProblem(replica)).toBe(null);
   for (let round = 0; round < 110; round++) {
-    ask();
-    teller.look(replica);
+    retry();
+    progress.check(replica);
   }
   expect(
     lines.filter((line) => /^error this replica cannot continue: .*start the nodes that are down/.test(line)),
   ).toHaveLength(1);
-  expect(waitsForPeople(replica)).toMatch(/restore the newest backup/);
+  expect(operatorProblem(replica)).toMatch(/restore the newest backup/);
 });
 
-test('a state that was fetched before there is a primary is not said to be unreadable', () => {
+test('a state fetched before there is a primary is logged as loaded, without a warning', () => {
   const lines: string[] = [];
   const logger = { write: (level: string, message: string) => void lines.push(`${level} ${message}`) };
-  const teller = new ProgressLog({ journal: logger, network: {} as never }, () => {});
-  const { replica } = forgetful();
+  const progress = new ProgressLog({ journal: logger, network: {} as never }, () => {});
+  const { replica } = wipedReplica();
   const ref = { header: { op: toOp(7) }, contentBytes: 9 };
   replica.stateSync.loading = { ref, next: 0 } as never;
-  teller.look(replica);
-  if (replica.stateSync.syncing === null) throw new Error('it looks for a state');
+  progress.check(replica);
+  if (replica.stateSync.syncing === null) throw new Error('expected a state sync');
   replica.stateSync.loading = null;
   replica.stateSync.syncing = { ...replica.stateSync.syncing, phase: 'ready' };
-  teller.look(replica);
+  progress.check(replica);
   expect(lines).toContain('info state loaded');
   expect(lines.filter((line) => line.startsWith('warn'))).toEqual([]);
 });
 
-test('so does the only voter whose standby does not bring what is damaged in its log', () => {
+test('a sole voter with a damaged op that no standby supplies reports an operator problem', () => {
   const root = rootHeader(cluster, sha256Hasher);
   const fields = { cluster, op: 1, view: 0, parent: root.id, timestamp: 1, body: encodeBatch([]) };
   const { header } = makePrepare(fields, sha256Hasher);
@@ -87,7 +87,7 @@ test('so does the only voter whose standby does not bring what is damaged in its
     hasher: sha256Hasher,
     seed: 1,
     nonce: 'n',
-    stateMachine: nothing,
+    stateMachine: emptyMachine,
     durable: { ...initialDurableState(), commit: header.op },
     recovered: {
       slots: [{ op: header.op, id: header.id, header, state: 'faulty' }],
@@ -103,7 +103,7 @@ test('so does the only voter whose standby does not bring what is damaged in its
       if (effect.type === 'flush-to-disk') send({ type: 'superblock-written', sequence: effect.sequence });
   };
   send({ type: 'start' });
-  expect(waitsForPeople(replica)).toBe(null);
+  expect(operatorProblem(replica)).toBe(null);
   for (let i = 0; i < 200; i++) send({ type: 'timer', timer: 'heartbeat' });
-  expect(waitsForPeople(replica)).toMatch(/op 1 of its log is damaged.*start the standbys/);
+  expect(operatorProblem(replica)).toMatch(/op 1 of its log is damaged.*start the standbys/);
 });

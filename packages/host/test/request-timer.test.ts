@@ -12,7 +12,7 @@ function timing() {
   const turn = (nowUs: number, work: () => void): void => {
     seen.nowUs = nowUs;
     work();
-    timer.endTurn();
+    timer.flushed();
   };
   const reply = (connection: number, type: ClientReply['type'], number = 0): void =>
     timer.replied(connection, { type, number, query: number } as ClientReply);

@@ -26,8 +26,8 @@ let op: number;
 let isTrusted: boolean;
 let keepsUp: boolean;
 let waitingBytes: number;
-let turns: number;
-let told: (ServerMessage & { to: number })[];
+let scheduled: number;
+let sent: (ServerMessage & { to: number })[];
 let timers: HostTimer[];
 let watches: Watches<State>;
 
@@ -36,24 +36,24 @@ function run(...commands: Parameters<typeof encodeCommands>[0]): void {
   const when = { op: op as Op, timestamp: op as Timestamp, client: '' as ClientId, session: 1 as SessionNumber };
   const applied = machine.apply(state, { ...when, checksum: '' as Checksum, body: encodeCommands(commands) });
   state = applied.state;
-  watches.news(machine.messages(applied.effects).topics);
+  watches.topicsChanged(machine.messages(applied.effects).topics);
 }
 const insert = (id: number, text = '') => ({ type: 'Insert', tenantId: 1, table: 't', row: { id, text } }) as const;
 
-/** Runs turns until none is asked for. */
+/** Runs work slices until none is scheduled. */
 function settle(): void {
-  for (let i = 0; turns > 0; i++) {
+  for (let i = 0; scheduled > 0; i++) {
     if (i > 1_000) throw new Error('it never ends');
-    turns = 0;
-    watches.turn();
+    scheduled = 0;
+    watches.runSlice();
   }
 }
 
-/** What was told since the last time, without the bodies' packing. */
-function heard(): unknown[] {
+/** The messages sent since the last call, with their bodies decoded. */
+function received(): unknown[] {
   settle();
-  const messages = told;
-  told = [];
+  const messages = sent;
+  sent = [];
   return messages.map((message) => {
     if (message.type !== 'changes') return message.type === 'watch-ended' ? [message.to, message.reason] : message;
     const changes = decodeChanges(message.body);
@@ -62,8 +62,8 @@ function heard(): unknown[] {
 }
 
 beforeEach(() => {
-  [state, op, turns, waitingBytes] = [machine.initial(), 0, 0, 0];
-  [isTrusted, keepsUp, told, timers] = [true, true, [], []];
+  [state, op, scheduled, waitingBytes] = [machine.initial(), 0, 0, 0];
+  [isTrusted, keepsUp, sent, timers] = [true, true, [], []];
   watches = new Watches({
     hasher: sha256Hasher,
     ports: {
@@ -75,9 +75,9 @@ beforeEach(() => {
     state: () => (isTrusted ? state : null),
     keepsUp: () => keepsUp,
     versionOf: () => 2,
-    tell: (to, message) => told.push({ ...message, to }),
+    send: (to, message) => sent.push({ ...message, to }),
     schedule: () => {
-      turns += 1;
+      scheduled += 1;
     },
   });
   run(
@@ -90,145 +90,145 @@ beforeEach(() => {
 const watch = (connection: number, after: number, credit = 8): void =>
   watches.open(connection, { type: 'watch', watch: 7, after, credit, body });
 
-test('what there is comes first, then each change as it commits', () => {
+test('a watch gets its backlog first, then each change as it commits', () => {
   run(insert(1), insert(2));
   watch(1, 4);
-  expect(heard()).toEqual([[1, 5, [2]]]);
+  expect(received()).toEqual([[1, 5, [2]]]);
   run(insert(3));
   run(insert(4));
-  expect(heard()).toEqual([[1, 7, [3, 4]]]);
-  expect(heard()).toEqual([]);
+  expect(received()).toEqual([[1, 7, [3, 4]]]);
+  expect(received()).toEqual([]);
 });
 
 test('a watcher without credit is sent nothing, and misses nothing', () => {
   watch(1, 3, 1);
   watch(2, 3, 8);
   run(insert(1));
-  expect(heard()).toEqual([
+  expect(received()).toEqual([
     [1, 4, [1]],
     [2, 4, [1]],
   ]);
   run(insert(2));
-  expect(heard()).toEqual([[2, 5, [2]]]);
+  expect(received()).toEqual([[2, 5, [2]]]);
   run(insert(3));
   watches.more(1, 7, 1);
-  expect(heard()).toEqual([
+  expect(received()).toEqual([
     [2, 6, [3]],
     [1, 6, [2, 3]],
   ]);
 });
 
-test('nor is one whose connection does not take what was sent', () => {
+test('a watcher on a congested connection is sent nothing until it drains', () => {
   watch(1, 3);
   run(insert(1));
   waitingBytes = 10_000_000;
-  expect(heard()).toEqual([]);
+  expect(received()).toEqual([]);
   expect(timers).toContain('watch-drain');
   waitingBytes = 0;
   watches.resumeDrained();
-  expect(heard()).toEqual([[1, 4, [1]]]);
+  expect(received()).toEqual([[1, 4, [1]]]);
 });
 
-test('where there is nothing to see it is told how far the log has come, at a look', () => {
+test('a watch without matching changes gets its position at the next review', () => {
   watch(1, 3);
-  expect(heard()).toEqual([]);
+  expect(received()).toEqual([]);
   run({ type: 'Insert', tenantId: 1, table: 'other', row: { id: 1 } });
-  expect(heard()).toEqual([]);
+  expect(received()).toEqual([]);
   run({ type: 'CreateTenant', tenantId: 2, name: 'two' });
-  expect(heard()).toEqual([]);
-  watches.look();
-  expect(heard()).toEqual([[1, 5, []]]);
+  expect(received()).toEqual([]);
+  watches.check();
+  expect(received()).toEqual([[1, 5, []]]);
   expect(timers).toEqual(['watch', 'watch']);
 });
 
 test('changes that do not fit a message come in several', () => {
   for (let id = 0; id < 8; id++) run(insert(id, 'x'.repeat(100_000)));
   watch(1, 3);
-  expect(heard()).toEqual([
+  expect(received()).toEqual([
     [1, 6, [0, 1, 2]],
     [1, 9, [3, 4, 5]],
     [1, 11, [6, 7]],
   ]);
 });
 
-test('nothing is shown of a state that is not believed, and its watchers go elsewhere; so do those of a lost replica', () => {
+test('an untrusted state sends no changes, and an untrusted or lagging replica sends its watchers elsewhere', () => {
   watch(1, 3);
   isTrusted = false;
   run(insert(1));
-  expect(heard()).toEqual([]);
-  watches.look();
-  watches.look();
-  expect(heard()).toEqual([]);
-  watches.look();
-  expect(heard()).toEqual([[1, 'elsewhere']]);
+  expect(received()).toEqual([]);
+  watches.check();
+  watches.check();
+  expect(received()).toEqual([]);
+  watches.check();
+  expect(received()).toEqual([[1, 'elsewhere']]);
   isTrusted = true;
   watch(1, 3);
-  expect(heard()).toEqual([[1, 4, [1]]]);
+  expect(received()).toEqual([[1, 4, [1]]]);
   keepsUp = false;
-  for (let i = 0; i < 3; i++) watches.look();
-  expect(heard()).toEqual([[1, 'elsewhere']]);
+  for (let i = 0; i < 3; i++) watches.check();
+  expect(received()).toEqual([[1, 'elsewhere']]);
 });
 
-test('a watch whose where does not fit its table any more ends at the next look, and says why', () => {
+test('a watch whose filter names a renamed column ends at the next review, with the reason', () => {
   const filter = encodeChangeFilter({ tenantId: 1, table: 't', where: { text: 'a' } });
   watches.open(1, { type: 'watch', watch: 7, after: 3, credit: 8, body: filter });
   run(insert(1, 'a'));
-  expect(heard()).toEqual([[1, 4, [1]]]);
+  expect(received()).toEqual([[1, 4, [1]]]);
   run({ type: 'AlterTable', tenantId: 1, table: 't', rename: { text: 'body' } });
-  watches.look();
+  watches.check();
   settle();
   const message = expect.stringContaining('unknown column "text" for table "t"; available columns: id, body');
-  expect(told).toEqual([{ to: 1, type: 'watch-ended', watch: 7, reason: 'gone', oldest: null, message }]);
+  expect(sent).toEqual([{ to: 1, type: 'watch-ended', watch: 7, reason: 'gone', oldest: null, message }]);
 });
 
-test('what cannot be watched is refused; what is gone is told; what has left is forgotten', () => {
+test('an invalid watch is refused, a deleted tenant ends its watch, and a closed connection gets nothing', () => {
   watches.open(1, { type: 'watch', watch: 1, after: 0, credit: 1, body: new Uint8Array([0xc0]) });
-  expect(heard()).toEqual([[1, 'invalid']]);
+  expect(received()).toEqual([[1, 'invalid']]);
   watch(1, 3);
   watch(2, 3);
-  watches.leave(2);
+  watches.connectionClosed(2);
   run({ type: 'DeleteTenant', tenantId: 1 }, { type: 'CreateTenant', tenantId: 1, name: 'new' });
-  watches.look();
-  expect(heard()).toEqual([[1, 'gone']]);
+  watches.check();
+  expect(received()).toEqual([[1, 'gone']]);
   run(
     { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
     insert(1),
   );
-  expect(heard()).toEqual([]);
+  expect(received()).toEqual([]);
 });
 
-// A condition may have a megabyte, and is there for as long as the watch: a thousand of them on each of some connections.
+// A filter may take a megabyte for the life of its watch, and a connection may have a thousand watches.
 test('the watches of a connection keep a bounded number of bytes', () => {
   const large = encodeChangeFilter({ tenantId: 1, table: 't', where: { text: 'x'.repeat(1_000_000) } });
   for (let number = 0; number < 20; number++) {
     watches.open(1, { type: 'watch', watch: number, after: 3, credit: 1, body: large });
   }
   settle();
-  const refused = told.filter((message) => message.type === 'watch-ended' && message.reason === 'invalid');
+  const refused = sent.filter((message) => message.type === 'watch-ended' && message.reason === 'invalid');
   expect(refused).toHaveLength(4);
 });
 
 // An empty record is one byte of a request, and more than fifty of the heap.
-test('it is the memory they take that is bounded, for each connection and for all', () => {
+test('watch limits count decoded filter size, per connection and in total', () => {
   const names = encodeChangeFilter({ tenantId: 1, table: 't', where: { and: [] } });
   const count = 100_000;
   const records = new Uint8Array(names.length + 4 + count).fill(0x80);
   records.set(names);
-  // A list of so many in the place of the empty one.
+  // Replace the empty list with the header of one that has `count` items.
   records.set([0xdd, 0, count >> 16, (count >> 8) & 255, count & 255], names.length - 1);
   for (let connection = 1; connection <= 40; connection++) {
     for (let number = 0; number < 3; number++) {
       watches.open(connection, { type: 'watch', watch: number, after: 3, credit: 1, body: records });
     }
   }
-  const refused = told.flatMap((message) => (message.type === 'watch-ended' ? [message] : []));
+  const refused = sent.flatMap((message) => (message.type === 'watch-ended' ? [message] : []));
   expect(refused.slice(0, 2)).toMatchObject([
     { to: 1, watch: 2, reason: 'invalid' },
     { to: 2, watch: 2, reason: 'invalid' },
   ]);
   expect(120 - refused.length).toBeLessThan(34);
-  told = [];
-  for (let connection = 1; connection <= 40; connection++) watches.leave(connection);
+  sent = [];
+  for (let connection = 1; connection <= 40; connection++) watches.connectionClosed(connection);
   watches.open(1, { type: 'watch', watch: 1, after: 3, credit: 1, body: records });
-  expect(told).toEqual([]);
+  expect(sent).toEqual([]);
 });

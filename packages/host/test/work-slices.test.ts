@@ -1,24 +1,24 @@
 import { expect, test } from 'vitest';
-import { FewATurn } from '../src/clients/work-slices.ts';
+import { WorkSlices } from '../src/clients/work-slices.ts';
 
-test('what comes at once is done a piece a turn, in order, also what a piece itself brings', () => {
-  const turns: (() => void)[] = [];
+test('tasks run in order, one per iteration, including those that a task adds', () => {
+  const callbacks: (() => void)[] = [];
   const done: string[] = [];
-  const pieces = new FewATurn((turn) => void turns.push(turn), 1);
-  pieces.add(() => {
+  const slices = new WorkSlices((callback) => void callbacks.push(callback), 1);
+  slices.add(() => {
     done.push('a');
-    pieces.add(() => void done.push('c'));
+    slices.add(() => void done.push('c'));
   });
-  pieces.add(() => void done.push('b'));
+  slices.add(() => void done.push('b'));
   expect(done).toEqual([]);
   const after: string[] = [];
-  while (turns.length > 0) {
-    expect(turns).toHaveLength(1);
-    turns.shift()?.();
+  while (callbacks.length > 0) {
+    expect(callbacks).toHaveLength(1);
+    callbacks.shift()?.();
     after.push(done.join(''));
   }
   expect(after).toEqual(['a', 'ab', 'abc']);
-  pieces.add(() => void done.push('d'));
-  turns.shift()?.();
+  slices.add(() => void done.push('d'));
+  callbacks.shift()?.();
   expect(done.join('')).toBe('abcd');
 });

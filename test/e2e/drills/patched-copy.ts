@@ -15,8 +15,8 @@ export const shippedBin: string = findShippedBin();
 export const readsAtOnce: readonly Patch[] = [
   ...readsWithoutRound,
   host(
-    'this.asked.push(queryOf(client, message.query));\n                return this.scheduleTurn();',
-    'this.asked.push(queryOf(client, message.query));\n                return this.endTurn();',
+    'this.queries.push(queryOf(client, message.query));\n                return this.scheduleFlush();',
+    'this.queries.push(queryOf(client, message.query));\n                return this.flush();',
   ),
 ];
 

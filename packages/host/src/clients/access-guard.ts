@@ -12,7 +12,7 @@ import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
 import { AuditLog } from './audit-log.ts';
 
-/** Who is on a connection. */
+/** The authenticated identity of a connection. */
 export interface Credentials {
   readonly caller: Caller;
   /**
@@ -27,8 +27,8 @@ export interface Credentials {
 export const revokedMessage = 'the token was revoked; get a new one';
 
 /**
- * Stays the same when a token is refreshed. Tokens without a subject are told apart by what they allow. A mapped tenant
- * is left out: the client must know when its identity changes, and it cannot read the mapping.
+ * Stays the same when a token is refreshed. Tokens without a subject are distinguished by what they allow. A mapped
+ * tenant is left out: the client must know when its identity changes, and it cannot read the mapping.
  */
 const identityOf = ({ caller: { issuer, subject, tenantId, role, tables }, isMapped }: Credentials): string =>
   JSON.stringify([issuer, isMapped ? null : tenantId, subject ?? [role, tables?.toSorted()]]);
@@ -117,7 +117,7 @@ export class AccessGuard<State> {
     return { ...row, ...blank, warnings: [] };
   }
 
-  /** Logs a denial if so. False while the replica has no state: it then has no data to serve either. */
+  /** Logs a denial if the token is revoked. False while the replica has no state, and so no data to serve. */
   isRevoked(caller: Caller): boolean {
     const state = this.state();
     if (state === null || !this.policy.isRevoked(state, caller)) return false;

@@ -3,39 +3,39 @@ import type { Messages, ServerMessage } from '@kimberlite/wire';
 import type { AppliedEffects, AppliedOp, ConnectionId } from '../ports.ts';
 
 export interface AppliedEffectsOptions {
-  /** The state machine's, which alone can read its effects. */
+  /** Extracts client messages from the effects, which only the state machine can interpret. */
   readonly messages: (effects: readonly unknown[]) => Messages;
-  /** Who is connected to this node. */
+  /** The clients connected to this node. */
   readonly clients: () => Iterable<readonly [ClientId, ConnectionId]>;
-  /** The session that the client has now; undefined: none. */
+  /** The client's current session, if any. */
   readonly sessionOf: (client: ClientId) => number | undefined;
   readonly mayReceive: (connection: ConnectionId, tenantId: number | undefined) => boolean;
-  readonly tell: (connection: ConnectionId, message: ServerMessage) => void;
-  readonly news: (topics: ReadonlySet<string>) => void;
-  /** What is not about clients. */
+  readonly send: (connection: ConnectionId, message: ServerMessage) => void;
+  readonly topicsChanged: (topics: ReadonlySet<string>) => void;
+  /** Executes the effects that do not concern clients. */
   readonly shell: AppliedEffects;
 }
 
 /**
- * Executes what the state machine asks for beside the reply, once per committed op. Who is connected here is told here,
- * whether this is the primary or not, and never of an op that is applied again after a boot (pitfall 40): it may have been
- * told then. The checkpoints and the log are the replica's own affair (`vsr/src/execution/apply.ts`).
+ * Executes a committed op's effects other than its replies. Primary and backups alike notify their own clients. An op
+ * that is reapplied after a boot notifies no client, because it may have done so before (pitfall 40: effects repeated
+ * on replay).
  */
 export function runAppliedEffects(applied: AppliedOp, options: AppliedEffectsOptions): void {
-  if (!applied.isOld) tellClients(applied.effects, options);
+  if (!applied.isOld) notifyClients(applied.effects, options);
   options.shell.execute(applied);
 }
 
-function tellClients(effects: readonly unknown[], options: AppliedEffectsOptions): void {
+function notifyClients(effects: readonly unknown[], options: AppliedEffectsOptions): void {
   const { topics, notices } = options.messages(effects);
-  options.news(topics);
+  options.topicsChanged(topics);
   if (notices.length === 0) return;
   // Looked up once: an op may have thousands of notices, and there may be thousands of clients.
   const connections = connectionsBySession(options);
   for (const { session, tenantId, position, notice, message } of notices) {
     for (const connection of connections.get(session) ?? []) {
       if (!options.mayReceive(connection, tenantId)) continue;
-      options.tell(connection, { type: 'notice', position, notice, message });
+      options.send(connection, { type: 'notice', position, notice, message });
     }
   }
 }

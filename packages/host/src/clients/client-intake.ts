@@ -42,12 +42,12 @@ const requestOf = (client: ClientId, request: Omit<ClientRequest, 'client'>): Cl
   return { client, session, number, floor, checksum, body };
 };
 
-const queryOf = (client: ClientId, asked: Omit<ClientQuery, 'client'>): ClientQuery => {
-  const { session, query, after, level, body } = asked;
+const queryOf = (client: ClientId, message: Omit<ClientQuery, 'client'>): ClientQuery => {
+  const { session, query, after, level, body } = message;
   return { client, session, query, after, level, body };
 };
 
-/** What a client is told when its frame cannot be taken. */
+/** The error code for a frame that cannot be decoded. */
 function errorCodeOf(code: WireErrorCode): ConnectionErrorCode {
   if (code === 'too-large') return 'too-large';
   return code === 'version' ? 'wrong-version' : 'bad-frame';
@@ -73,12 +73,12 @@ export interface ClientIntakeOptions<State> {
 }
 
 /**
- * What clients send, and what they are told. Owns the turn: requests that came in it become one event, and what was said
- * in it one frame a connection.
+ * Receives client messages and sends the responses. It batches per event-loop iteration: the requests become one event,
+ * and each connection's messages one frame.
  */
 export class ClientIntake<State> {
   readonly watches: Watches<State>;
-  private readonly own: ClientIntakeOptions<State>;
+  private readonly intake: ClientIntakeOptions<State>;
   private readonly options: HostOptions<State>;
   private readonly access: AccessGuard<State>;
   private readonly ports: Ports;
@@ -86,22 +86,22 @@ export class ClientIntake<State> {
   private readonly effects: AppliedEffectsOptions;
   private readonly longQueries = new LongQueries({
     // Every release of the client accepts a repeated view, and counts it as a reply.
-    reassure: (client) => {
+    keepAlive: (client) => {
       const connection = this.connections.connectionOf(client);
-      if (connection !== undefined) this.tell(connection, { type: 'view', ...this.whereTo() });
+      if (connection !== undefined) this.send(connection, { type: 'view', ...this.currentView() });
       return connection !== undefined;
     },
-    post: (event) => this.own.post(event),
+    post: (event) => this.intake.post(event),
   });
   private readonly premature: PrematureRequests<State>;
   private readonly requestTimer: RequestTimer | undefined;
-  private turnPending = false;
+  private isFlushScheduled = false;
   private arrived: Arrival[] = [];
-  private asked: ClientQuery[] = [];
+  private queries: ClientQuery[] = [];
 
   constructor(options: ClientIntakeOptions<State>) {
     const { host, replica } = options;
-    this.own = options;
+    this.intake = options;
     this.options = host;
     this.access = options.access;
     this.ports = host.ports;
@@ -120,28 +120,27 @@ export class ClientIntake<State> {
       },
       keepsUp: trackCatchUpProgress(replica),
       versionOf: (connection) => this.connections.versionOf(connection),
-      tell: (connection, message) => this.connections.tell(connection, message),
-      schedule: () => this.scheduleTurn(),
+      send: (connection, message) => this.connections.send(connection, message),
+      schedule: () => this.scheduleFlush(),
     });
     this.effects = {
       messages: host.stateMachine.messages,
       clients: () => this.connections.clients(),
       sessionOf: (client) => replica()?.clientTable.sessions.get(client)?.session,
       mayReceive: (connection, tenantId) => this.access.mayReceiveNotice(connection, tenantId),
-      tell: (connection, message) => this.tell(connection, message),
-      news: (topics) => this.watches.news(topics),
+      send: (connection, message) => this.send(connection, message),
+      topicsChanged: (topics) => this.watches.topicsChanged(topics),
       shell: host.ports.applied,
     };
   }
 
-  /** An op was applied, with these effects. */
   applied(applied: AppliedOp): void {
     runAppliedEffects(applied, this.effects);
-    if (this.access.hasUncheckedRevocations) this.scheduleTurn();
+    if (this.access.hasUncheckedRevocations) this.scheduleFlush();
   }
 
   private get replica(): Replica<State> | undefined {
-    return this.own.replica();
+    return this.intake.replica();
   }
 
   private unreadBytes(): number {
@@ -150,8 +149,8 @@ export class ClientIntake<State> {
     return bytes;
   }
 
-  lookAfterQueries(): void {
-    if (this.replica !== undefined) this.longQueries.look(this.replica);
+  checkLongQueries(): void {
+    if (this.replica !== undefined) this.longQueries.check(this.replica);
   }
 
   open(connection: ConnectionId): void {
@@ -161,17 +160,17 @@ export class ClientIntake<State> {
   close(connection: ConnectionId): void {
     const client = this.access.callerOf(connection) && this.connections.clientOf(connection);
     this.connections.close(connection);
-    this.watches.leave(connection);
+    this.watches.connectionClosed(connection);
     this.requestTimer?.close(connection);
     this.access.close(connection);
-    if (client) this.own.post({ type: 'client-left', client });
+    if (client) this.intake.post({ type: 'client-left', client });
   }
 
   receive(connection: ConnectionId, frame: Uint8Array): void {
     const messages = this.options.codec.decodeClientFrame(frame);
     if (!messages.ok) {
       this.ports.metrics.count('client_frames_bad_total', 1);
-      this.hangUp(connection, errorCodeOf(messages.error.code), messages.error.message);
+      this.disconnect(connection, errorCodeOf(messages.error.code), messages.error.message);
       return;
     }
     for (const message of messages.value) {
@@ -184,7 +183,7 @@ export class ClientIntake<State> {
     if (message.type === 'hello') return this.onHello(connection, message);
     const client = this.connections.clientOf(connection);
     if (client === null) {
-      return this.hangUp(connection, 'not-greeted', 'the first message of a connection must be a hello');
+      return this.disconnect(connection, 'not-greeted', 'the first message of a connection must be a hello');
     }
     const refusal = this.check(connection, message);
     if (refusal !== null) return this.refuse(connection, message, refusal);
@@ -196,15 +195,15 @@ export class ClientIntake<State> {
           request: requestOf(client, message.request),
           caller: this.access.callerOf(connection),
         });
-        return this.scheduleTurn();
+        return this.scheduleFlush();
       case 'query':
         this.requestTimer?.arrived(connection, 'read', message.query.query);
-        this.asked.push(queryOf(client, message.query));
-        return this.scheduleTurn();
+        this.queries.push(queryOf(client, message.query));
+        return this.scheduleFlush();
       case 'cancel-query':
         this.requestTimer?.forget(connection, 'read', message.query);
         this.longQueries.noteCancelled(client, message.query);
-        return this.scheduleTurn();
+        return this.scheduleFlush();
       case 'watch':
         return this.watches.open(connection, message);
       case 'watch-more':
@@ -212,9 +211,9 @@ export class ClientIntake<State> {
       case 'unwatch':
         return this.watches.close(connection, message.watch);
       case 'status':
-        return this.tell(connection, {
+        return this.send(connection, {
           type: 'status',
-          row: this.access.visibleStatus(connection, this.own.statusRow()),
+          row: this.access.visibleStatus(connection, this.intake.statusRow()),
         });
       default:
         unreachable(message);
@@ -230,30 +229,30 @@ export class ClientIntake<State> {
       const found = `this node supports protocol ${describeVersions(versions)}, the client ${describeVersions(their)}`;
       const isOld = their.newest < versions.oldest;
       const fix = isOld ? 'use a newer release of the client' : 'use an older client, or upgrade the cluster first';
-      return this.hangUp(connection, 'wrong-version', `${found}: ${fix}`);
+      return this.disconnect(connection, 'wrong-version', `${found}: ${fix}`);
     }
     if (hello.cluster !== null && hello.cluster !== cluster) {
       const message = `this node belongs to cluster ${cluster}, not ${hello.cluster}; check the endpoints`;
-      return this.hangUp(connection, 'wrong-cluster', message);
+      return this.disconnect(connection, 'wrong-cluster', message);
     }
     const caller = this.access.callerOf(connection);
     // Otherwise one connection could open sessions until it evicts those of other tenants.
     if (caller && this.connections.clientOf(connection) !== null) {
-      return this.hangUp(connection, 'bad-frame', 'a second hello; open a new connection instead');
+      return this.disconnect(connection, 'bad-frame', 'a second hello; open a new connection instead');
     }
-    if (caller && this.access.isRevoked(caller)) return this.hangUp(connection, 'unauthenticated', revokedMessage);
-    this.connections.greet(connection, this.access.ownClientId(connection, hello.client), version);
-    this.tell(connection, {
+    if (caller && this.access.isRevoked(caller)) return this.disconnect(connection, 'unauthenticated', revokedMessage);
+    this.connections.identify(connection, this.access.ownClientId(connection, hello.client), version);
+    this.send(connection, {
       type: 'welcome',
       protocolVersion: version,
       cluster,
       replica,
-      ...this.whereTo(),
+      ...this.currentView(),
       members: members(),
     });
   }
 
-  /** Validates and authorizes a message. Every replica takes a command that passes here as it is. */
+  /** Validates and authorizes a message. Replicas do not check it again. */
   private check(connection: ConnectionId, message: ClientMessage): RefusalCause | null {
     if (this.replica === undefined && (message.type === 'request' || message.type === 'query')) {
       return { reason: 'recovering', retryAfterMs: 50 };
@@ -284,54 +283,54 @@ export class ClientIntake<State> {
 
   private refuse(connection: ConnectionId, message: ClientMessage, cause: RefusalCause): void {
     const { reason, retryAfterMs, ...details } = cause;
-    const refusal = { reason, retryAfterMs, ...this.whereTo(), ...details };
+    const refusal = { reason, retryAfterMs, ...this.currentView(), ...details };
     const { message: text = reason } = details;
     if (message.type === 'request') {
       const { session, number } = message.request;
-      this.tell(connection, { type: 'reply', reply: { type: 'refused', session, number, refusal } });
+      this.send(connection, { type: 'reply', reply: { type: 'refused', session, number, refusal } });
     } else if (message.type === 'query') {
-      this.tell(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
+      this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: message.query.query, refusal } });
     } else if (message.type === 'watch') {
-      this.tell(connection, {
+      this.send(connection, {
         type: 'watch-ended',
         watch: message.watch,
         reason: 'denied',
         oldest: null,
         message: text,
       });
-    } else this.hangUp(connection, 'bad-frame', text);
+    } else this.disconnect(connection, 'bad-frame', text);
   }
 
-  /** A revocation can commit, or this replica can become the primary, between a request's arrival and the end of the turn. */
+  /** A revocation can commit, or this replica can become the primary, between a request's arrival and the flush. */
   private isStillAuthorized({ connection, request, caller }: Arrival): boolean {
     if (caller === undefined) return true;
     if (!this.connections.isOpen(connection)) return false;
     if (!this.access.mayMissRevocations) return !this.access.isRevoked(caller);
     const { client, session, number } = request;
-    const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.whereTo() } as const;
+    const refusal = { reason: 'recovering', retryAfterMs: 5, ...this.currentView() } as const;
     this.reply(client, { type: 'refused', session, number, refusal });
     return false;
   }
 
-  /** Where a client should go, as far as this replica knows: itself, before it has booted. */
-  whereTo(): { readonly view: View; readonly primary: ReplicaId } {
+  /** The view and primary as far as this replica knows. Before it has booted, it names itself. */
+  currentView(): { readonly view: View; readonly primary: ReplicaId } {
     if (this.replica === undefined) return { view: view(0), primary: this.options.replica };
     return settledView(this.replica);
   }
 
-  private tell(connection: ConnectionId, message: ServerMessage): void {
+  private send(connection: ConnectionId, message: ServerMessage): void {
     if (message.type === 'reply') this.requestTimer?.replied(connection, message.reply);
-    this.connections.tell(connection, message);
-    this.scheduleTurn();
+    this.connections.send(connection, message);
+    this.scheduleFlush();
   }
 
-  /** Everyone who is connected learns where requests belong now. */
-  tellView(): void {
-    this.connections.tellEveryone({ type: 'view', ...this.whereTo() });
-    this.scheduleTurn();
+  /** Sends the current view and primary to every connected client. */
+  broadcastView(): void {
+    this.connections.broadcast({ type: 'view', ...this.currentView() });
+    this.scheduleFlush();
   }
 
-  /** A client that asks for more than it reads is told to come back, before its answers fill the memory. */
+  /** Refuses a query as overloaded if its client has too many unread results, so that they cannot fill the memory. */
   reply(client: ClientId, reply: ClientReply): void {
     const connection = this.connections.connectionOf(client);
     if (connection === undefined) return;
@@ -339,17 +338,17 @@ export class ClientIntake<State> {
     const tooMuch =
       reply.type === 'answer' &&
       !this.connections.admitAnswer(connection, reply.body.length, this.ports.clients.waitingBytes(connection));
-    if (!tooMuch) return this.tell(connection, { type: 'reply', reply });
-    const refusal = { reason: 'overloaded', retryAfterMs: 100, ...this.whereTo() } as const;
-    this.tell(connection, { type: 'reply', reply: { type: 'query-refused', query: reply.query, refusal } });
+    if (!tooMuch) return this.send(connection, { type: 'reply', reply });
+    const refusal = { reason: 'overloaded', retryAfterMs: 100, ...this.currentView() } as const;
+    this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: reply.query, refusal } });
   }
 
   /**
-   * The state is not believed any more, and what this turn was about to tell comes from it. An outcome may not be refused, as
-   * its command has been committed: the client asks again, and another replica knows it.
+   * Drops the queued replies, because they come from a quarantined state. Queries are refused. An outcome must not be
+   * refused, because its command has committed: the client resends it, and another replica answers.
    */
   withholdAnswers(): void {
-    const refusal = { reason: 'quarantined', retryAfterMs: 50, ...this.whereTo() } as const;
+    const refusal = { reason: 'quarantined', retryAfterMs: 50, ...this.currentView() } as const;
     this.connections.revise((message) => {
       if (message.type !== 'reply') return message;
       if (message.reply.type === 'outcome') return null;
@@ -358,49 +357,48 @@ export class ClientIntake<State> {
     });
   }
 
-  private hangUp(connection: ConnectionId, code: ConnectionErrorCode, message: string): void {
+  private disconnect(connection: ConnectionId, code: ConnectionErrorCode, message: string): void {
     this.ports.clients.send(connection, this.options.codec.encodeServerFrame([{ type: 'error', code, message }]));
     this.close(connection);
     this.ports.clients.close(connection, message);
   }
 
-  /** Requests and replies of one turn travel together: one prepare, one frame a connection. */
-  private scheduleTurn(): void {
-    if (this.turnPending) return;
-    this.turnPending = true;
-    this.ports.timers.defer(() => this.endTurn());
+  private scheduleFlush(): void {
+    if (this.isFlushScheduled) return;
+    this.isFlushScheduled = true;
+    this.ports.timers.defer(() => this.flush());
   }
 
-  endTurn(): void {
-    this.turnPending = false;
+  flush(): void {
+    this.isFlushScheduled = false;
     if (this.arrived.length > 0) {
       const requests = this.arrived.filter((arrival) => this.isStillAuthorized(arrival)).map(({ request }) => request);
       this.arrived = [];
-      this.own.post({ type: 'client-requests', requests });
+      this.intake.post({ type: 'client-requests', requests });
     }
-    if (this.asked.length > 0) {
-      const queries = this.asked;
-      this.asked = [];
-      this.own.post({ type: 'client-queries', queries });
+    if (this.queries.length > 0) {
+      const queries = this.queries;
+      this.queries = [];
+      this.intake.post({ type: 'client-queries', queries });
     }
     this.longQueries.postCancelled();
     // Before anything is sent, so that a token never sees data that committed after its revocation.
-    for (const connection of this.access.newlyRevoked()) this.hangUp(connection, 'unauthenticated', revokedMessage);
-    this.watches.turn();
+    for (const connection of this.access.newlyRevoked()) this.disconnect(connection, 'unauthenticated', revokedMessage);
+    this.watches.runSlice();
     const failed: ConnectionId[] = [];
     this.connections.flush((connection, messages, version) => {
       const frames = this.encode(messages, version);
       if (frames === null) failed.push(connection);
       else for (const frame of frames) this.ports.clients.send(connection, frame);
     });
-    this.requestTimer?.endTurn();
+    this.requestTimer?.flushed();
     for (const connection of failed)
-      this.hangUp(connection, 'too-large', 'the node cannot encode its reply; see its log');
+      this.disconnect(connection, 'too-large', 'the node cannot encode its reply; see its log');
   }
 
   /**
-   * Null: by a mistake of ours there is no such frame. One client loses its connection by it. Were it the end of the process, that
-   * client would take it to the next node, and end that too.
+   * Returns null if a bug makes the messages unencodable. Only that client is disconnected: if the process crashed
+   * instead, the client would retry on the next node and crash it too.
    */
   private encode(messages: readonly ServerMessage[], version: number): readonly Uint8Array[] | null {
     try {

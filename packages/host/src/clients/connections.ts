@@ -5,9 +5,9 @@ import type { ConnectionId } from '../ports.ts';
 interface Connection {
   /** Null until its hello was accepted. */
   client: ClientId | null;
-  /** What was agreed on with it. */
+  /** The negotiated protocol version. */
   version: number;
-  /** Messages of this turn, sent as one frame at its end. */
+  /** Messages queued in this event-loop iteration, and sent as one frame at its end. */
   outbox: ServerMessage[];
   /** Bytes of the answers in the outbox. */
   answerBytes: number;
@@ -15,16 +15,18 @@ interface Connection {
   readonly outcomes: Map<RequestNumber, SessionNumber>;
 }
 
-/** Bytes: a quarter of what a node keeps for a client by default before it closes it. */
+/** A quarter of the default `clientQueueBytes`, at which a node disconnects the client. */
 const answerBytesMaxDefault = 16_777_216;
 
 /**
- * Who is connected, and what they are to be told at the end of the turn. Owns the two maps that must agree:
- * connection to client, and client to its connections.
+ * The client connections and their outboxes. Keeps the maps from connection to client and from client to connections
+ * consistent.
  */
 export class Connections {
   private readonly byConnection = new Map<ConnectionId, Connection>();
-  /** Latest last: the client is answered there; once that one closes on the one before, which it may keep after all. */
+  /**
+   * Oldest first. Replies go to the newest connection, and to the previous one again if the client closes the newest.
+   */
   private readonly byClient = new Map<ClientId, ConnectionId[]>();
   private readonly waiting = new Set<ConnectionId>();
   private readonly answerBytesMax: number;
@@ -38,15 +40,15 @@ export class Connections {
   }
 
   close(id: ConnectionId): void {
-    this.part(id);
+    this.detach(id);
     this.byConnection.delete(id);
     this.waiting.delete(id);
   }
 
-  greet(id: ConnectionId, client: ClientId, version: number): void {
+  identify(id: ConnectionId, client: ClientId, version: number): void {
     const connection = this.byConnection.get(id);
     if (connection === undefined) return;
-    this.part(id);
+    this.detach(id);
     connection.client = client;
     connection.version = version;
     const own = this.byClient.get(client);
@@ -54,8 +56,8 @@ export class Connections {
     else own.push(id);
   }
 
-  /** The connection is no longer that of its client. */
-  private part(id: ConnectionId): void {
+  /** Removes the connection from its client's list. */
+  private detach(id: ConnectionId): void {
     const client = this.clientOf(id);
     if (client === null) return;
     const left = (this.byClient.get(client) ?? []).filter((other) => other !== id);
@@ -76,14 +78,14 @@ export class Connections {
   }
 
   /** Queues a message for one connection. Nothing happens if it has closed. */
-  tell(id: ConnectionId, message: ServerMessage): void {
+  send(id: ConnectionId, message: ServerMessage): void {
     const connection = this.byConnection.get(id);
     if (connection === undefined) return;
     connection.outbox.push(message);
     this.waiting.add(id);
   }
 
-  /** Where a client is connected now. */
+  /** The connection that receives a client's replies. */
   connectionOf(client: ClientId): ConnectionId | undefined {
     return this.byClient.get(client)?.at(-1);
   }
@@ -99,8 +101,8 @@ export class Connections {
   }
 
   /**
-   * False: that outcome is in the outbox already. A client may ask for a large one thousands of times in a frame; told once, all
-   * that one turn can say stays within what the session table keeps.
+   * Returns false if the outcome is already queued. A client may request a large outcome thousands of times in one
+   * frame; sending it once bounds a flush by the size of the session table.
    */
   admitOutcome(id: ConnectionId, session: SessionNumber, number: RequestNumber): boolean {
     const outcomes = this.byConnection.get(id)?.outcomes;
@@ -109,7 +111,7 @@ export class Connections {
     return true;
   }
 
-  /** Everyone who has said who it is, with the connection that it is answered on. */
+  /** Each client that has sent its hello, with the connection that receives its replies. */
   *clients(): Generator<readonly [ClientId, ConnectionId], undefined> {
     for (const [client, own] of this.byClient) {
       const latest = own.at(-1);
@@ -118,11 +120,11 @@ export class Connections {
     return undefined;
   }
 
-  tellEveryone(message: ServerMessage): void {
-    for (const [, id] of this.clients()) this.tell(id, message);
+  broadcast(message: ServerMessage): void {
+    for (const [, id] of this.clients()) this.send(id, message);
   }
 
-  /** Changes what is in the outboxes; null: that message is not told at all. */
+  /** Rewrites the queued messages. `change` returns null to drop one. */
   revise(change: (message: ServerMessage) => ServerMessage | null): void {
     for (const id of this.waiting) {
       const connection = this.byConnection.get(id);
@@ -130,7 +132,7 @@ export class Connections {
     }
   }
 
-  /** Empties the outboxes, one call of `send` a connection. */
+  /** Empties the outboxes, calling `send` once per connection. */
   flush(send: (id: ConnectionId, messages: readonly ServerMessage[], version: number) => void): void {
     for (const id of this.waiting) {
       const connection = this.byConnection.get(id);

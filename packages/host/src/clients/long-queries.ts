@@ -1,18 +1,18 @@
 import type { ClientId } from '@kimberlite/base';
 import { clientsWithRunningQueries, type Event, type Replica } from '@kimberlite/vsr';
 
-/** Well below the time after which a client doubts a silent node (`silenceMs`). */
+/** Well below the client's timeout for a silent node (`silenceMs`). */
 const intervalUs = 100_000;
 
 export interface LongQueriesOptions {
-  /** Sends the client a sign of life. Returns false if it has no connection. */
-  readonly reassure: (client: ClientId) => boolean;
+  /** Returns false if the client has no connection. */
+  readonly keepAlive: (client: ClientId) => boolean;
   readonly post: (event: Event) => void;
 }
 
 /**
- * Looks after the clients of queries that run for long. A connected client must not take the node for dead and repeat the
- * query elsewhere, and the queries of a disconnected one are cancelled.
+ * Tracks the clients of long-running queries. A connected client gets keep-alives, so that it does not presume the node
+ * dead and repeat the query elsewhere. A disconnected client's queries are cancelled.
  */
 export class LongQueries {
   private readonly options: LongQueriesOptions;
@@ -36,11 +36,11 @@ export class LongQueries {
   }
 
   /** Call it before the replica continues its queries. */
-  look<State>(replica: Replica<State>): void {
+  check<State>(replica: Replica<State>): void {
     if (replica.now < this.dueUs) return;
     this.dueUs = replica.now + intervalUs;
     for (const client of [...clientsWithRunningQueries(replica)]) {
-      if (!this.options.reassure(client)) this.options.post({ type: 'queries-cancelled', client });
+      if (!this.options.keepAlive(client)) this.options.post({ type: 'queries-cancelled', client });
     }
   }
 }

@@ -1,7 +1,9 @@
 import type { Replica } from '@kimberlite/vsr';
 import type { HostOptions } from '../host-options.ts';
 
-/** How long a command waits for the members of a new cluster to meet and upgrade. After that it gets a rejection that explains. */
+/**
+ * How long a command waits for a new cluster's members to connect and upgrade. It is then rejected with an explanation.
+ */
 const upgradeWaitUs = 10_000_000;
 
 /** Finds the requests that the client must send again, because they need a protocol version that is not in force yet. */

@@ -2,27 +2,27 @@
  * Spreads a burst of tasks over event-loop iterations, so that timers and sockets run in between. Bursts come from disk
  * reads, and from clients reconnecting after a failover.
  */
-export class FewATurn {
-  private readonly defer: (turn: () => void) => void;
-  private readonly pieces: number;
+export class WorkSlices {
+  private readonly defer: (callback: () => void) => void;
+  private readonly tasksPerSlice: number;
   private waiting: (() => void)[] = [];
 
-  /** `defer` schedules a callback after sockets have been read. `pieces` is the number of tasks per iteration. */
-  constructor(defer: (turn: () => void) => void, pieces: number) {
+  /** `defer` schedules a callback after sockets have been read. */
+  constructor(defer: (callback: () => void) => void, tasksPerSlice: number) {
     this.defer = defer;
-    this.pieces = pieces;
+    this.tasksPerSlice = tasksPerSlice;
   }
 
   /** Queues a task for a later iteration. Tasks run in order. */
-  add(piece: () => void): void {
-    this.waiting.push(piece);
-    if (this.waiting.length === 1) this.defer(() => this.turn());
+  add(task: () => void): void {
+    this.waiting.push(task);
+    if (this.waiting.length === 1) this.defer(() => this.runSlice());
   }
 
-  private turn(): void {
-    const now = this.waiting.slice(0, this.pieces);
-    for (const piece of now) piece();
+  private runSlice(): void {
+    const now = this.waiting.slice(0, this.tasksPerSlice);
+    for (const task of now) task();
     this.waiting = this.waiting.slice(now.length);
-    if (this.waiting.length > 0) this.defer(() => this.turn());
+    if (this.waiting.length > 0) this.defer(() => this.runSlice());
   }
 }

@@ -38,7 +38,9 @@ export interface HeapMeterOptions<State> {
   readonly peerLimits: PeerLimits<State>;
 }
 
-/** Tells live data from garbage on the primary's heap, which holds schemas, projections, sessions and page objects. */
+/**
+ * Separates live data from garbage on the primary's heap, which holds schemas, projections, sessions and page objects.
+ */
 export class HeapMeter<State> implements Meter<State> {
   isFull = false;
   /** The smallest limit in the group, as of the last `read`. */
@@ -69,7 +71,7 @@ export class HeapMeter<State> implements Meter<State> {
   /** An upper bound on the heap that the state needs. Starts a collection when that bound is too high to rely on. */
   read(replica: Replica<State>): number {
     this.smallest = smallestLimit(replica, this.options.heap.limitBytes, this.options.peerLimits);
-    // New garbage must not keep out a request that the last measurement has room for.
+    // New garbage must not cause the refusal of a request that fits the last measurement.
     const isUnchanged = replica.applied === this.last.applied && replica.now <= this.last.expiresUs;
     const usedBytes = isUnchanged ? this.last.liveBytes : this.options.heap.usedBytes() + this.pending.bytes(replica);
     if (usedBytes < this.fullBytes) this.isFull = false;
@@ -92,7 +94,7 @@ export class HeapMeter<State> implements Meter<State> {
     if (this.isCollecting) return;
     const { heap, model } = this.options;
     const startedUs = this.nowUs();
-    // Taken before: rows that are deleted during a collection may survive it.
+    // Read this before the collection, because rows that are deleted during it may survive it.
     const stateBytes = model.budget(replica.state).usedBytes;
     this.isCollecting = true;
     model.dropCaches();

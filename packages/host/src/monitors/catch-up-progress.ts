@@ -1,8 +1,8 @@
 import { hearsOthers, isCaughtUp, type Replica } from '@kimberlite/vsr';
 
 /**
- * Says, whenever it is asked, whether the replica has come on since: it hears what the others commit, and has applied all
- * of that, or more than the last time. One that was cut off may take itself for normal for as long as that lasts.
+ * Returns a function that reports whether the replica has kept up since its last call: it is in contact with its group,
+ * and is caught up or has applied more ops. Its status is no evidence, because a partitioned replica may stay normal.
  */
 export function trackCatchUpProgress<State>(replica: () => Replica<State> | undefined): () => boolean {
   let before = -1;

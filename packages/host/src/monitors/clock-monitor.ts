@@ -24,9 +24,9 @@ export function clockWarnings<State>(replica: Replica<State> | undefined): Statu
 export class ClockMonitor {
   private readonly ports: Pick<Ports, 'journal' | 'metrics'>;
   private reported: ClockProblem['type'] | null = null;
-  /** The value that the gauges were last set to; null before the first look. */
+  /** The value that the gauges were last set to; null before the first check. */
   private reportedSeconds: number | null = null;
-  /** The replica's wall clock minus its monotonic clock; null before the first look. */
+  /** The replica's wall clock minus its monotonic clock; null before the first check. */
   private offsetUs: number | null = null;
 
   constructor(ports: Pick<Ports, 'journal' | 'metrics'>) {
@@ -34,7 +34,7 @@ export class ClockMonitor {
   }
 
   /** Call after the replica has handled events. */
-  look<State>(replica: Replica<State>): void {
+  check<State>(replica: Replica<State>): void {
     this.reportStep(replica);
     this.reportProblem(clockProblem(replica));
   }

@@ -2,17 +2,19 @@ import type { Log } from '@kimberlite/log';
 import type { Message } from '@kimberlite/vsr';
 import type { Ports } from '../ports.ts';
 
-/** Pauses between two looks for room: an attempt may cost as much as writing a file of the log. */
+/**
+ * The pause between checks for free space doubles within these bounds. A check may cost as much as writing a log file.
+ */
 const pauseMs = 500;
 const pauseMaxMs = 8_000;
 
 /**
- * Prepares that may wait for the disk. Beyond it a full or very slow one would fill the memory instead, since the others
- * go on without it; what is dropped counts as lost on the way, and is asked for once there is room.
+ * Bytes of prepares that may wait for the disk. The other replicas keep committing, so a full or slow disk would
+ * otherwise fill the memory. A dropped prepare is treated as a lost message, and is repaired later.
  */
 export const logWaitingBytesMax = 33_554_432;
 
-/** Where the log waits for room on the disk: says so, looks again now and then, and keeps what piles up meanwhile bounded. */
+/** While the disk is full or slow: logs that, retries periodically, and bounds the pending writes. */
 export class DiskSpaceMonitor {
   private readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
   private readonly log: () => Log | undefined;
@@ -24,7 +26,7 @@ export class DiskSpaceMonitor {
     this.log = log;
   }
 
-  /** The log waits for room, or goes on. */
+  /** Call it when the disk becomes full or has space again. */
   changed(full: boolean): void {
     const { journal: logger, timers } = this.ports;
     this.nextPauseMs = pauseMs;
@@ -38,8 +40,8 @@ export class DiskSpaceMonitor {
     this.arm();
   }
 
-  /** Time to look for room. */
-  look(): void {
+  /** The `space` timer has fired. */
+  check(): void {
     const log = this.log();
     if (log?.isFull() !== true) return;
     log.tryAgain();
@@ -51,8 +53,8 @@ export class DiskSpaceMonitor {
     this.nextPauseMs = Math.min(pauseMaxMs, this.nextPauseMs * 2);
   }
 
-  /** Whether the log can still take what a peer's message would have it write. */
-  takes(type: Message['type']): boolean {
+  /** Returns false for a prepare while too many bytes wait for the disk. */
+  accepts(type: Message['type']): boolean {
     if (type !== 'prepare' && type !== 'repair-prepare') return true;
     const isTooMuch = (this.log()?.waitingBytes() ?? 0) > logWaitingBytesMax;
     if (isTooMuch !== this.isDropping) {

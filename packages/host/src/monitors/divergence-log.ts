@@ -2,35 +2,35 @@ import { type Replica, replicaStatus } from '@kimberlite/vsr';
 import { describeDivergence } from '@kimberlite/wire';
 import type { Ports } from '../ports.ts';
 
-/** Tells people when a replica has diverged, how far it has come with its state, and when it is well again. */
+/** Logs the start, progress and end of a quarantine. */
 export class DivergenceLog {
   private readonly ports: Pick<Ports, 'journal' | 'metrics'>;
-  /** What was said last; null: the replica is believed. */
-  private told: string | null = null;
+  /** The cause and progress that were logged last; null outside a quarantine. */
+  private logged: string | null = null;
 
   constructor(ports: Pick<Ports, 'journal' | 'metrics'>) {
     this.ports = ports;
   }
 
-  /** People have been told that it is quarantined. */
-  get isTold(): boolean {
-    return this.told !== null;
+  /** As of the last `check`. */
+  get isQuarantined(): boolean {
+    return this.logged !== null;
   }
 
-  /** After each step of the replica. */
-  look<State>(replica: Replica<State>): void {
+  /** Call it after each step of the replica. */
+  check<State>(replica: Replica<State>): void {
     const { quarantine, dispute } = replica.divergence;
-    if (quarantine === null && dispute === null && this.told === null) return;
+    if (quarantine === null && dispute === null && this.logged === null) return;
     const { divergence, applied } = replicaStatus(replica);
     const { journal: logger, metrics } = this.ports;
     if (divergence === null) {
-      this.told = null;
+      this.logged = null;
       return logger.write('info', 'quarantine ended: the state matches the other replicas again', { applied });
     }
     const now = `${divergence.cause} ${divergence.progress}`;
-    if (now === this.told) return;
-    const began = this.told === null;
-    this.told = now;
+    if (now === this.logged) return;
+    const began = this.logged === null;
+    this.logged = now;
     if (began) metrics.count('divergences_total', 1);
     const level = began || divergence.cause === 'no-majority' ? 'error' : 'warn';
     logger.write(level, `this replica is quarantined: ${describeDivergence(divergence)}`, { ...divergence, applied });

@@ -19,7 +19,7 @@ export class ErasureMonitor {
   }
 
   /** Call it after the effects of a step were executed. */
-  look<State>(replica: Replica<State>, log: Log): void {
+  check<State>(replica: Replica<State>, log: Log): void {
     const { erasable } = replica.checkpointing;
     if (erasable.op <= this.erasedOp || this.isBusy || replica.now < this.dueUs) return;
     this.isBusy = true;

@@ -2,14 +2,13 @@ import { checkpointParts } from '@kimberlite/base';
 import { type Group, type Replica, replicaStatus } from '@kimberlite/vsr';
 import type { Ports } from '../ports.ts';
 
-/** A checkpoint that is being read; of `parts` so many are decoded. */
+/** The progress of loading a checkpoint: `done` of its `parts` are decoded. */
 export interface Loading {
   readonly op: number;
   readonly done: number;
   readonly parts: number;
 }
 
-/** Null: none is. */
 export function loadingOf<State>(replica: Replica<State> | undefined): Loading | null {
   const loading = replica?.stateSync.loading ?? null;
   if (loading === null) return null;
@@ -17,10 +16,15 @@ export function loadingOf<State>(replica: Replica<State> | undefined): Loading |
   return { op: header.op, done: loading.next, parts: checkpointParts(contentBytes) };
 }
 
-/** Everybody was asked so often, for a quarter of a minute, and nobody has one to trust. Mostly the first answer brings one. */
-const roundsInVain = 100;
+/**
+ * Rounds of requests for a trusted checkpoint, about 15 seconds, before that needs an operator. One round usually
+ * suffices.
+ */
+const failedRoundsMax = 100;
 
-/** The only voter has nobody to leave its view to: for so long it has applied nothing of what there is. */
+/**
+ * How long a sole voter may make no progress before that needs an operator. No other replica can take over its view.
+ */
 const stuckUs = 15_000_000;
 
 function isStuck<State>({ group, self, status, stateSync, now, detector }: Replica<State>): boolean {
@@ -30,39 +34,39 @@ function isStuck<State>({ group, self, status, stateSync, now, detector }: Repli
   return isOnlyVoter && status === 'normal' && loading === null && syncing === null && now - progress.atUs > stuckUs;
 }
 
-/** What a replica waits for that only people can give it, and what they can do; null: nothing. */
-export function waitsForPeople<State>(replica: Replica<State> | undefined): string | null {
+/** Describes a problem that needs an operator, with its fix. Returns null if there is none. */
+export function operatorProblem<State>(replica: Replica<State> | undefined): string | null {
   if (replica !== undefined && isStuck(replica)) {
     return `op ${replica.applied + 1} of its log is damaged, and no standby has supplied a copy; start the standbys; if that does not help, restore the newest backup`;
   }
   const syncing = replica?.stateSync.syncing ?? null;
-  if (syncing === null || syncing.rounds < roundsInVain) return null;
+  if (syncing === null || syncing.rounds < failedRoundsMax) return null;
   if (syncing.phase !== 'asking' && !syncing.isOwn) return null;
   return 'it has no usable checkpoint, and no peer offers one that a majority agrees on; start the nodes that are down, and restart quarantined nodes one at a time; if that does not help, restore the newest backup';
 }
 
-/** Tells people, and clients where it is theirs to know, what the replica has come to. */
+/** Logs changes of the replica's view, membership, state sync and loading, and announces new views to clients. */
 export class ProgressLog {
   private readonly ports: Pick<Ports, 'journal' | 'network'>;
   private readonly onView: () => void;
   private view: { view: number; status: string } = { view: -1, status: '' };
-  /** Phase of the state sync that was told of last; null: none is under way. */
+  /** The state sync phase that was logged last; null outside a state sync. */
   private syncing: string | null = null;
-  private waits: string | null = null;
-  /** Op of the checkpoint that is being read, and the tenths of it that were told of; null: none is. */
+  private problem: string | null = null;
+  /** The checkpoint being loaded, and the last tenth that was logged. */
   private loading: { readonly op: number; readonly tenth: number } | null = null;
 
-  /** `onView`: clients are to learn of the view, for its primary serves it. */
+  /** `onView` is called when the replica becomes normal in a view. */
   constructor(ports: Pick<Ports, 'journal' | 'network'>, onView: () => void) {
     this.ports = ports;
     this.onView = onView;
   }
 
-  /** After events were handled. */
-  look<State>(replica: Replica<State>): void {
+  /** Call it after the replica has handled events. */
+  check<State>(replica: Replica<State>): void {
     this.announceView(replica);
     this.announceSync(replica);
-    this.announceWaiting(waitsForPeople(replica));
+    this.announceProblem(operatorProblem(replica));
     this.announceLoading(replica);
   }
 
@@ -71,7 +75,7 @@ export class ProgressLog {
     this.ports.network.meet?.(addresses);
   }
 
-  /** Clients learn of a view once its primary serves it: everything before that is no place to send anything. */
+  /** Clients learn of a view only once it is normal, because its primary cannot serve them earlier. */
   private announceView<State>(replica: Replica<State>): void {
     const { status, durable } = replica;
     if (durable.view === this.view.view && status === this.view.status) return;
@@ -81,10 +85,10 @@ export class ProgressLog {
     if (status === 'normal') this.onView();
   }
 
-  private announceWaiting(waits: string | null): void {
-    if (waits === this.waits) return;
-    this.waits = waits;
-    if (waits !== null) this.ports.journal.write('error', `this replica cannot continue: ${waits}`, {});
+  private announceProblem(problem: string | null): void {
+    if (problem === this.problem) return;
+    this.problem = problem;
+    if (problem !== null) this.ports.journal.write('error', `this replica cannot continue: ${problem}`, {});
   }
 
   private announceSync<State>({ stateSync: { syncing }, applied, execution: { stateLoaded } }: Replica<State>): void {
@@ -101,7 +105,7 @@ export class ProgressLog {
     logger.write('info', 'state sync: fetching a checkpoint', { op: header?.op, contentBytes });
   }
 
-  /** A large state takes seconds to read: a line at its beginning, at each tenth, and at its end. */
+  /** Loading a large state takes seconds, so log its start, each tenth, and its end. */
   private announceLoading<State>(replica: Replica<State>): void {
     const loading = loadingOf(replica);
     const before = this.loading;
@@ -117,13 +121,13 @@ export class ProgressLog {
     this.ports.journal.write('info', 'reading the state from a checkpoint', { checkpoint: op, done, parts });
   }
 
-  /** Or not: then it is made of the log, or state sync begins and says so. */
+  /** Logs the result of loading. After a failure, the state is rebuilt from the log or fetched by state sync. */
   private announceLoaded<State>(
     { execution: { stateLoaded }, applied, stateSync: { syncing } }: Replica<State>,
     checkpoint: number,
   ): void {
     const logger = this.ports.journal;
-    // It came from peers, and is taken over as soon as a primary has told of the log above it.
+    // A fetched state is installed once a primary has announced the log that follows it.
     if (syncing?.phase === 'ready') return logger.write('info', 'state loaded', {});
     if (!stateLoaded) return logger.write('warn', 'the checkpoint cannot be read', { checkpoint });
     if (applied >= checkpoint) return logger.write('info', 'state loaded', {});

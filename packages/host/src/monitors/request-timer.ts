@@ -18,7 +18,7 @@ export class RequestTimer {
   private readonly arrivals = new Map<ConnectionId, Arrivals>();
   /** Arrival times of the requests that were answered in this iteration. */
   private readonly answered: Readonly<Record<RequestKind, number[]>> = { write: [], read: [] };
-  private turnStartUs: number | null = null;
+  private iterationStartUs: number | null = null;
 
   constructor(clock: Clock, observe: (kind: RequestKind, durationUs: number) => void) {
     this.clock = clock;
@@ -36,8 +36,8 @@ export class RequestTimer {
     if (waiting.has(number)) return;
     // Some requests never get a reply, such as those that a client abandons during a view change.
     if (waiting.size >= timedRequestsMax) waiting.clear();
-    this.turnStartUs ??= this.clock.read().monotonicUs;
-    waiting.set(number, this.turnStartUs);
+    this.iterationStartUs ??= this.clock.read().monotonicUs;
+    waiting.set(number, this.iterationStartUs);
   }
 
   /** Refusals are not timed: they are fast, and would make an overloaded node look quick. */
@@ -70,8 +70,8 @@ export class RequestTimer {
   }
 
   /** Call it after sending the replies of this iteration. */
-  endTurn(): void {
-    this.turnStartUs = null;
+  flushed(): void {
+    this.iterationStartUs = null;
     const { write, read } = this.answered;
     if (write.length + read.length === 0) return;
     const nowUs = this.clock.read().monotonicUs;

@@ -5,16 +5,18 @@ import type { Ports } from '../ports.ts';
 
 /** The default time for one scrub, in seconds. Small directories finish sooner. */
 export const scrubSecondsDefault = 86_400;
-/** A small directory is read more often: at this rate nobody notices. */
+/** The lowest rate, which has no noticeable cost. A small directory is therefore scrubbed more often. */
 const bytesPerSecondMin = 262_144;
-/** After another process wrote into a file: a small directory takes seconds, and the disk still serves the log. */
+/**
+ * The rate after another process modified a file. A small directory takes seconds, and the disk can still serve the
+ * log.
+ */
 const hurriedBytesPerSecond = 134_217_728;
-/** Between two pieces of which nothing was read, and at least. */
+/** Bounds of the pause between two steps. */
 const pauseMinMs = 1;
-/** So that a file system that is written to is never asked too seldom. */
 const pauseMaxMs = 60_000;
 
-/** From the start to the first piece, or less where everything is to be read sooner. */
+/** The pause before the first step, unless a whole pass is due sooner. */
 const firstPauseMs = 10_000;
 
 /**
@@ -42,10 +44,7 @@ export interface ScrubScheduleOptions {
   readonly post: (event: Event) => void;
 }
 
-/**
- * The background scrub, paced so that it costs nobody anything; and the ledger of damage: what was found, by whomever,
- * and what became of it.
- */
+/** Paces the background scrub, and counts the damage that it or any other reader finds, and the repairs. */
 export class ScrubSchedule {
   private readonly options: ScrubScheduleOptions;
   private found = 0;
@@ -56,7 +55,7 @@ export class ScrubSchedule {
   private passBytes = 0;
   private stopped = false;
   private isWaiting = false;
-  /** Ends of passes until the usual pace returns. */
+  /** The passes that must end before the normal rate returns. */
   private hurriedPasses = 0;
 
   constructor(options: ScrubScheduleOptions) {
@@ -67,11 +66,11 @@ export class ScrubSchedule {
     return { damageFound: this.found, damageRepaired: this.repaired };
   }
 
-  /** The log is open: what was damaged in it, and what was mended in opening it. */
-  opened(mended: number, { slots }: RecoveredLog): void {
-    if (mended > 0) {
-      this.note('warn', 'damage found and repaired while opening the log', { pieces: mended });
-      this.count(mended, mended);
+  /** Records the damage that opening the log found and repaired, and starts the scrub. */
+  opened(repaired: number, { slots }: RecoveredLog): void {
+    if (repaired > 0) {
+      this.note('warn', 'damage found and repaired while opening the log', { pieces: repaired });
+      this.count(repaired, repaired);
     }
     for (const { op, id, state } of slots) {
       if (state !== 'faulty' || id === null) continue;
@@ -82,7 +81,7 @@ export class ScrubSchedule {
     this.wait(this.hurriedPasses > 0 ? pauseMinMs : Math.min(firstPauseMs, this.options.seconds * 1000));
   }
 
-  /** Another process wrote into that file, and perhaps others: everything is checked now. */
+  /** Scrubs everything at the high rate, because the process that modified `file` may have modified others. */
   hurry(file: string): void {
     if (this.stopped) return;
     this.note('warn', 'another process modified a data file; checking and repairing the directory now', { file });
@@ -91,7 +90,7 @@ export class ScrubSchedule {
     if (this.isWaiting) this.wait(pauseMinMs);
   }
 
-  /** A piece is due. */
+  /** The `scrub` timer has fired. */
   due(): void {
     const { log, checkpoints, unusedAbove } = this.options;
     if (this.stopped) return;
@@ -143,7 +142,7 @@ export class ScrubSchedule {
       case 'checkpoint':
         // It may have been replaced and removed during the step.
         if (!this.options.checkpoints().some(({ checksum }) => checksum === damage.ref.checksum)) return;
-        // Counted when the replica calls it damaged, which other readers bring about as well.
+        // Not counted here: `sawCheckpoints` counts it, whichever reader found the damage.
         this.note('warn', 'a damaged part of a checkpoint was found', { file: damage.file, part: damage.part });
         return post({ type: 'checkpoint-damaged', ref: damage.ref });
       default:
@@ -151,7 +150,7 @@ export class ScrubSchedule {
     }
   }
 
-  /** A prepare is on the disk. */
+  /** Call it when a prepare has been written. */
   appended(op: number, id: Checksum): void {
     if (this.prepares.get(op) !== id) return;
     this.prepares.delete(op);
@@ -159,7 +158,10 @@ export class ScrubSchedule {
     this.note('info', 'repaired a damaged prepare', { op });
   }
 
-  /** Checkpoints that the replica cannot read just now. One that is not among them any more was mended, or replaced. */
+  /**
+   * `damaged` lists the checkpoints that the replica cannot read now. One that has left the set was repaired or
+   * replaced.
+   */
   sawCheckpoints(damaged: ReadonlySet<string>): void {
     if (damaged === this.checkpointsDamaged) return;
     const before = this.checkpointsDamaged;

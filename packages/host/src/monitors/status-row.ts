@@ -5,7 +5,7 @@ import type { DiskStatus, HostOptions } from '../host-options.ts';
 
 type Identity<S> = Pick<HostOptions<S>, 'cluster' | 'replica' | 'describe' | 'members' | 'codec'>;
 
-/** The row of `status`: what the replica says, if it has booted, and what only the shell knows. */
+/** Builds the row of `kimberlite status` from the replica, if it has booted, and the process-level fields. */
 export function statusRow<S>(
   booted: Replica<S> | undefined,
   disk: DiskStatus,

@@ -26,7 +26,7 @@ export class TopicWatches<State> {
   private joining: Watch<State>[] = [];
   /** The sweep that last reached the end of the topic. */
   private head: Sweep<State> | null = null;
-  private hasNews = false;
+  private hasChanges = false;
   /** Only one runs at a time, so no sweep moves while watches join it or leave it for another. */
   private running: Working<void> | null = null;
 
@@ -35,7 +35,7 @@ export class TopicWatches<State> {
   }
 
   get isBusy(): boolean {
-    return this.running !== null || this.hasNews || this.awake.size > 0 || this.joining.length > 0;
+    return this.running !== null || this.hasChanges || this.awake.size > 0 || this.joining.length > 0;
   }
 
   get isEmpty(): boolean {
@@ -49,7 +49,7 @@ export class TopicWatches<State> {
 
   /** The topic may have grown. */
   wake(): void {
-    this.hasNews = true;
+    this.hasChanges = true;
   }
 
   /** Works until it is idle or has done about `workMax`, and returns the work. */
@@ -66,11 +66,11 @@ export class TopicWatches<State> {
 
   /** Places the joining watches, and advances one sweep by one slice. */
   private *round(state: State): Working<void> {
-    const { hasNews } = this;
-    // News that arrives during a pause concerns a later state than this one, so it is left for the next round.
-    this.hasNews = false;
-    if (hasNews) for (const sweep of this.sweeps) this.awake.add(sweep);
-    yield hasNews ? this.sweeps.size / 16 : 0;
+    const { hasChanges } = this;
+    // Changes that arrive during a pause belong to a later state than this one, so they are left for the next round.
+    this.hasChanges = false;
+    if (hasChanges) for (const sweep of this.sweeps) this.awake.add(sweep);
+    yield hasChanges ? this.sweeps.size / 16 : 0;
     const joining = this.joining.sort((a, b) => comparePlaces(a.place, b.place));
     this.joining = [];
     for (const watch of joining) if (watch.status === 'joining') yield this.join(state, watch);

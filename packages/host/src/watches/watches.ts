@@ -7,7 +7,7 @@ import type { Watch, WatchOutlet } from './watch.ts';
 import { WatchMemory } from './watch-memory.ts';
 
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
-const turnWork = 6_144;
+const sliceWork = 6_144;
 const slotWork = 1_024;
 /** Watches of one connection that a review handles without a pause. */
 const reviewedMax = 4_096;
@@ -16,9 +16,9 @@ const waitingBytesMax = 1_048_576;
 /** The interval at which such a connection is checked. */
 const drainMs = 25;
 /** The interval of reviews, which report progress and schema changes. */
-const lookMs = 1_000;
+const reviewIntervalMs = 1_000;
 /** Consecutive intervals in which this replica may lag before it sends its watchers elsewhere. */
-const looksBehindMax = 3;
+const laggingIntervalsMax = 3;
 
 const noChanges = new Uint8Array(0);
 
@@ -33,8 +33,8 @@ export interface WatchesOptions<State> {
   /** The protocol version of a connection. */
   readonly versionOf: (connection: ConnectionId) => number;
   /** Queues a message for the end of the event-loop iteration. */
-  readonly tell: (connection: ConnectionId, message: ServerMessage) => void;
-  /** Requests a call of `turn`. */
+  readonly send: (connection: ConnectionId, message: ServerMessage) => void;
+  /** Requests a call of `runSlice`. */
   readonly schedule: () => void;
 }
 
@@ -57,7 +57,7 @@ export class Watches<State> {
   private reviewedPosition: number | null = null;
   private count = 0;
   private readonly memory: WatchMemory;
-  private looksBehind = 0;
+  private laggingIntervals = 0;
   private isArmed = false;
 
   private readonly outlet: WatchOutlet<State> = {
@@ -65,7 +65,7 @@ export class Watches<State> {
     send: (watch, body, through) => {
       watch.credit -= 1;
       watch.reported = through ?? watch.reported;
-      this.options.tell(watch.connection, { type: 'changes', watch: watch.number, through, body: body ?? noChanges });
+      this.options.send(watch.connection, { type: 'changes', watch: watch.number, through, body: body ?? noChanges });
     },
     park: (watch) => {
       watch.status = 'parked';
@@ -141,24 +141,22 @@ export class Watches<State> {
     this.wake(watch.reader.topic);
   }
 
-  /** The connection has closed. */
-  leave(connection: ConnectionId): void {
+  connectionClosed(connection: ConnectionId): void {
     for (const number of this.byConnection.get(connection)?.watches.keys() ?? []) this.close(connection, number);
   }
 
-  /** These topics have new changes. */
-  news(topics: ReadonlySet<string>): void {
+  topicsChanged(topics: ReadonlySet<string>): void {
     for (const topic of topics) this.wake(topic);
   }
 
   /** Does one event-loop iteration's share of the pending work. */
-  turn(): void {
+  runSlice(): void {
     if (this.busy.size === 0) return;
     const state = this.options.state();
     let work = 0;
     // Without a state, only a review can run. The topics keep their work.
     for (const slot of state === null ? [null] : this.busy) {
-      if (work >= turnWork) break;
+      if (work >= sliceWork) break;
       this.busy.delete(slot);
       work += 1 + (slot === null || state === null ? this.continueReview() : this.continueTopic(slot, state));
     }
@@ -198,11 +196,11 @@ export class Watches<State> {
   }
 
   /** The `watch` timer has fired. */
-  look(): void {
+  check(): void {
     this.isArmed = false;
     const state = this.options.state();
-    this.looksBehind = this.options.keepsUp() && state !== null ? 0 : this.looksBehind + 1;
-    if (this.looksBehind >= looksBehindMax) this.review = this.dismissAll();
+    this.laggingIntervals = this.options.keepsUp() && state !== null ? 0 : this.laggingIntervals + 1;
+    if (this.laggingIntervals >= laggingIntervalsMax) this.review = this.dismissAll();
     else if (state !== null && this.options.feed.position(state) !== this.reviewedPosition) {
       // No effect announces a deleted tenant or a state that came from another replica.
       for (const topic of this.byTopic.keys()) this.wake(topic);
@@ -238,7 +236,7 @@ export class Watches<State> {
         const end = Math.min(watches.length, next + reviewedMax);
         let work = 4;
         while (next < end && work < slotWork) work += this.reviewWatch(state, watches[next++] as Watch<State>, report);
-        for (const message of report.messages()) this.options.tell(connection, message);
+        for (const message of report.messages()) this.options.send(connection, message);
         yield work;
       }
     }
@@ -271,7 +269,7 @@ export class Watches<State> {
   private arm(): void {
     if (this.isArmed || this.count === 0) return;
     this.isArmed = true;
-    this.options.ports.timers.set('watch', lookMs);
+    this.options.ports.timers.set('watch', reviewIntervalMs);
   }
 
   private start(watch: Watch<State>): void {
@@ -293,13 +291,13 @@ export class Watches<State> {
   }
 
   private refuse(connection: ConnectionId, watch: number, message: string): void {
-    this.options.tell(connection, { type: 'watch-ended', watch, reason: 'invalid', oldest: null, message });
+    this.options.send(connection, { type: 'watch-ended', watch, reason: 'invalid', oldest: null, message });
     this.options.schedule();
   }
 
   private end(watch: Watch<State>, reason: WatchEnded['reason'], oldest: number | null, message: string): void {
     this.close(watch.connection, watch.number);
-    this.options.tell(watch.connection, { type: 'watch-ended', watch: watch.number, reason, oldest, message });
+    this.options.send(watch.connection, { type: 'watch-ended', watch: watch.number, reason, oldest, message });
   }
 }
 
