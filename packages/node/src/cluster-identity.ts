@@ -48,7 +48,7 @@ export class ClusterIdentity {
     this.noteFences();
   }
 
-  /** As the directory was formatted; until that has been read, as configured. */
+  /** The data directory's value, or the configured one until the directory has been read. */
   checkpointInterval(): number {
     const formatted = this.host.inspect()?.checkpointing.interval;
     return formatted ?? this.config.checkpointInterval ?? checkpointIntervalOpsDefault;
@@ -78,19 +78,20 @@ export class ClusterIdentity {
     if (founded === length || this.host.group().epoch > 0) return;
     const found = `\`replicas\` lists ${length}, but the cluster was created with ${founded}`;
     const fix = 'list only the original replicas, and change membership with `kimberlite member`';
-    // It would serve beside the cluster that the new ones make. More than one may be told of a later group by the others.
+    // A single node would keep serving beside the cluster that the new nodes form. A larger group may yet learn of a
+    // later membership from its peers.
     if (founded === 1) return this.fail(new Error(`${found}; ${fix}`));
     this.logger.write('error', `${found}, and that membership still applies; ${fix}`, {});
   }
 
   /**
    * Stops a new node whose first peer lists other replicas. If two of five nodes list three replicas and the rest list
-   * five, each side is a majority and would create its own cluster. A node that has met a matching peer keeps running.
+   * five, each side is a majority and would create its own cluster. A node that has connected to a matching peer keeps running.
    */
   refuseToFound(message: string): void {
     const replica = this.host.inspect();
     if (replica === undefined || replica.durable.replaced || replica.group.epoch > 0) return;
-    if (this.wipedPeerCheck.hasMet() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
+    if (this.wipedPeerCheck.hasConnected() || replica.log.get(replica.head)?.header?.parent !== noParent) return;
     const fix = 'this node has no data yet, so if its list is wrong, correct it and format a new data directory';
     this.fail(new Error(`${message}; ${fix}`));
   }
@@ -120,7 +121,7 @@ export class ClusterIdentity {
     const { incarnations } = this.host.group();
     for (const [replica, incarnation] of living.entries()) {
       if (replica === this.config.replica || incarnation <= (incarnations[replica] ?? 0)) continue;
-      this.wipedPeerCheck.heard(replica, { incarnation, view: 0 });
+      this.wipedPeerCheck.record(replica, { incarnation, view: 0 });
     }
   }
 
@@ -142,7 +143,7 @@ export class ClusterIdentity {
       // 0 until the log has been read.
       versionInForce: this.host.status()?.versionInForce ?? 0,
       pipelineMax,
-      // The log has no slots to run out of: what bounds it is the distance between checkpoints.
+      // The log has no fixed number of slots; the checkpoint interval bounds it.
       slots: 0,
       checkpointInterval: this.checkpointInterval(),
       ...this.wipedPeerCheck.origin(),

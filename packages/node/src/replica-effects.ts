@@ -1,7 +1,7 @@
 import type { AppliedEffects, Logger } from '@kimberlite/host';
 import type { NodeMetrics } from './admin/metrics.ts';
 
-// The parts of a kernel's effects that this file reads; everything else passes by.
+// The fields of the kernel's effects that this file reads. Other effects are ignored.
 
 interface Alert {
   readonly type: 'TriggerAlert';
@@ -9,7 +9,7 @@ interface Alert {
   readonly message: string;
 }
 
-/** A row whose time had come, in microseconds. */
+/** An expired row. Times are in microseconds. */
 interface Expired {
   readonly change: 'expire';
   readonly timestamp: number;
@@ -23,9 +23,9 @@ const isExpired = (effect: unknown): effect is Expired =>
   typeof effect === 'object' && effect !== null && 'change' in effect && effect.change === 'expire';
 
 /**
- * What the state machine asks of the world outside, once per committed op. Writing the log and answering clients happen
- * in the host; alerts are said here, by the primary alone and never on replay (pitfall 40). An op that two primaries commit,
- * one before and one after a failover, is told of by both: better than by nobody.
+ * Counts applied ops and expired rows, and logs alerts. Only the primary reports expiries and alerts, and never on
+ * replay (pitfall 40: effects repeated on replay). Around a failover both primaries may log one alert, which is better
+ * than losing it.
  */
 export function createAppliedEffects(logger: Logger, metrics: NodeMetrics): AppliedEffects {
   return {

@@ -19,11 +19,14 @@ export interface RunOptions {
   readonly complain: (line: string) => void;
 }
 
-/** Signals of one key press, from the terminal and from a parent that passes it on, count once. */
+/**
+ * Signals within this time count as one: a key press arrives from the terminal, and again from a parent that forwards
+ * it.
+ */
 const samePressMs = 200;
 
-/** From this signal on patience is over: the second within the grace is somebody who did not see the first's effect. */
-const killAtSignal = 3;
+/** The third signal exits at once. The second is usually from an operator who did not see the first take effect. */
+const forceExitAtSignal = 3;
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 
@@ -37,10 +40,10 @@ export async function runNode(options: RunOptions): Promise<number> {
   tuneV8();
   const warnings = [...(options.warnings ?? []), ...descriptorProblems(config.clientsMax)];
   if (warnings.length > 0) complain(explainProblems(warnings));
-  // Nobody reads any more: no reason to die.
+  // A closed output stream must not crash the node.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
-  // From the first moment on: a stop that comes while the ports open is a stop, not a crash.
-  const { asked, release: releaseStop } = stopAsked();
+  // Handle signals before starting, so that one that arrives while the ports open still stops the node cleanly.
+  const { requested, release: releaseStop } = watchForStop();
   const starting = startNode({ config, ...(options.pages === undefined ? {} : { pages: options.pages }) });
   const releaseReload = reloadOnHangup(starting);
   const release = (): void => {
@@ -59,30 +62,30 @@ export async function runNode(options: RunOptions): Promise<number> {
   endOnUnexpected(node.journal, config.machine !== undefined);
   void node.opened.then(() => announce(node, config, say));
   const removed = node.left.then(() => 'removed from the cluster: stopping');
-  const end = await Promise.race([asked, removed, node.failed]);
+  const end = await Promise.race([requested, removed, node.failed]);
   if (typeof end === 'string') {
     node.journal.write('info', end, {});
     await node.stop();
     release();
-    if (end === (await Promise.race([removed, '']))) takeLeave(config, say);
+    if (end === (await Promise.race([removed, '']))) reportRemoval(config, say);
     return 0;
   }
   release();
   complain(end.message);
-  // The directory stays locked until the process is gone; the log has been told to stop.
+  // The directory stays locked until the process exits. The replica has already stopped.
   return 1;
 }
 
-function takeLeave({ replica, dataDir }: NodeConfig, say: (line: string) => void): void {
+function reportRemoval({ replica, dataDir }: NodeConfig, say: (line: string) => void): void {
   say(`replica ${replica} was removed from the cluster; ${dataDir} is no longer needed`);
-  // So that whoever starts nodes again leaves this one alone.
+  // Notify a supervising parent, so that it does not restart this node.
   process.send?.({ type: 'removed', replica }, () => {});
 }
 
 function announce(node: RunningNode, config: NodeConfig, say: (line: string) => void): void {
   const { replica, replicas } = config;
   say(`replica ${replica} of ${replicas.length} is up: clients ${node.endpoint}, dashboard ${node.adminUrl}`);
-  // A parent that goes at this very moment is no error; without a callback it would be thrown.
+  // Without a callback, `send` would throw if the parent has just exited.
   process.send?.({ type: 'up', replica, endpoint: node.endpoint, adminUrl: node.adminUrl }, () => {});
 }
 
@@ -98,11 +101,11 @@ function reloadOnHangup(starting: Promise<RunningNode>): () => void {
   return () => process.off('SIGHUP', onSignal);
 }
 
-/** Resolves with the reason as soon as somebody wants this process to end. */
-function stopAsked(): { readonly asked: Promise<string>; readonly release: () => void } {
-  let ask: (why: string) => void = () => {};
-  const asked = new Promise<string>((resolve) => {
-    ask = resolve;
+/** `requested` resolves with the reason after a stop signal or the parent's exit. */
+function watchForStop(): { readonly requested: Promise<string>; readonly release: () => void } {
+  let request: (why: string) => void = () => {};
+  const requested = new Promise<string>((resolve) => {
+    request = resolve;
   });
   let presses = 0;
   let lastMs = -samePressMs;
@@ -111,23 +114,23 @@ function stopAsked(): { readonly asked: Promise<string>; readonly release: () =>
     if (now - lastMs < samePressMs) return;
     lastMs = now;
     presses += 1;
-    if (presses >= killAtSignal) process.exit(1);
-    ask(`${signal}: stopping`);
+    if (presses >= forceExitAtSignal) process.exit(1);
+    request(`${signal}: stopping`);
   };
-  const onParentGone = (): void => ask('the parent process exited: stopping');
+  const onParentGone = (): void => request('the parent process exited: stopping');
   for (const signal of stopSignals) process.on(signal, onSignal);
   // Only a process that was started with an IPC channel ever gets this.
   process.on('disconnect', onParentGone);
-  // It may have gone while this process was loading its code, when nobody listened.
+  // The parent may have exited before this handler was installed.
   if (process.connected === false) onParentGone();
   const release = (): void => {
     for (const signal of stopSignals) process.off(signal, onSignal);
     process.off('disconnect', onParentGone);
   };
-  return { asked, release };
+  return { requested, release };
 }
 
-/** An error nobody expected means that state may be half changed: the process ends, and the log gives the state back. */
+/** Exits after an unexpected error, which may have left the state half changed. A restart rebuilds it from the log. */
 function endOnUnexpected(logger: Logger, runsMachine: boolean): void {
   const end = (error: unknown): void => {
     const message = error instanceof Error ? error.message : String(error);

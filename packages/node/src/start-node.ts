@@ -73,7 +73,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   return node.run();
 }
 
-/** How much longer than the grace a stop may take to close sockets and files. */
+/** How long a stop may take to close its sockets, after `stopGraceMs`. */
 const closeMaxMs = 2000;
 /** Connects the parts of one node, and starts and stops them. */
 class Node {
@@ -100,9 +100,9 @@ class Node {
   private readonly host: Host<unknown>;
   private readonly failed: Promise<Error>;
   private readonly left: Promise<void>;
-  private leave: () => void = () => {};
+  private resolveLeft: () => void = () => {};
   private bound: BoundAddresses;
-  private readonly giveUp: (error: Error) => void;
+  private readonly onFatal: (error: Error) => void;
   private fatal: Error | null = null;
   private stopping: Promise<void> | undefined;
 
@@ -118,14 +118,14 @@ class Node {
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.logger =
-      logger ?? createLogger({ level: config.logLevel, replica: config.replica, standing: () => this.host.status() });
+      logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
       fail = resolve;
     });
     this.left = new Promise((resolve) => {
-      this.leave = resolve;
+      this.resolveLeft = resolve;
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.logger, config.replicas.length);
@@ -144,7 +144,7 @@ class Node {
     this.api = this.makeApi(access, budget);
     this.clients = this.makeClients(access, budget);
     this.replayGuard = program === null || inMemory ? null : new ReplayGuard(directory, program, this.logger);
-    this.giveUp = (cause) => {
+    this.onFatal = (cause) => {
       const error = this.replayGuard?.failed(cause) ?? cause;
       this.fatal = error;
       this.timers.close();
@@ -161,7 +161,7 @@ class Node {
       machine,
       wipedPeerCheck,
       logger: this.logger,
-      fail: this.giveUp,
+      fail: this.onFatal,
     });
     this.actions = new NodeActions(host, this.logger, () => this.identity.checkpointInterval());
     const { peers, clients, heap, metrics } = this;
@@ -194,7 +194,7 @@ class Node {
     });
   }
 
-  /** All ports before the log is read: a busy one is said at once. */
+  /** Opens all ports before the log is read, so that a port in use is reported at once. */
   async listen(): Promise<void> {
     const admin = await this.admin.listen(this.config.admin);
     const client = await this.clients.listen(this.config.client);
@@ -222,7 +222,7 @@ class Node {
       this.host.start(() => {
         this.identity.checkConfig();
         if (this.fatal !== null) return;
-        // Not before: what this node says of itself has to be what its directory holds.
+        // Dial only now, because the handshake must report what the data directory holds.
         this.peers.dial();
         this.security.opened();
         resolve();
@@ -274,7 +274,7 @@ class Node {
     return memberAddresses(this.host.group(), { replica: this.config.replica, ...this.urls() }, this.peers.hellos());
   }
 
-  /** By the other members, whether the connection is up. */
+  /** Whether the connection to each other member is up. */
   private connections(): ReadonlyMap<number, boolean> {
     return this.peers.connections(membersOf(this.host.group()));
   }
@@ -287,7 +287,7 @@ class Node {
       status: status?.status,
       divergence: status === undefined || status.divergence === null ? null : describeDivergence(status.divergence),
       health: this.host.health(),
-      waitsFor: this.host.waitsForPeople(),
+      operatorProblem: this.host.operatorProblem(),
       fatal: this.fatal,
       stopping: this.stopping !== undefined,
       replica: this.config.replica,
@@ -307,7 +307,7 @@ class Node {
           this.identity.noteFences();
           return this.wipedPeerCheck.problem(other, their);
         },
-        heard: (other, their) => this.wipedPeerCheck.heard(other, their),
+        record: (other, their) => this.wipedPeerCheck.record(other, their),
       },
       secret: peerSecret,
       tls: this.security.tls,
@@ -321,7 +321,7 @@ class Node {
         this.timers.fireBackground();
       },
       exited: (peer) => this.host.peerDown(peer),
-      disagreed: (message) => {
+      groupMismatch: (message) => {
         if (this.fatal === null) this.identity.refuseToFound(message);
       },
       logger: this.logger,
@@ -394,9 +394,9 @@ class Node {
         if (!inMemory) claimForMachine(this.directory.path, program?.machine.name ?? null, isEmpty);
       },
       scrubSeconds,
-      // Whoever asks for much at once is told to come back, long before it is closed for what it has not read.
+      // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
       answerBytesMax: clientQueueBytes / 4,
-      // Drawn, so that no two replicas are in step (pitfall 30).
+      // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).
       seed: randomBytes(4).readUInt32LE(),
       nonce: randomBytes(16).toString('hex'),
       ports: {
@@ -414,8 +414,8 @@ class Node {
             effects.execute(applied);
           },
         },
-        removed: () => this.leave(),
-        fatal: this.giveUp,
+        removed: () => this.resolveLeft(),
+        fatal: this.onFatal,
       },
       members: () => this.members(),
       connections: () => this.connections(),

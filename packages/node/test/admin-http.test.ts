@@ -101,7 +101,7 @@ function get(port: number, path: string, headers: Record<string, string> = {}, m
 }
 
 describe('health', () => {
-  it('is a check a line, and 503 when one fails', async () => {
+  it('lists one check per line, with 503 if one fails', async () => {
     const port = await admin();
     expect(await get(port, '/livez')).toMatchObject({ status: 200, body: '[+]process ok\n' });
     expect(await get(port, '/readyz')).toMatchObject({
@@ -112,26 +112,26 @@ describe('health', () => {
   });
 });
 
-describe('what it shows', () => {
-  it('status as JSON', async () => {
+describe('routes', () => {
+  it('/status returns the status row as JSON', async () => {
     const answer = await get(await admin(), '/status');
     expect(answer.headers['content-type']).toContain('application/json');
     expect(JSON.parse(answer.body)).toEqual(row);
   });
 
-  it('metrics of the replica in the first scrape', async () => {
+  it('/metrics describes the replica from the first scrape', async () => {
     const { body, headers } = await get(await admin(), '/metrics');
     expect(headers['content-type']).toContain('text/plain');
     expect(body).toContain('kimberlite_replica_view 3\n');
   });
 
-  it('the page, which nobody may frame', async () => {
+  it('/ serves the page and forbids framing', async () => {
     const answer = await get(await admin(), '/');
     expect(answer.body).toContain('<title>page');
     expect(answer.headers['content-security-policy']).toContain("frame-ancestors 'none'");
   });
 
-  it('nothing else, and nothing can be written', async () => {
+  it('an unknown path gets 404, and a method other than GET gets 405', async () => {
     const port = await admin();
     expect((await get(port, '/../etc/passwd')).status).toBe(404);
     for (const method of ['POST', 'PUT', 'DELETE', 'OPTIONS'])
@@ -139,33 +139,33 @@ describe('what it shows', () => {
   });
 });
 
-it('an answer that nobody reads takes up a connection for a while only', async () => {
+it('a connection that does not read its response is closed after the idle timeout', async () => {
   const port = await admin({ pages: { '/': 'x'.repeat(20_000_000) }, idleMaxMs: 100 });
   const socket = connect(port, '127.0.0.1').on('error', () => {});
   closing.push(() => socket.destroy());
   socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
-  // Empty lines between requests mean nothing, and come back as an error once the other end is gone.
-  const knocking = setInterval(() => socket.write('\r\n'), 400);
-  closing.push(() => clearInterval(knocking));
+  // The server ignores empty lines between requests, and writing them fails once it has closed the socket.
+  const probing = setInterval(() => socket.write('\r\n'), 400);
+  closing.push(() => clearInterval(probing));
   await eventually('it is gone', () => socket.destroyed);
 });
 
-describe('what operators ask for', () => {
-  const asked = { 'x-kimberlite-action': '1' };
-  it('is answered, also where the answer is no', async () => {
+describe('operator actions', () => {
+  const actionHeaders = { 'x-kimberlite-action': '1' };
+  it('get 200 on success, 409 on refusal and 404 for an unknown route', async () => {
     const port = await admin();
-    const transferred = await get(port, '/transfer', asked, 'POST');
+    const transferred = await get(port, '/transfer', actionHeaders, 'POST');
     expect([transferred.status, JSON.parse(transferred.body)]).toEqual([200, { ok: true }]);
-    const replaced = await get(port, '/members/2/replace', asked, 'POST');
+    const replaced = await get(port, '/members/2/replace', actionHeaders, 'POST');
     expect([replaced.status, JSON.parse(replaced.body)]).toMatchObject([
       409,
       { ok: false, reason: 'replica 2: nobody replaces anything here' },
     ]);
-    expect((await get(port, '/members/22/replace', asked, 'POST')).status).toBe(404);
-    expect((await get(port, '/transfer', asked)).status).toBe(404);
+    expect((await get(port, '/members/22/replace', actionHeaders, 'POST')).status).toBe(404);
+    expect((await get(port, '/transfer', actionHeaders)).status).toBe(404);
   });
 
-  it('is done by the cluster that is meant alone: on a loopback address another one may answer', async () => {
+  it('run only if they name this cluster', async () => {
     const done: string[] = [];
     const transfer = () => {
       done.push('transfer');
@@ -179,14 +179,16 @@ describe('what operators ask for', () => {
     expect([own.status, done]).toEqual([200, ['transfer']]);
   });
 
-  it('is not what a web page can make a browser send', async () => {
+  it('are refused without the action header or from a foreign origin', async () => {
     const port = await admin();
     expect((await get(port, '/transfer', {}, 'POST')).status).toBe(405);
-    expect((await get(port, '/transfer', { ...asked, origin: 'http://evil.example' }, 'POST')).status).toBe(403);
+    expect((await get(port, '/transfer', { ...actionHeaders, origin: 'http://evil.example' }, 'POST')).status).toBe(
+      403,
+    );
   });
 });
 
-describe('to whom', () => {
+describe('host and origin checks', () => {
   it.each<[string, Record<string, string>, number, string | undefined]>([
     ['a program', {}, 200, undefined],
     ['a known name', { host: 'db-1.example.com:7021' }, 200, undefined],
@@ -206,11 +208,11 @@ it.each([
   ['db.example.com.', 'db.example.com'],
   ['FD00:0::12', '[fd00::12]:7021'],
   ['[fd00::12]', '[fd00:0:0::12]'],
-])('a node that is called %s is reached as %s', (name, host) => {
+])('the allowed host %s accepts the Host header %s', (name, host) => {
   expect(new OriginCheck({ hosts: [name], origins: () => [] }).hostAllowed(host, '10.0.0.1')).toBe(true);
 });
 
-it('a busy port is named with its key and the fix', async () => {
+it('a port in use fails with its key and the fix', async () => {
   const port = await admin();
   const second = new AdminHttp({
     authorize: async () => null,

@@ -8,7 +8,7 @@ import { OriginCheck } from '../src/network/origin-check.ts';
 import { ClientLink } from '../src/network/client/client-link.ts';
 import { requestAction } from '../src/admin/action-socket.ts';
 import { ClientNetwork, type ClientNetworkOptions } from '../src/network/client/client-network.ts';
-import { clientsPerTurn, handshakeTimeoutMs, idleConnectionsMax } from '../src/network/socket-limits.ts';
+import { upgradesPerIteration, handshakeTimeoutMs, idleConnectionsMax } from '../src/network/socket-limits.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
@@ -56,7 +56,7 @@ async function server(bounds: Bounds = {}) {
   return { network, logger, metrics, opened, closed, received, port };
 }
 
-/** A client of raw frames. `ended` tells how the connection finished. */
+/** A client of raw frames. `ended` resolves with how the connection ended. */
 function client(port: number, options: { headers?: Record<string, string>; origin?: string } = {}) {
   const socket = new WebSocket(`ws://127.0.0.1:${port}`, { perMessageDeflate: false, ...options });
   closing.push(() => socket.terminate());
@@ -100,7 +100,7 @@ it('an offer to upgrade to HTTP/2 is served over HTTP/1.1, and the connection st
   expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200']);
 });
 
-describe('who may connect', () => {
+describe('the client port', () => {
   it.each<[string, { headers?: Record<string, string>; origin?: string }]>([
     ['a program, which sends no origin', {}],
     ['by a loopback name', { headers: { host: 'localhost:7001' } }],
@@ -109,7 +109,7 @@ describe('who may connect', () => {
     ['by a configured name', { headers: { host: 'DB.example.com:443' } }],
     ['a page of the cluster', { origin: 'http://127.0.0.1:7021' }],
     ['the same page under another loopback name', { origin: 'http://localhost:7021' }],
-  ])('%s', async (_, options) => {
+  ])('accepts a connection: %s', async (_, options) => {
     const { port, opened } = await server();
     await client(port, options).isOpen;
     expect(opened).toEqual([1]);
@@ -123,13 +123,13 @@ describe('who may connect', () => {
     ['a name that only looks like loopback', { headers: { host: 'localhost.evil.example' } }, /^http 403/],
     ['a name that begins like an address', { headers: { host: '127.0.0.1.evil.example' } }, /^http 403/],
     ['a name with a user', { headers: { host: 'evil@localhost' } }, /^http 403/],
-  ])('but not %s', async (_, options, answer) => {
+  ])('refuses %s', async (_, options, answer) => {
     const { port, opened } = await server();
     expect(await client(port, options).ended).toMatch(answer);
     expect(opened).toEqual([]);
   });
 
-  it('a line for each reason, not for each attempt', async () => {
+  it('logs each refusal reason once, and counts every attempt', async () => {
     const { port, logger, metrics } = await server();
     for (const host of ['one.example', 'one.example', 'two.example', 'one.example'])
       await client(port, { headers: { host } }).ended;
@@ -137,7 +137,7 @@ describe('who may connect', () => {
     expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="host"}')).toBe(4);
   });
 
-  it('nobody beyond the bound', async () => {
+  it('refuses a connection above clientsMax with 503', async () => {
     const { port, metrics } = await server({ connectionsMax: 2 });
     await client(port).isOpen;
     await client(port).isOpen;
@@ -146,7 +146,7 @@ describe('who may connect', () => {
   });
 });
 
-it('a name is required, and where the connection arrived is one', () => {
+it('the Host header is required, and may be the local address of the connection', () => {
   const access = new OriginCheck({ hosts: [], origins: () => [] });
   expect([undefined, '', ':7001', '/'].map((header) => access.hostAllowed(header, '10.0.0.1'))).toEqual(
     Array(4).fill(false),
@@ -155,7 +155,7 @@ it('a name is required, and where the connection arrived is one', () => {
   expect(access.hostAllowed('10.0.0.2:7001', '10.0.0.1')).toBe(false);
 });
 
-describe('many at once', () => {
+describe('simultaneous connections', () => {
   const request = [
     'GET / HTTP/1.1',
     'Host: localhost',
@@ -166,8 +166,8 @@ describe('many at once', () => {
     '\r\n',
   ].join('\r\n');
 
-  /** Connections that have asked for nothing yet. */
-  async function crowd(port: number, size: number): Promise<Socket[]> {
+  /** Opens TCP connections that have not sent a request yet. */
+  async function openSockets(port: number, size: number): Promise<Socket[]> {
     const sockets = Array.from({ length: size }, () => connect(port, '127.0.0.1').on('error', () => {}));
     closing.push(() => sockets.map((socket) => socket.destroy()));
     await Promise.all(sockets.map((socket) => once(socket, 'connect')));
@@ -175,29 +175,29 @@ describe('many at once', () => {
     return sockets;
   }
 
-  it('are let in a few a turn of the event loop', async () => {
+  it('are admitted a few per event-loop iteration', async () => {
     const { port, opened } = await server({ connectionsMax: 100 });
-    for (const socket of await crowd(port, 50)) socket.write(request);
-    const turns: number[] = [];
+    for (const socket of await openSockets(port, 50)) socket.write(request);
+    const admitted: number[] = [];
     for (let before = 0; before < 50; before = opened.length) {
       await new Promise((resolve) => setImmediate(resolve));
-      turns.push(opened.length - before);
+      admitted.push(opened.length - before);
     }
-    expect(Math.max(...turns)).toBeLessThanOrEqual(clientsPerTurn);
+    expect(Math.max(...admitted)).toBeLessThanOrEqual(upgradesPerIteration);
   });
 
-  it('may go while they wait', async () => {
+  it('leave nothing open if they reset while queued', async () => {
     const { port, opened, closed } = await server({ connectionsMax: 100 });
-    const sockets = await crowd(port, 50);
+    const sockets = await openSockets(port, 50);
     for (const socket of sockets) socket.write(request);
-    await eventually('the first are in', () => opened.length > 0);
+    await eventually('the first are admitted', () => opened.length > 0);
     for (const socket of sockets) socket.resetAndDestroy();
     await client(port).isOpen;
     await eventually('only the one that stayed is left', () => opened.length - closed.length === 1);
   });
 });
 
-describe('connections that ask for nothing', () => {
+describe('connections without an upgrade', () => {
   const silent = (port: number): { over: boolean } => {
     const state = { over: false };
     const socket = connect(port, '127.0.0.1').on('error', () => {});
@@ -208,27 +208,27 @@ describe('connections that ask for nothing', () => {
     return state;
   };
 
-  it('are ended soon', async () => {
+  it('are closed after a timeout', async () => {
     const { port } = await server();
     const one = silent(port);
     await eventually('it is over', () => one.over);
   });
 
-  it('take no more of the file descriptors than their bound', async () => {
+  it('are closed beyond their file descriptor limit', async () => {
     const { port } = await server({ connectionsMax: 1 });
     const all = Array.from({ length: idleConnectionsMax + 6 }, () => silent(port));
-    await eventually('some are turned away', () => all.some(({ over }) => over));
+    await eventually('some are closed', () => all.some(({ over }) => over));
     expect(all.filter(({ over }) => over).length).toBeLessThanOrEqual(5);
   });
 
-  it('are cut after a refusal, if the other side does not close', async () => {
+  it('are destroyed after a refusal if the client does not close', async () => {
     const { port } = await server();
     const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => {});
     closing.push(() => socket.destroy());
     socket.write('GET / HTTP/1.1\r\nHost: evil.example\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
     const [answer] = (await once(socket, 'data')) as [Buffer];
     expect(answer.toString()).toMatch(/^HTTP\/1.1 403 /);
-    await eventually('what is sent comes back', () => {
+    await eventually('a write fails', () => {
       socket.write('.');
       return socket.destroyed;
     });
@@ -236,7 +236,7 @@ describe('connections that ask for nothing', () => {
 });
 
 describe('a connection', () => {
-  it('carries frames both ways and has a number of its own', async () => {
+  it('carries frames both ways and has a unique id', async () => {
     const { port, network, received, opened, closed } = await server();
     const a = client(port);
     await a.isOpen;
@@ -250,7 +250,7 @@ describe('a connection', () => {
     await eventually('the answer is there', () => b.frames.length === 1);
     expect(a.frames).toEqual([]);
     a.socket.close();
-    await eventually('the close is told', () => closed.length === 1);
+    await eventually('the close is reported', () => closed.length === 1);
     expect([opened, closed]).toEqual([[1, 2], [1]]);
     network.send(1, Uint8Array.of(5));
   });
@@ -265,7 +265,7 @@ describe('a connection', () => {
     expect(errorsIn(frames)).toEqual(['wrong-cluster']);
   });
 
-  it('whose hello came while this process slept is in time', async () => {
+  it('stays open if its hello arrived while the process was stalled', async () => {
     const { port, received } = await server();
     const { socket, isOpen } = client(port);
     await isOpen;
@@ -276,7 +276,7 @@ describe('a connection', () => {
     expect(socket.readyState).toBe(WebSocket.OPEN);
   });
 
-  it('is kept while more of a large frame comes, however long that takes', async () => {
+  it('stays open while a large frame arrives slowly', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     closing.push(() => vi.useRealTimers());
     const { port, received, closed } = await server();
@@ -291,7 +291,7 @@ describe('a connection', () => {
     expect(received.map(({ bytes }) => bytes.length)).toEqual([1, 20_000]);
   });
 
-  it('without a hello is ended', async () => {
+  it('is closed if it sends no hello', async () => {
     const { port } = await server();
     const { ended, frames } = client(port);
     expect(await ended).toMatch(/^1008 not-greeted/);
@@ -301,17 +301,17 @@ describe('a connection', () => {
   it.each<[string, string | Uint8Array, RegExp]>([
     ['text', 'hello', /^1008 bad-frame/],
     ['an oversized frame', new Uint8Array(4_194_305), /^(1009|1008 too-large|1006)/],
-  ])('that sends %s is ended', async (_, sent, reason) => {
+  ])('is closed if it sends %s', async (_, sent, reason) => {
     const { port, received, closed } = await server();
     const { socket, ended, isOpen } = client(port);
     await isOpen;
     socket.send(sent);
     expect(await ended).toMatch(reason);
-    await eventually('the host is told', () => closed.length === 1);
+    await eventually('the host is notified', () => closed.length === 1);
     expect(received).toEqual([]);
   });
 
-  it('is told when the node stops', async () => {
+  it('gets a "stopping" error when the node stops', async () => {
     const { port, network } = await server();
     const { ended, isOpen, frames } = client(port);
     await isOpen;
@@ -324,22 +324,22 @@ describe('a connection', () => {
 describe('a client that does not read its replies', () => {
   const flood = async (bounds: Bounds, clients: number) => {
     const made = await server(bounds);
-    const deaf = Array.from({ length: clients }, () => client(made.port));
-    for (const one of deaf) {
+    const paused = Array.from({ length: clients }, () => client(made.port));
+    for (const one of paused) {
       await one.isOpen;
-      // Its greeting; whatever comes after that it ignores.
+      // Stands in for its hello. It reads nothing afterwards.
       one.socket.send(Uint8Array.of(0));
       one.socket.pause();
     }
-    await eventually('all have greeted', () => made.received.length === clients);
-    return { ...made, deaf };
+    await eventually('all have sent a frame', () => made.received.length === clients);
+    return { ...made, paused };
   };
   const frame = new Uint8Array(200_000);
 
-  it('is closed once what waits passes its bound; others are not', async () => {
+  it('is closed when its queue exceeds the limit, while others stay open', async () => {
     const { network, logger, closed, metrics, port } = await flood({ queueBytesTotalMax: 1_000_000_000 }, 1);
-    const well = client(port);
-    await well.isOpen;
+    const healthy = client(port);
+    await healthy.isOpen;
     // The kernel's buffers take the first megabytes.
     await eventually('it is closed', () => {
       network.send(1, frame);
@@ -349,10 +349,10 @@ describe('a client that does not read its replies', () => {
     expect(closed).toEqual([1]);
     expect(logger.text()).toContain('is not reading its replies');
     expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="slow-reader"}')).toBe(1);
-    expect(well.socket.readyState).toBe(WebSocket.OPEN);
+    expect(healthy.socket.readyState).toBe(WebSocket.OPEN);
   });
 
-  it('many of them together have a bound too', async () => {
+  it('is closed when the total of all queues exceeds its limit', async () => {
     const { network, closed } = await flood({ queueBytesMax: 30_000_000, queueBytesTotalMax: 4_000_000 }, 3);
     await eventually('one is closed', () => {
       for (const id of [1, 2, 3]) network.send(id, frame);
@@ -361,35 +361,38 @@ describe('a client that does not read its replies', () => {
     expect(closed.length).toBeLessThan(3);
   });
 
-  it('is not looked at whenever something is sent to another of its kind', async () => {
+  it('does not have its queue measured on every send to another slow client', async () => {
     const clients = 10;
     const { network } = await flood({ queueBytesMax: 30_000_000, queueBytesTotalMax: 30_000_000 }, clients);
     const toAll = (bytes: Uint8Array): void => {
       for (let id = 1; id <= clients; id++) network.send(id, bytes);
     };
-    // All in one turn: nothing leaves the process in between.
+    // Within one event-loop iteration, so that the queues do not drain.
     toAll(frame);
     toAll(frame);
-    const looks = vi.spyOn(ClientLink.prototype, 'waitingBytes', 'get');
-    closing.push(() => looks.mockRestore());
+    const reads = vi.spyOn(ClientLink.prototype, 'waitingBytes', 'get');
+    closing.push(() => reads.mockRestore());
     toAll(frame.subarray(0, 10));
-    expect(looks.mock.calls.length).toBeLessThanOrEqual(3 * clients);
+    expect(reads.mock.calls.length).toBeLessThanOrEqual(3 * clients);
   });
 
-  it('is not read from either while much waits, and is heard again when it reads on', async () => {
-    const { network, deaf, received } = await flood({ queueBytesMax: 100_000_000, queueBytesTotalMax: 100_000_000 }, 1);
-    const [one] = deaf;
+  it('is not read from while its queue is large, and is again once it reads', async () => {
+    const { network, paused, received } = await flood(
+      { queueBytesMax: 100_000_000, queueBytesTotalMax: 100_000_000 },
+      1,
+    );
+    const [one] = paused;
     for (let i = 0; i < 150; i++) network.send(1, frame);
     one?.socket.send(Uint8Array.of(1));
-    let turns = 0;
-    await eventually('some turns have passed', () => ++turns > 50);
+    let polls = 0;
+    await eventually('50 polls have passed', () => ++polls > 50);
     expect(received).toHaveLength(1);
     one?.socket.resume();
-    await eventually('it is heard', () => received.length === 2);
+    await eventually('its frame is received', () => received.length === 2);
     expect(one?.frames.length).toBeGreaterThan(0);
   });
 
-  it('is closed even if it never asks for more', async () => {
+  it('is closed even if nothing more is sent to it', async () => {
     const { network, closed, logger } = await flood({ queueBytesMax: 100_000_000, queueBytesTotalMax: 100_000_000 }, 1);
     for (let i = 0; i < 100; i++) network.send(1, frame);
     await eventually('it is closed', () => closed.length === 1, 20_000);

@@ -25,8 +25,8 @@ function write(name: string, content: string): string {
   return file;
 }
 
-/** The errors of `good` with some keys replaced, as lines a person would see. */
-function complaint(changes: Record<string, unknown>): string {
+/** The formatted errors and warnings of `good` with some keys replaced. */
+function problemsOf(changes: Record<string, unknown>): string {
   const values: Record<string, unknown> = { ...good, ...changes };
   for (const key of Object.keys(values)) if (values[key] === undefined) delete values[key];
   const checked = checkConfig(values);
@@ -118,7 +118,7 @@ describe('sources', () => {
     });
   });
 
-  it('does not take a ~ in a file for a directory beside it', () => {
+  it('refuses a path in a file that starts with ~', () => {
     const loaded = loadConfig({
       file: write('home.yaml', `clusterId: ${'1'.repeat(32)}\nreplica: 0\ndataDir: ~/data\n`),
     });
@@ -145,12 +145,12 @@ describe('sources', () => {
 });
 
 describe('messages name the key, what is wrong and the fix', () => {
-  it('accepts what is right without a word', () => expect(complaint(tls)).toBe(''));
+  it('accepts a valid configuration without warnings', () => expect(problemsOf(tls)).toBe(''));
   it('accepts a whole replica number with a decimal point', () =>
-    expect(complaint({ ...tls, replica: '1.0' })).toBe(''));
+    expect(problemsOf({ ...tls, replica: '1.0' })).toBe(''));
   it('accepts every kind of host', () =>
     expect(
-      complaint({ ...tls, allowedHosts: ['db', 'db.example.com.', '10.0.0.1', '::1', 'fd00::12', '[fd00::12]'] }),
+      problemsOf({ ...tls, allowedHosts: ['db', 'db.example.com.', '10.0.0.1', '::1', 'fd00::12', '[fd00::12]'] }),
     ).toBe(''));
 
   it.each<[string, Record<string, unknown>, RegExp]>([
@@ -164,7 +164,7 @@ describe('messages name the key, what is wrong and the fix', () => {
     ['replicas as text', { replicas: 'a:1' }, /replicas must be a list/],
     ['a replica list with a hole', { replicas: ['a:1', '', 'c:1'] }, /replicas\[1\] is missing a port/],
     [
-      'a twice named address',
+      'a duplicate address',
       { replicas: ['a:1', 'b:1', 'A:1'], peer: 'b:1' },
       /replicas\[2\] is a:1, which replica 0 already uses/,
     ],
@@ -180,15 +180,11 @@ describe('messages name the key, what is wrong and the fix', () => {
       /peer is 10\.0\.0\.9:7011, but other nodes expect replica 1 at 10/,
     ],
     [
-      'an address that is none',
+      'an invalid IPv4 address',
       { replicas: ['10.0.0.256:1', 'b:1', 'c:1'], peer: 'b:1' },
       /replicas\[0\] .*not a host name/,
     ],
-    [
-      'an IPv6 address that is none',
-      { client: '[1:2]:7001' },
-      /client is invalid: "1:2" is not a host name or IP address/,
-    ],
+    ['an invalid IPv6 address', { client: '[1:2]:7001' }, /client is invalid: "1:2" is not a host name or IP address/],
     ['an IPv6 address of one interface', { client: '[fe80::1%eth0]:7001' }, /client is invalid: "fe80::1%eth0" is not/],
     ['a URL for an address', { client: 'ws://h:1' }, /client is a URL instead of "host:port"/],
     ['a port too high', { client: 'h:70000' }, /client is out of range: port 70000 exceeds 65535/],
@@ -199,7 +195,7 @@ describe('messages name the key, what is wrong and the fix', () => {
     ["another's peer port", { client: '10.0.0.3:7011' }, /client .*another replica's peer address/],
     ['an unknown key', { replicaas: ['x'] }, /replicaas is not a configuration key[\s\S]*Did you mean "replicas"/],
     [
-      'a key far from all',
+      'a key that resembles no known one',
       { zzzzzzzzzzzz: 'x' },
       /zzzzzzzzzzzz is not a configuration key[\s\S]*Known keys: clusterId/,
     ],
@@ -209,23 +205,31 @@ describe('messages name the key, what is wrong and the fix', () => {
     ['a short secret', { peerSecret: 'short' }, /peerSecret has 5 characters; at least 16/],
     ['a log level', { logLevel: 'loud' }, /logLevel is unknown \("loud"\)[\s\S]*debug, info, warn, error/],
     ['a tiny queue', { clientQueueBytes: '5' }, /clientQueueBytes must be a whole number of bytes from 4194304/],
-    ['a total under one', { clientQueueBytesTotal: '4194304' }, /clientQueueBytesTotal is 4194304, less than/],
-    ['an advertised path', { advertisedClient: 'http://x' }, /advertisedClient is not a valid ws: or wss: URL/],
-    ['a home that only a shell knows', { dataDir: '~/data' }, /dataDir begins with a ~[\s\S]*Write \/.*\/data\. /],
+    [
+      'a total queue limit below the one per client',
+      { clientQueueBytesTotal: '4194304' },
+      /clientQueueBytesTotal is 4194304, less than/,
+    ],
+    [
+      'an advertised URL with the wrong scheme',
+      { advertisedClient: 'http://x' },
+      /advertisedClient is not a valid ws: or wss: URL/,
+    ],
+    ['a path that starts with ~', { dataDir: '~/data' }, /dataDir begins with a ~[\s\S]*Write \/.*\/data\. /],
     ['a map for a value', { dataDir: new Map() }, /dataDir is not a single value/],
-  ])('%s', (_, changes, message) => expect(complaint(changes)).toMatch(message));
+  ])('%s', (_, changes, message) => expect(problemsOf(changes)).toMatch(message));
 
-  it('reports everything at once', () => {
-    expect(complaint({ clusterId: 'x', replica: 'y', client: 'z' }).match(/^error/gm)).toHaveLength(3);
+  it('reports all errors at once', () => {
+    expect(problemsOf({ clusterId: 'x', replica: 'y', client: 'z' }).match(/^error/gm)).toHaveLength(3);
   });
 
   it.each<[string, Record<string, unknown>, RegExp]>([
     ['an even count', { replicas: ['a:1', 'b:1', 'c:1', 'd:1'] }, /warning: replicas has 4 entries: an even number/],
     ['an open peer port without secret', { peerSecret: undefined }, /warning: peerSecret is not set although/],
-    ['a wildcard that cannot be told', { client: '0.0.0.0:7001' }, /warning: advertisedClient is not set/],
+    ['a wildcard that cannot be advertised', { client: '0.0.0.0:7001' }, /warning: advertisedClient is not set/],
     ['a privileged port', { client: 'h:80' }, /warning: client uses port 80/],
   ])('only warns of %s', (_, changes, message) => {
-    const text = complaint(changes);
+    const text = problemsOf(changes);
     expect(text).toMatch(message);
     expect(text).not.toMatch(/^error/m);
   });

@@ -21,8 +21,8 @@ describe('the examples in deploy', () => {
     expect(named.filter((metric) => !metricNames.includes(metric ?? ''))).toEqual([]);
   });
 
-  // Prometheus makes nothing of `found - repaired` while one is missing: damage that was never repaired raised no alert.
-  it('the damage alert has both its sides before anything is counted', async () => {
+  // `found - repaired` has no value while either series is missing, so unrepaired damage would raise no alert.
+  it('both series of the damage alert exist before anything is counted', async () => {
     const expression = /expr: (.*damage_found_total.*)/.exec(read('prometheus/alerts.yaml'))?.[1] ?? '';
     const named = expression.match(/\bkimberlite_[a-z_]+/g) ?? [];
     expect(named).toHaveLength(2);
@@ -39,7 +39,7 @@ describe('the examples in deploy', () => {
     expect(named.filter((variable) => !known.includes(variable))).toEqual([]);
   });
 
-  it('the configuration is a valid one', () => {
+  it('the configuration file is valid', () => {
     const loaded = loadConfig({ file: join(deploy, 'systemd/node.yaml') });
     expect(loaded.ok ? '' : explainProblems(loaded.error)).toBe('');
     expect(loaded.ok && loaded.value.warnings).toEqual([]);
@@ -54,7 +54,7 @@ describe('the examples in deploy', () => {
   it.each([
     ['compose', compose],
     ['kubernetes', pod],
-  ])('so is the environment of %s', (_, env) => {
+  ])('the environment of %s is a valid configuration', (_, env) => {
     const loaded = loadConfig({ file: join(deploy, 'systemd/node.yaml'), env });
     expect(loaded.ok ? explainProblems(loaded.value.warnings) : explainProblems(loaded.error)).toBe('');
     expect(loaded.value.config.advertisedClient).toBe(env.KIMBERLITE_ADVERTISED_CLIENT);

@@ -24,7 +24,7 @@ test('the default admits 10,000 clients where descriptors allow', () => {
   expect(Math.min(clientsMax, planDescriptors(clientsMax, 11_000).clients)).toBeGreaterThanOrEqual(10_000);
 });
 
-test('a limit that is too low is reported, with one that would do', () => {
+test('a limit that is too low is reported, with a sufficient value', () => {
   expect(descriptorProblems(2048, 1024)).toMatchObject([
     { key: 'clientsMax', message: expect.stringContaining('only 758 clients'), fix: expect.stringContaining('2950') },
   ]);

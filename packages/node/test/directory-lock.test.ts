@@ -36,7 +36,7 @@ describe('directory lock', () => {
 
   function otherProcess(
     container?: readonly string[],
-  ): Promise<{ readonly child: ChildProcess; readonly said: string }> {
+  ): Promise<{ readonly child: ChildProcess; readonly output: string }> {
     const script = ['--input-type=module', '-e', program, built];
     // In a container the directory has another path.
     const mount = ['sh', '-c', 'mount --bind "$0" "$0/volume" && exec "$@" "$0/volume"', directory];
@@ -51,7 +51,7 @@ describe('directory lock', () => {
         errors += text;
       });
       child.on('exit', () => reject(new Error(errors)));
-      child.stdout.on('data', (text) => resolve({ child, said: `${text}`.trim() }));
+      child.stdout.on('data', (text) => resolve({ child, output: `${text}`.trim() }));
     });
   }
 
@@ -69,36 +69,39 @@ describe('directory lock', () => {
     return 'ok';
   };
 
-  it('a second taker runs into it and learns who holds it; release frees it', async () => {
+  it("a second process is refused with the holder's pid, until the lock is released", async () => {
     const first = await lockDirectory(directory);
     if (!first.ok) throw new Error(first.error.message);
     const second = await lockDirectory(directory);
     expect(second.ok ? null : second.error).toMatchObject({ kind: 'in-use', pid: process.pid });
     expect(await isDirectoryLocked(directory)).toBe(true);
     const other = await otherProcess();
-    expect(other.said).toBe(`in-use ${process.pid}`);
+    expect(other.output).toBe(`in-use ${process.pid}`);
     await first.value.release();
     expect(await isDirectoryLocked(directory)).toBe(false);
     expect(await kindOf(directory)).toBe('ok');
   });
 
-  it.runIf(process.platform === 'linux')('is released whoever goes on listening to its holder', async () => {
-    const locked = await lockDirectory(directory);
-    if (!locked.ok) throw new Error(locked.error.message);
-    const { dev, ino } = await stat(directory, { bigint: true });
-    const asking = connect({ path: `\0kimberlite-${dev}-${ino}`, allowHalfOpen: true });
-    onTestFinished(() => void asking.destroy());
-    expect(String(await once(asking, 'data'))).toBe(String(process.pid));
-    let released = false;
-    void locked.value.release().then(() => {
-      released = true;
-    });
-    await eventually('it is released', () => released);
-  });
+  it.runIf(process.platform === 'linux')(
+    'can be released while a caller keeps its connection to the lock socket open',
+    async () => {
+      const locked = await lockDirectory(directory);
+      if (!locked.ok) throw new Error(locked.error.message);
+      const { dev, ino } = await stat(directory, { bigint: true });
+      const caller = connect({ path: `\0kimberlite-${dev}-${ino}`, allowHalfOpen: true });
+      onTestFinished(() => void caller.destroy());
+      expect(String(await once(caller, 'data'))).toBe(String(process.pid));
+      let released = false;
+      void locked.value.release().then(() => {
+        released = true;
+      });
+      await eventually('it is released', () => released);
+    },
+  );
 
   it('kill -9 of the holder frees it at once', async () => {
-    const { child, said } = await otherProcess();
-    expect(said).toBe('locked');
+    const { child, output } = await otherProcess();
+    expect(output).toBe('locked');
     const refused = await lockDirectory(directory);
     expect(refused.ok ? null : refused.error.pid).toBe(child.pid);
     await killed(child);
@@ -109,8 +112,8 @@ describe('directory lock', () => {
     beforeEach(() => mkdir(join(directory, 'volume')));
 
     it('holds while the holder is paused, ends with kill -9, and leaves no file', async () => {
-      const { child, said } = await otherProcess(namespaces);
-      expect(said).toBe('locked');
+      const { child, output } = await otherProcess(namespaces);
+      expect(output).toBe('locked');
       child.kill('SIGSTOP');
       expect([await kindOf(directory), await isDirectoryLocked(directory)]).toEqual(['in-use', true]);
       expect(await readdir(directory)).toEqual(['volume']);
@@ -120,7 +123,12 @@ describe('directory lock', () => {
 
     it('goes to exactly one of several simultaneous starts', async () => {
       const started = await Promise.all([1, 2, 3, 4].map(() => otherProcess([...namespaces, ...ownPids])));
-      expect(started.map(({ said }) => said.split(' ')[0]).sort()).toEqual(['in-use', 'in-use', 'in-use', 'locked']);
+      expect(started.map(({ output }) => output.split(' ')[0]).sort()).toEqual([
+        'in-use',
+        'in-use',
+        'in-use',
+        'locked',
+      ]);
     });
   });
 
@@ -143,7 +151,7 @@ describe('directory lock', () => {
     expect(await kindOf(directory)).toBe('in-use');
   });
 
-  it('no second path leads around it', async () => {
+  it('holds when the directory is reached through a symlink', async () => {
     const first = await lockDirectory(directory);
     const link = `${directory}-link`;
     await symlink(directory, link);
@@ -155,12 +163,12 @@ describe('directory lock', () => {
     if (first.ok) await first.value.release();
   });
 
-  it('says what is wrong with the directory', async () => {
+  it('reports a missing directory, and a path that is not a directory', async () => {
     expect(await kindOf(join(directory, 'none'))).toBe('missing-directory');
     expect(await kindOf(built)).toBe('not-a-directory');
   });
 
-  it('elsewhere than on Linux, a file with the process id does it', async () => {
+  it('uses a file with the process id outside Linux', async () => {
     const place = join(directory, 'd');
     await mkdir(place);
     const first = await lockDirectory(place, { platform: 'darwin' });

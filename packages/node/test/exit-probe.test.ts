@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { err, ok, socketLookup } from '@kimberlite/base';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Address } from '../src/network/address.ts';
@@ -38,7 +38,7 @@ async function finishProbes(): Promise<void> {
   probe.disconnected();
   vi.advanceTimersByTime(probeDelayMs);
   await new Promise((resolve) => exited.mockImplementation(resolve));
-  for (let turn = 0; turn < 5; turn++) await nextTurn();
+  for (let i = 0; i < 5; i++) await nextIteration();
 }
 
 it('reports once when the port refuses, and not before the delay', async () => {

@@ -14,7 +14,7 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-/** From now on nobody hears of a file that was opened before the returned function is called. */
+/** Delays the callbacks of `fs.open` until the returned function is called. */
 function holdOpened(): () => void {
   const held: (() => void)[] = [];
   const open = (path: string, flags: number, opened: (cause: Error | null, fd: number) => void): void =>
@@ -24,14 +24,14 @@ function holdOpened(): () => void {
   return () => {
     fs.open = openNow;
     syncBuiltinESMExports();
-    for (const tell of held) tell();
+    for (const callback of held) callback();
   };
 }
 
 const call = <T>(start: (done: (result: Result<T, DiskError>) => void) => void): Promise<Result<T, DiskError>> =>
   new Promise(start);
 
-it('a file that was replaced or removed while it was being opened is not taken for the one of that name', async () => {
+it('a file that is replaced or removed while it is being opened is not cached under its old name', async () => {
   const directory = fs.mkdtempSync(join(tmpdir(), 'kimberlite-file-disk-'));
   for (const name of ['old', 'new', 'gone']) fs.writeFileSync(join(directory, name), name);
   const disk = createFileDisk({ directory });
@@ -39,23 +39,20 @@ it('a file that was replaced or removed while it was being opened is not taken f
     const read = await call<Uint8Array>((done) => disk.read(file, 0, 3, done));
     return read.ok ? new TextDecoder().decode(read.value) : read.error.code;
   };
-  const tell = holdOpened();
+  const releaseOpens = holdOpened();
   const before = [textOf('old'), textOf('old'), textOf('gone')];
   await new Promise((resolve) => setTimeout(resolve, 20));
   expect((await call<void>((done) => disk.rename('new', 'old', done))).ok).toBe(true);
   expect((await call<void>((done) => disk.remove('gone', done))).ok).toBe(true);
-  tell();
+  releaseOpens();
   expect(await Promise.all(before)).toEqual(['old', 'old', 'gon']);
   expect([await textOf('old'), await textOf('gone')]).toEqual(['new', 'missing']);
   await new Promise<void>((resolve) => disk.close(resolve));
   fs.rmSync(directory, { recursive: true });
 });
 
-it.runIf(process.platform === 'linux')(
-  'a file system that does not say how large it is counts as one with room',
-  async () => {
-    const disk = createFileDisk({ directory: '/proc', readOnly: true });
-    expect(fs.statfsSync('/proc').blocks).toBe(0);
-    expect(await call<number>((done) => disk.free(done))).toMatchObject({ ok: true, value: Number.MAX_SAFE_INTEGER });
-  },
-);
+it.runIf(process.platform === 'linux')('a file system that reports no size counts as having free space', async () => {
+  const disk = createFileDisk({ directory: '/proc', readOnly: true });
+  expect(fs.statfsSync('/proc').blocks).toBe(0);
+  expect(await call<number>((done) => disk.free(done))).toMatchObject({ ok: true, value: Number.MAX_SAFE_INTEGER });
+});

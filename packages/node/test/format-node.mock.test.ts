@@ -22,7 +22,7 @@ vi.mock('node:fs/promises', async (original) => {
   };
 });
 
-test('the name of a new data directory is durable, and those of the directories made for it', async () => {
+test('a new data directory and its new parents are made durable', async () => {
   const root = await mkdtemp(join(tmpdir(), 'kimberlite-format-'));
   try {
     const dataDir = join(root, 'a', 'b', 'data');

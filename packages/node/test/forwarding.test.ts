@@ -75,7 +75,7 @@ it('stops reading from the target while the client does not read, and loses noth
   expect(received).toEqual(sent);
 });
 
-it.each(['client', 'target', 'peer connection'])('closes both ends when the %s goes', async (what) => {
+it.each(['client', 'target', 'peer connection'])('closes both ends when the %s closes', async (what) => {
   const { dial, served, gateway } = await pair();
   const client = await dial();
   if (what === 'client') client.terminate();

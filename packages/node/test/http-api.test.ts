@@ -88,7 +88,7 @@ test.each<[string, string, RequestInit['body'], object, number]>([
   ['commands; split', '/v1/exec', `[${Array(commandsMax + 1).fill(anyCommand)}]`, {}, 413],
   ['bytes; split', '/v1/exec', ' '.repeat(bodyBytesMax + 1), {}, 413],
   ['larger than', '/v1/exec', new Blob([' '.repeat(bodyBytesMax + 1)]).stream(), {}, 413],
-])('a refusal says %s', async (message, path, body, headers, status) => {
+])('a refusal states: %s', async (message, path, body, headers, status) => {
   const openStream = vi.fn(silentStream);
   const { post } = await start({ openStream });
   const error = { message: expect.stringContaining(message), outcome: 'not-applied', retryable: false };

@@ -95,7 +95,7 @@ test('a short request does not wait for the end of a long one', async () => {
   await long;
 });
 
-test('unread responses stop commands that return rows, and every row tells what happened', async () => {
+test('unread responses stop commands that return rows, and every row reports its outcome', async () => {
   const { post, budget, counted } = await start(protocolVersion, 2_000_000);
   const resize = budget.open();
   const answer = await post([7, ...Array(40).fill(count(large)), 7], undefined, resize);

@@ -24,11 +24,11 @@ const hello = (replica: number): PeerHello => ({
 const side = (
   which: HandshakeSide,
   secret: string | null,
-  remembered: (their: PeerHello) => string | null = () => null,
+  historyProblem: (their: PeerHello) => string | null = () => null,
 ): PeerHandshake =>
   new PeerHandshake({
     side: which,
-    remembered,
+    historyProblem,
     own: hello(which === 'dialer' ? 2 : 0),
     expected: which === 'dialer' ? replicaId(0) : null,
     secret,
@@ -51,7 +51,7 @@ describe('the handshake of replicas', () => {
     expect(acceptor.receive(two)).toMatchObject({ type: 'accepted', hello: { replica: 2 } });
   });
 
-  it('refuses whoever says of itself what cannot be', () => {
+  it('refuses a peer whose hello contradicts the peer history', () => {
     const acceptor = side('acceptor', null, ({ view }) => `was in another view than ${view}`);
     acceptor.receive(side('dialer', null).challenge());
     const dialer = side('dialer', null);
@@ -76,26 +76,26 @@ describe('the handshake of replicas', () => {
     expect(outcome(acceptor.receive(frame))).toBe('accepted');
   });
 
-  it('what one connection proved proves nothing on another', () => {
+  it('refuses a proof that is replayed on another connection', () => {
     const secret = 'a shared secret of some length';
-    const heard = frameOf(side('dialer', secret).receive(side('acceptor', secret).challenge()));
+    const captured = frameOf(side('dialer', secret).receive(side('acceptor', secret).challenge()));
     const another = side('acceptor', secret);
     another.receive(side('dialer', secret).challenge());
-    expect(outcome(another.receive(heard))).toBe('wrong-secret');
+    expect(outcome(another.receive(captured))).toBe('wrong-secret');
   });
 
-  it("a proof cannot be sent back as the other side's own", () => {
+  it('refuses a proof that is reflected to its sender', () => {
     const secret = 'a shared secret of some length';
     const acceptor = side('acceptor', secret);
-    // Somebody without the secret dials, and gets the acceptor to prove itself.
+    // A caller without the secret dials, and obtains the acceptor's proof.
     const mallory = side('dialer', 'x'.repeat(16));
     const proof = frameOf(acceptor.receive(mallory.challenge()));
     expect(outcome(acceptor.receive(proof))).toBe('wrong-secret');
   });
 
-  /** What becomes of two releases that meet: what the dialer, replica 2, and the acceptor, replica 0, make of it. */
-  const meeting = (dialer: Partial<PeerHello>, acceptor: Partial<PeerHello>): readonly HandshakeStep[] => {
-    const known = { secret: null, codec, remembered: () => null } as const;
+  /** The handshake results of the dialer (replica 2) and the acceptor (replica 0). */
+  const handshakeOf = (dialer: Partial<PeerHello>, acceptor: Partial<PeerHello>): readonly HandshakeStep[] => {
+    const known = { secret: null, codec, historyProblem: () => null } as const;
     const two = new PeerHandshake({
       side: 'dialer',
       own: { ...hello(2), ...dialer },
@@ -118,7 +118,7 @@ describe('the handshake of replicas', () => {
     ['a newer one', release(2, 4, 3), release(1, 3, 3), 3],
     ['one that has not read its log yet', release(1, 2, 0), release(2, 3, 2), 2],
   ])('two releases speak the newest version they have in common: %s', (_, theirs, ours, version) => {
-    for (const step of meeting(theirs, ours)) expect(step).toMatchObject({ type: 'accepted', version });
+    for (const step of handshakeOf(theirs, ours)) expect(step).toMatchObject({ type: 'accepted', version });
   });
 
   it.each([
@@ -146,11 +146,11 @@ describe('the handshake of replicas', () => {
       release(1, 2, 1),
       /^protocol 1 is in force.*install an intermediate release on replica 2$/,
     ],
-  ])('releases that cannot run together are told apart on both sides, with what to do: %s', (_, theirs, ours, text) => {
-    for (const step of meeting(theirs, ours)) {
+  ])('both sides refuse incompatible releases, and name the fix: %s', (_, theirs, ours, text) => {
+    for (const step of handshakeOf(theirs, ours)) {
       expect(step).toMatchObject({ type: 'refused', refusal: { code: 'wrong-version' } });
       if (step.type === 'refused') expect(step.refusal.message).toMatch(text);
-      // What does not fit a close frame would be cut.
+      // A longer message would be truncated in the close frame.
       if (step.type === 'refused') expect(step.refusal.message.length).toBeLessThanOrEqual(123);
     }
   });
@@ -161,13 +161,13 @@ describe('the handshake of replicas', () => {
     [{ voters: [0, 1, 2, 3, 4, 5] }, { voters: [0, 1, 2, 3, 4] }],
     [{ checkpointInterval: 1_048_576 }, { checkpointInterval: 1_048_575 }],
   ])('fits the refusal of %j into a close reason', (theirs, ours) => {
-    for (const step of meeting(theirs, ours)) {
+    for (const step of handshakeOf(theirs, ours)) {
       expect(step.type).toBe('refused');
       if (step.type === 'refused') expect(Buffer.byteLength(step.refusal.message)).toBeLessThanOrEqual(123);
     }
   });
 
-  it.each([0, 1, 37, 39, 4096])('survives %i bytes of anything, at either step', (length) => {
+  it.each([0, 1, 37, 39, 4096])('does not throw on %i arbitrary bytes, at either step', (length) => {
     const anything = Uint8Array.from({ length }, (_, i) => (i * 73) & 255);
     expect(outcome(side('acceptor', null).receive(anything))).toBe('bad-frame');
     const acceptor = side('acceptor', null);

@@ -34,10 +34,10 @@ interface NodeChanges {
   readonly secret?: string | null;
   readonly queueBytesMax?: number;
   readonly listen?: Address;
-  /** Why another replica is not to be heard. */
-  readonly remembered?: string;
-  readonly disagreed?: (message: string) => void;
-  /** It does not know yet what its directory holds. */
+  /** Why the peer history refuses other replicas. */
+  readonly historyProblem?: string;
+  readonly groupMismatch?: (message: string) => void;
+  /** The node has not read its data directory yet. */
   readonly opening?: boolean;
 }
 
@@ -74,7 +74,7 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     replica: replicaId(replica),
     addresses,
     hello: () => (changes.opening === true ? null : hello),
-    wipedPeerCheck: { problem: () => changes.remembered ?? null, heard: () => {} },
+    wipedPeerCheck: { problem: () => changes.historyProblem ?? null, record: () => {} },
     secret: changes.secret ?? null,
     codec,
     queueBytesMax: changes.queueBytesMax ?? 1_000_000,
@@ -82,7 +82,7 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     forwarded: ({ socket }) => socket.destroy(),
     random: seedRandom(replica),
     receive: (from, frame) => received.push({ from, text: Buffer.from(frame).toString() }),
-    disagreed: changes.disagreed ?? (() => {}),
+    groupMismatch: changes.groupMismatch ?? (() => {}),
     logger,
     metrics,
   });
@@ -102,7 +102,7 @@ async function pair(lower: NodeChanges = {}, higher: NodeChanges = {}): Promise<
 const connected = (a: Node, peer: number): boolean => a.network.problems().get(replicaId(peer)) === null;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-describe('two replicas that belong together', () => {
+describe('two replicas of one cluster', () => {
   it.each([null, 'the same secret on both sides'])('exchange frames both ways (secret: %s)', async (secret) => {
     const [zero, two] = await pair({ secret }, { secret });
     await eventually('both sides are connected', () => connected(zero, 2) && connected(two, 0));
@@ -118,7 +118,7 @@ describe('two replicas that belong together', () => {
     expect(zero.network.hellos()[2]?.endpoint).toBe('ws://node-2');
   });
 
-  it('is connected again soon after the lower one was restarted', async () => {
+  it('reconnect soon after the lower one restarts', async () => {
     const [zero, two] = await pair();
     await eventually('connected', () => connected(two, 0));
     await zero.network.close();
@@ -130,7 +130,7 @@ describe('two replicas that belong together', () => {
     expect(performance.now() - start).toBeLessThan(1000);
   });
 
-  it('find each other where the log is right, and where the configuration is: a machine may have moved', async () => {
+  it('connect at the logged or the configured address, whichever works', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     const [there, gone] = [`127.0.0.1:${zero.at.port}`, `127.0.0.1:${alsoUnused.at.port}`];
     const moved = await node(1, [zero.at, nowhere, nowhere]);
@@ -143,7 +143,7 @@ describe('two replicas that belong together', () => {
     await eventually('found where the log says', () => connected(added, 0));
   });
 
-  it('say once what is wrong at each place where a replica may be', async () => {
+  it('log one failure for each candidate address', async () => {
     const server = createServer((socket) => socket.destroy());
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     closing.push(() => server.close());
@@ -152,22 +152,22 @@ describe('two replicas that belong together', () => {
     two.network.meet([`127.0.0.1:${port}`]);
     two.network.dial();
     const lines = (): number => two.logger.text().match(/cannot reach a replica/g)?.length ?? 0;
-    await eventually('both are said', () => lines() === 2);
+    await eventually('both are logged', () => lines() === 2);
     await new Promise((resolve) => setTimeout(resolve, 1000));
     expect(lines()).toBe(2);
   });
 
-  it('drops and counts what cannot be sent, without an error', async () => {
+  it('drop and count frames that cannot be sent, without an error', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     zero.network.send(replicaId(1), bytes('lost'));
     expect(await sample(zero.metrics, 'kimberlite_peer_frames_dropped_total{peer="1"}')).toBe(1);
   });
 
-  it('keeps no more than its bound for a peer that does not read', async () => {
+  it('queue no more than the limit for a peer that does not read', async () => {
     const [zero, two] = await pair({ queueBytesMax: 100_000 });
     await eventually('connected', () => connected(zero, 2) && connected(two, 0));
     const frame = new Uint8Array(60_000);
-    // All in one turn: nothing leaves the process in between.
+    // Within one event-loop iteration, so that the queue does not drain.
     for (let i = 0; i < 50; i++) zero.network.send(replicaId(2), frame);
     expect(await sample(zero.metrics, 'kimberlite_peer_frames_sent_total{peer="2"}')).toBe(1);
     expect(await sample(zero.metrics, 'kimberlite_peer_frames_dropped_total{peer="2"}')).toBe(49);
@@ -187,23 +187,23 @@ describe('two replicas that belong together', () => {
     expect(text).not.toContain('kimberlite_peer_round_trip_seconds{');
   });
 
-  it('believes the newest connection of a pair: the older one may be half open', async () => {
+  it('keep the newest connection, because the older may be half open', async () => {
     const [zero, two] = await pair();
     await eventually('connected', () => connected(zero, 2) && connected(two, 0));
     const twin = await node(2, [zero.at, nowhere, nowhere]);
     twin.network.dial();
     await eventually('the twin is connected', () => connected(twin, 0));
     twin.network.send(replicaId(0), bytes('newest'));
-    await eventually('it is heard', () => zero.received.some((frame) => frame.text === 'newest'));
-    await eventually('the older one says what that means', () =>
+    await eventually('its frame is received', () => zero.received.some((frame) => frame.text === 'newest'));
+    await eventually('the older one logs the conflict', () =>
       two.logger.text('error').includes('another process runs as replica 2'),
     );
     await twin.network.close();
   });
 
-  it('notices a peer that went silent without closing, and dials again', async () => {
+  it('detect a connection that went silent without closing, and redial', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
-    // Between the two a wire that can be cut without a word: no FIN, no RST.
+    // A proxy that can fail silently, without FIN or RST.
     const wire = await startProxy({ to: zero.at.port });
     closing.push(wire.close);
     const two = await node(2, [wire.address, nowhere, nowhere]);
@@ -211,7 +211,7 @@ describe('two replicas that belong together', () => {
     await eventually('connected', () => connected(two, 0) && connected(zero, 2));
     wire.cut();
     await eventually('both ends notice', () => !connected(two, 0) && !connected(zero, 2), 15_000);
-    await eventually('and say so', () =>
+    await eventually('the loss is logged', () =>
       /lost the connection to a replica.*no reply to 3 pings/.test(two.logger.text()),
     );
     wire.restore();
@@ -234,7 +234,7 @@ describe('two replicas that belong together', () => {
     expect(ping).toHaveBeenCalledTimes(2);
   });
 
-  it('stay connected while more of a large frame comes, however long that takes', async () => {
+  it('stay connected while a large frame arrives slowly', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     closing.push(() => vi.useRealTimers());
     const zero = await node(0, [nowhere, nowhere, nowhere]);
@@ -252,7 +252,7 @@ describe('two replicas that belong together', () => {
   });
 });
 
-describe('what does not belong together is told apart, on both sides', () => {
+describe('mismatched nodes', () => {
   const cases: readonly (readonly [string, NodeChanges, string, RegExp])[] = [
     ['another cluster', { hello: { cluster: clusterId('f'.repeat(32)) } }, 'wrong-cluster', /cluster f{32}/],
     [
@@ -265,7 +265,7 @@ describe('what does not belong together is told apart, on both sides', () => {
     ['another pipeline', { hello: { pipelineMax: 9 } }, 'wrong-limits', /pipelineMax/],
     ['another number of slots', { hello: { slots: 7 } }, 'wrong-limits', /slots/],
     ['another checkpoint interval', { hello: { checkpointInterval: 7 } }, 'wrong-limits', /checkpointInterval/],
-    ['another beginning', { hello: { began: 'op 9 (ab)' } }, 'wrong-cluster', /restore all from one backup/],
+    ['another initial state', { hello: { began: 'op 9 (ab)' } }, 'wrong-cluster', /restore all from one backup/],
     [
       'other data under one clusterId',
       { hello: { firstOp: 'b'.repeat(32) } },
@@ -275,9 +275,9 @@ describe('what does not belong together is told apart, on both sides', () => {
     ['the same replica', { hello: { replica: replicaId(0) } }, 'wrong-replica', /both nodes run as replica 0/],
     ['a secret where there is none', { secret: 'only here, long enough' }, 'wrong-secret', /peerSecret/],
   ];
-  it.each(cases)('%s', async (_, higher, code, message) => {
+  it.each(cases)('both log the refusal of %s', async (_, higher, code, message) => {
     const [zero, two] = await pair({}, higher);
-    await eventually('both logs say why', () => [zero, two].every((n) => n.logger.text('error').includes(code)));
+    await eventually('both log the reason', () => [zero, two].every((n) => n.logger.text('error').includes(code)));
     expect(`${zero.logger.text('error')}\n${two.logger.text('error')}`).toMatch(message);
     expect(connected(zero, 2) || connected(two, 0)).toBe(false);
     expect(await sample(zero.metrics, `kimberlite_peer_refusals_total{reason="${code}"}`)).toBeGreaterThan(0);
@@ -285,44 +285,44 @@ describe('what does not belong together is told apart, on both sides', () => {
     expect([zero.received, two.received]).toEqual([[], []]);
   });
 
-  it('both hear of it when they list different replicas, and of nothing else', async () => {
-    const heard: string[] = [];
-    const disagreed = (message: string): void => void heard.push(message);
-    await pair({ disagreed }, { disagreed, hello: { voters: [0, 1, 2, 3, 4] } });
-    await eventually('both know', () => new Set(heard).size === 2);
+  it('both report a group mismatch if they list different replicas, but not for other differences', async () => {
+    const mismatches: string[] = [];
+    const groupMismatch = (message: string): void => void mismatches.push(message);
+    await pair({ groupMismatch }, { groupMismatch, hello: { voters: [0, 1, 2, 3, 4] } });
+    await eventually('both report it', () => new Set(mismatches).size === 2);
     const others: string[] = [];
-    const [zero] = await pair({ disagreed: (message) => others.push(message) }, { hello: { slots: 7 } });
+    const [zero] = await pair({ groupMismatch: (message) => others.push(message) }, { hello: { slots: 7 } });
     await eventually('it is refused', () => zero.logger.text('error').includes('slots'));
     expect(others).toEqual([]);
   });
 
-  it('different secrets', async () => {
+  it('both log wrong-secret if their secrets differ', async () => {
     const [zero, two] = await pair({ secret: 'one secret of the two' }, { secret: 'the other of the two' });
-    await eventually('both logs say why', () =>
+    await eventually('both log the reason', () =>
       [zero, two].every((n) => n.logger.text('error').includes('wrong-secret')),
     );
     expect(connected(zero, 2) || connected(two, 0)).toBe(false);
   });
 
-  it('a replica at the address of another', async () => {
+  it('the dialer refuses a replica that answers at the address of another', async () => {
     const one = await node(1, [nowhere, nowhere, nowhere]);
     const two = await node(2, [one.at, nowhere, nowhere]);
     two.network.dial();
-    await eventually('the dialler says so', () =>
+    await eventually('the dialer logs it', () =>
       two.logger.text('error').includes('replica 1 answered at the address of replica 0'),
     );
     expect(connected(two, 0)).toBe(false);
   });
 
-  it('a lower replica that dials a higher one', async () => {
+  it('a replica refuses a dial from a lower id', async () => {
     const two = await node(2, [nowhere, nowhere, nowhere]);
-    // Configured as replica 2, so that it dials, but introduces itself as 1.
+    // Configured as replica 2, so that it dials, but its hello claims replica 1.
     const one = await node(2, [two.at, nowhere, nowhere], { hello: { replica: replicaId(1) } });
     one.network.dial();
     await eventually('it is refused', () => two.logger.text('error').includes('only the higher id dials'));
   });
 
-  it('the same refusal again and again is one line', async () => {
+  it('a repeated refusal is logged once', async () => {
     const [zero, two] = await pair({}, { secret: 'only here, long enough' });
     const refusals = 'kimberlite_peer_refusals_total{reason="wrong-secret"}';
     let seen = 0;
@@ -339,9 +339,9 @@ describe('what does not belong together is told apart, on both sides', () => {
   it.each([
     ['that was dialled', 0],
     ['that has dialled', 2],
-  ])('a refusal by the side %s alone is one line on the other too, and no connection', async (_, refusing) => {
-    const forgets: NodeChanges = { remembered: 'empty it' };
-    const [zero, two] = await pair(refusing === 0 ? forgets : {}, refusing === 2 ? forgets : {});
+  ])('a refusal only by the side %s is logged once by the other, which stays disconnected', async (_, refusing) => {
+    const refusingSide: NodeChanges = { historyProblem: 'empty it' };
+    const [zero, two] = await pair(refusing === 0 ? refusingSide : {}, refusing === 2 ? refusingSide : {});
     const [here, there] = refusing === 0 ? [zero, two] : [two, zero];
     const refusals = 'kimberlite_peer_refusals_total{reason="forgotten"}';
     let seen = 0;
@@ -351,13 +351,13 @@ describe('what does not belong together is told apart, on both sides', () => {
       });
       return seen >= 6;
     });
-    const said = there.logger.lines.filter(({ fields }) => fields['peer'] === refusing).map(({ message }) => message);
-    expect(said).toEqual(['refused by a replica: empty it']);
+    const logged = there.logger.lines.filter(({ fields }) => fields['peer'] === refusing).map(({ message }) => message);
+    expect(logged).toEqual(['refused by a replica: empty it']);
     expect(there.network.problems().get(replicaId(refusing))).toContain('refused by the peer: forgotten');
   });
 });
 
-describe('strangers on the peer port', () => {
+describe('unexpected callers on the peer port', () => {
   const dial = async (url: string, options: object = {}): Promise<{ socket: WebSocket; ended: Promise<string> }> => {
     const socket = new WebSocket(url, options);
     closing.push(() => socket.terminate());
@@ -369,11 +369,11 @@ describe('strangers on the peer port', () => {
     return { socket, ended };
   };
 
-  it('replicas that come while this one reads its directory are told so, without an alarm', async () => {
+  it('a replica that dials during startup gets 503, which is neither logged nor counted', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere], { opening: true });
     const two = await node(2, [zero.at, nowhere, nowhere]);
     two.network.dial();
-    await eventually('it is said', () => two.logger.text().includes('cannot reach a replica'));
+    await eventually('it is logged', () => two.logger.text().includes('cannot reach a replica'));
     expect(two.network.problems().get(replicaId(0))).toBe('HTTP 503: this node is still opening its data directory');
     expect(zero.logger.lines).toEqual([]);
     expect(await sample(zero.metrics, 'kimberlite_peer_refusals_total{reason="stranger"}')).toBe(0);
@@ -385,7 +385,7 @@ describe('strangers on the peer port', () => {
     expect(await ended).toBe('http 403');
   });
 
-  it('plain HTTP is told what the port is for', async () => {
+  it('plain HTTP gets 426 with the purpose of the port', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     const response = await fetch(`http://127.0.0.1:${zero.at.port}/`);
     expect([response.status, await response.text()]).toEqual([426, expect.stringContaining('other replicas')]);
@@ -395,7 +395,7 @@ describe('strangers on the peer port', () => {
     ['garbage', bytes('hello?'), '4006'],
     ['text', 'hello?', '4006'],
     ['a frame over the bound', new Uint8Array(4_194_305), '1009'],
-  ])('%s ends the connection and nothing else', async (_, sent, code) => {
+  ])('%s closes only that connection', async (_, sent, code) => {
     const [zero, two] = await pair();
     await eventually('connected', () => connected(zero, 2) && connected(two, 0));
     const { socket, ended } = await dial(`ws://127.0.0.1:${zero.at.port}/peer`);
@@ -404,14 +404,14 @@ describe('strangers on the peer port', () => {
     expect(connected(zero, 2)).toBe(true);
   });
 
-  it('a challenge played back to its sender proves nothing', async () => {
+  it('an echoed challenge is refused', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere], { secret: 'a secret of some length' });
     const { socket, ended } = await dial(`ws://127.0.0.1:${zero.at.port}/peer`);
     socket.on('message', (data: Buffer) => socket.send(data));
     expect(await ended).toMatch(/^4006 .*echoed the handshake challenge/);
   });
 
-  it('silence is ended by the deadline', async () => {
+  it('a silent connection is closed at the handshake timeout', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     const { ended } = await dial(`ws://127.0.0.1:${zero.at.port}/peer`);
     expect(await ended).toMatch(/^4007/);

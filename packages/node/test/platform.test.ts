@@ -11,8 +11,8 @@ import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../src/network/truncate-utf8.ts';
 import { eventually } from './eventually.ts';
 
-describe('checksums of the platform', () => {
-  it.each([0, 1, 55, 56, 64, 65, 4096, 100_001])('equal the plain ones, %i bytes', (length) => {
+describe('native checksums', () => {
+  it.each([0, 1, 55, 56, 64, 65, 4096, 100_001])('equal the portable ones for %i bytes', (length) => {
     const bytes = Uint8Array.from({ length }, (_, i) => (i * 31 + 7) & 255);
     expect(nodeHasher(bytes)).toBe(sha256Hasher(bytes));
     expect(nodeCrc32(bytes)).toBe(crc32(bytes));
@@ -21,7 +21,7 @@ describe('checksums of the platform', () => {
   });
 });
 
-describe('text decoded by the platform', () => {
+describe('native text decoding', () => {
   const texts = [
     '',
     'x'.repeat(47),
@@ -31,12 +31,12 @@ describe('text decoded by the platform', () => {
     `\ufeff${'a'.repeat(60)}`,
     '🦜'.repeat(40),
   ];
-  it.each(texts)('equals the plain one: %s', (text) => {
+  it.each(texts)('equals the portable decoder: %s', (text) => {
     const bytes = encodeUtf8(`<${text}>`);
     expect(nodeDecodeText(bytes, 1, bytes.length - 1)).toBe(text);
     expect(decodeUtf8(bytes, 1, bytes.length - 1)).toBe(text);
   });
-  it('refuses what the plain one refuses', () => {
+  it('refuses what the portable decoder refuses', () => {
     // Cut off, overlong, a surrogate, beyond the last code point, a stray continuation.
     for (const bad of [
       [0xe2, 0x82],
@@ -57,7 +57,7 @@ describe('text decoded by the platform', () => {
       }
     }
   });
-  it('equals the plain one on random bytes', () => {
+  it('equals the portable decoder on random bytes', () => {
     let seed = 7;
     for (let round = 0; round < 3000; round++) {
       const bytes = Uint8Array.from({ length: 64 }, (_, i) => {
@@ -79,22 +79,22 @@ describe('clock', () => {
       () => monotonicMs,
     );
     const seen: number[] = [];
-    const look = (): void => {
+    const check = (): void => {
       const { realtimeUs, monotonicUs } = clock.read();
       expect(monotonicUs).toBe(Math.floor(monotonicMs * 1000));
       expect(Math.abs(realtimeUs - Math.floor(wallMs) * 1000)).toBeLessThan(1000);
       seen.push(realtimeUs);
     };
     for (let i = 0; i < 100; i++) {
-      look();
+      check();
       wallMs += 0.0371;
       monotonicMs += 0.0371;
     }
     expect(new Set(seen).size).toBe(100);
     wallMs -= 3_600_000;
-    look();
+    check();
     wallMs += 7_200_000;
-    look();
+    check();
   });
 });
 
@@ -117,7 +117,7 @@ describe('timers', () => {
     timers.defer(() => {
       deferred = true;
     });
-    await eventually('the deferred turn ran', () => deferred);
+    await eventually('the deferred callback ran', () => deferred);
     expect(fired).toHaveLength(2);
   });
 
@@ -155,14 +155,14 @@ describe('timers', () => {
     expect(fired).toEqual(['heartbeat', 'ping', 'audit']);
   });
 
-  it('what was read after a pause counts before the timeout it belies', async () => {
+  it('handle input that arrived during a stall before an overdue timeout', async () => {
     const { createServer, connect } = await import('node:net');
     const fired: string[] = [];
     const timers = new NodeTimers((name) => fired.push(name));
-    let heard = 0;
+    let received = 0;
     const server = createServer((socket) => {
       socket.on('data', () => {
-        heard += 1;
+        received += 1;
         timers.set('heartbeat-timeout', 60_000);
       });
     });
@@ -171,15 +171,15 @@ describe('timers', () => {
     const client = connect(address !== null && typeof address === 'object' ? address.port : 0, '127.0.0.1');
     await new Promise<void>((resolve) => client.once('connect', () => resolve()));
     client.write('first');
-    await eventually('the connection works', () => heard === 1);
+    await eventually('the connection works', () => received === 1);
     timers.set('heartbeat-timeout', 5);
     client.write('a heartbeat');
-    // The process stands still until the timeout is overdue.
+    // Stall the process until the timeout is overdue.
     const until = performance.now() + 30;
     while (performance.now() < until);
-    await eventually('it was heard', () => heard === 2);
-    let turns = 0;
-    await eventually('some turns passed', () => ++turns > 10);
+    await eventually('it was received', () => received === 2);
+    let polls = 0;
+    await eventually('ten polls passed', () => ++polls > 10);
     expect(fired).toEqual([]);
     timers.close();
     client.destroy();
@@ -188,14 +188,14 @@ describe('timers', () => {
 });
 
 describe('logger', () => {
-  it('waits for no reader that stands still, and gives it all when it goes on', async () => {
+  it('does not block on a stalled reader, and delivers every line once it resumes', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'kimberlite-logger-'));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const pipe = join(directory, 'pipe');
     execFileSync('mkfifo', [pipe]);
     const fd = openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK);
     onTestFinished(() => closeSync(fd));
-    const logger = createLogger({ level: 'info', replica: 0, standing: () => undefined, to: openLogStream(fd) });
+    const logger = createLogger({ level: 'info', replica: 0, position: () => undefined, to: openLogStream(fd) });
     // More than a pipe holds.
     const count = 1000;
     for (let line = 0; line < count; line++) logger.write('info', 'x'.repeat(200), { line });
@@ -213,12 +213,12 @@ describe('logger', () => {
     expect(lines.map((line) => (JSON.parse(line) as { line: number }).line)).toEqual([...lines.keys()]);
   });
 
-  it("puts replica, view and op on each line; the line's own win", () => {
+  it('adds replica, view and op to each line, unless the line has its own', () => {
     const lines: string[] = [];
     const logger = createLogger({
       level: 'info',
       replica: 2,
-      standing: () => ({ view: 7, op: 40 }),
+      position: () => ({ view: 7, op: 40 }),
       to: { write: (line) => void lines.push(line) },
     });
     logger.write('info', 'here', { peer: 1 });
@@ -234,7 +234,7 @@ describe('logger', () => {
   });
 });
 
-it('text is cut at whole characters', () => {
+it('text is truncated at a character boundary', () => {
   expect(truncateUtf8('é'.repeat(10), 20)).toBe('é'.repeat(10));
   expect(truncateUtf8('é'.repeat(11), 20)).toBe(`${'é'.repeat(8)}…`);
   expect(new TextEncoder().encode(truncateUtf8('😀'.repeat(50), 123)).length).toBeLessThanOrEqual(123);

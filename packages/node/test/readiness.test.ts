@@ -9,7 +9,7 @@ const well: NodeCondition = {
   status: 'normal',
   loading: null,
   divergence: null,
-  waitsFor: null,
+  operatorProblem: null,
   fatal: null,
   stopping: false,
   replica: 0,
@@ -22,7 +22,7 @@ const well: NodeCondition = {
 const ready = (changes: Partial<NodeCondition>): string => reportHealth(readyChecks({ ...well, ...changes })).text;
 
 describe('readiness', () => {
-  it('is a line a check', () => {
+  it('lists one check per line', () => {
     expect(ready({})).toBe('[+]ports ok\n[+]log ok\n[+]state ok\n[+]replica ok\n[+]peers ok\n[+]serving ok\n');
   });
 
@@ -44,8 +44,8 @@ describe('readiness', () => {
       /\[-\]replica is in quarantined: its state differs at op 64\n/,
     ],
     [
-      'a checkpoint that nobody has',
-      { status: 'recovering', waitsFor: 'no other node\noffers one' },
+      'a checkpoint that no peer has',
+      { status: 'recovering', operatorProblem: 'no other node\noffers one' },
       /\[-\]replica is in recovering: no other node offers one\n/,
     ],
     ['lag', { health: { ...health, lag: 3696, isCaughtUp: false } }, /\[-\]replica is catching up: 3696 committed ops/],
@@ -66,9 +66,9 @@ describe('readiness', () => {
       },
       /\[-\]peers reaches 1 of 3 replicas, less than a majority \(replica 1: ECONNREFUSED; replica 2: wrong-cluster: x\)\n/,
     ],
-  ])('says so of %s', (_, changes, line) => expect(ready(changes)).toMatch(line));
+  ])('reports %s', (_, changes, line) => expect(ready(changes)).toMatch(line));
 
-  it('a majority is enough', () => {
+  it('needs only a majority of connections', () => {
     expect(
       ready({
         peers: new Map([
@@ -90,7 +90,7 @@ describe('readiness', () => {
     ).toContain('[-]peers');
   });
 
-  it('a replica that cannot go on is not alive; one that waits for others is', () => {
+  it('a failed replica is not live, but one that waits for peers is', () => {
     expect(reportHealth(liveChecks({ ...well, fatal: new Error('sync failed') })).healthy).toBe(false);
     expect(reportHealth(liveChecks({ ...well, status: 'view-change' })).healthy).toBe(true);
     expect(reportHealth(startedChecks({ ...well, status: 'view-change' })).healthy).toBe(true);

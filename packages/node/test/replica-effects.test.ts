@@ -9,15 +9,15 @@ const effects = [
 ];
 
 function heardOf(how: { readonly primary: boolean; readonly isOld: boolean }): readonly unknown[] {
-  const heard: unknown[] = [];
-  const logger = { write: (...line: readonly unknown[]) => heard.push(line) };
-  const metrics = { count: (name: string, by: number) => heard.push([name, by]) };
+  const calls: unknown[] = [];
+  const logger = { write: (...line: readonly unknown[]) => calls.push(line) };
+  const metrics = { count: (name: string, by: number) => calls.push([name, by]) };
   const applied = { type: 'apply-effects', op: op(9), timestamp: timestamp(5_000_000), replay: how.isOld } as const;
   createAppliedEffects(logger, metrics as never).execute({ ...applied, effects, ...how });
-  return heard;
+  return calls;
 }
 
-test('an alert is said by the primary alone, and never of an op that is applied again (pitfall 40)', () => {
+test('only the primary logs an alert, and never on replay (pitfall 40: effects repeated on replay)', () => {
   expect(heardOf({ primary: true, isOld: false })).toEqual([
     ['ops_applied_total', 1],
     ['alerts_total', 1],

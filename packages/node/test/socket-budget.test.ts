@@ -23,7 +23,7 @@ test('idle HTTP connections take no place from those that are logging in', () =>
   expect(dropped(states.map(open))).toEqual([6]);
 });
 
-test('neither do connections that have sent nothing yet', () => {
+test('connections that have sent nothing take no place from those that are logging in', () => {
   const open = start(100, 2);
   const silent = Array.from({ length: 5 }, () => Object.assign(open('new'), { bytesRead: 0 }));
   expect(dropped([...silent, open('new'), open('new'), open('new')])).toEqual([7]);

@@ -89,7 +89,7 @@ describe('a cluster of three nodes', () => {
     const all = await configs(3);
     for (const config of all) await formatNode(config);
     const nodes = await Promise.all(all.map(start));
-    await eventually('all have met', () =>
+    await eventually('all are connected', () =>
       nodes.every(({ lines }) => lines.text().match(/connected to a replica/g)?.length === 2),
     );
     await nodes[1]?.stop();
@@ -103,7 +103,7 @@ describe('a cluster of three nodes', () => {
     const nodes = await Promise.all(all.map(start));
     await Promise.all(nodes.map((node) => node.opened));
     const rows = await until(
-      'a primary is there and all have met',
+      'there is a primary and all are connected',
       () => Promise.all(nodes.map(statusOf)),
       (seen) =>
         seen.every((row) => row.status === 'normal' && row.members.every((member) => member.adminUrl !== null)) &&
@@ -137,7 +137,7 @@ describe('a cluster of three nodes', () => {
     );
   });
 
-  it('is not made larger by its configuration: empty directories would outvote the data', async () => {
+  it('cannot be enlarged by its configuration, because empty directories would outvote the data', async () => {
     const all = await configs(3);
     const alone = leavingConfig(all, 0);
     await formatNode(alone);
@@ -147,13 +147,13 @@ describe('a cluster of three nodes', () => {
     expect((await (await start(alone)).failed).message).toMatch(/lists 3.*created with 1; .*kimberlite member/);
   });
 
-  it('stays as large as it was founded when its configuration says otherwise', async () => {
+  it('keeps its original members when the configuration lists more', async () => {
     const all = await configs(5);
     const founders = all.slice(0, 3).map((config) => ({ ...config, replicas: config.replicas.slice(0, 3) }));
     for (const config of founders) await formatNode(config);
     const nodes = await Promise.all(founders.map(start));
     await until(
-      'all have met',
+      'all are connected',
       () => Promise.all(nodes.map(statusOf)),
       (seen) => seen.every((row) => row.members.every((member) => member.adminUrl !== null)),
     );
@@ -177,13 +177,13 @@ describe('a cluster of three nodes', () => {
         closing.push(() => socket.terminate());
         const hello = { type: 'hello', protocolVersion, client: 'c'.repeat(32), cluster: null } as const;
         socket.on('open', () => socket.send(codec.encodeClientFrame([hello as never, { type: 'status' }])));
-        // A greeting is a frame of its own.
-        const told: ServerMessage[] = [];
+        // The hello needs a frame of its own.
+        const received: ServerMessage[] = [];
         socket.on('message', (data: Buffer) => {
           const decoded = codec.decodeServerFrame(data);
           if (!decoded.ok) return resolve(decoded.error.message);
-          told.push(...decoded.value);
-          if (told.some(({ type }) => type === 'status')) resolve(told);
+          received.push(...decoded.value);
+          if (received.some(({ type }) => type === 'status')) resolve(received);
         });
         socket.on('error', (error) => resolve(error.message));
       });
@@ -201,13 +201,13 @@ function leavingConfig(all: readonly NodeConfig[], replica: number): NodeConfig 
   return config;
 }
 
-describe('a directory that cannot be used is named, with what to do', () => {
+describe('the error names the problem and its fix for a data directory that is', () => {
   const one = async (): Promise<NodeConfig> => {
     const [config] = await configs(1);
     if (config === undefined) throw new Error('no configuration');
     return config;
   };
-  /** What a node says that gets as far as reading its log. */
+  /** The error of a node that fails after it has started to read its log. */
   const refusal = async (config: NodeConfig): Promise<string> => {
     const node = await start(config);
     return (await node.failed).message;
@@ -223,7 +223,7 @@ describe('a directory that cannot be used is named, with what to do', () => {
     expect(await refusal(config)).toMatch(/kimberlite format/);
   });
 
-  it('no directory', async () => {
+  it('not a directory', async () => {
     const config = await one();
     writeFileSync(config.dataDir, '');
     expect(await failureOf(startNode({ config }))).toMatch(/is not a directory/);
@@ -238,13 +238,13 @@ describe('a directory that cannot be used is named, with what to do', () => {
     expect(await failureOf(formatNode(config))).toMatch(/is in use/);
   });
 
-  it('of another cluster', async () => {
+  it('from another cluster', async () => {
     const config = await one();
     await formatNode(config);
     expect(await refusal({ ...config, clusterId: 'f'.repeat(32) as NodeConfig['clusterId'] })).toMatch(/cluster/);
   });
 
-  it('formatted with another checkpoint interval; and such a node is not said to be up', async () => {
+  it('formatted with another checkpoint interval, and the node is not reported as up', async () => {
     const config = await one();
     await formatNode(config);
     const node = await start({ ...config, checkpointInterval: 999 });
@@ -257,7 +257,7 @@ describe('a directory that cannot be used is named, with what to do', () => {
     expect(isUp).toBe(false);
   });
 
-  it('of another replica', async () => {
+  it('from another replica', async () => {
     const [zero, first] = await configs(3);
     if (zero === undefined || first === undefined) throw new Error('no configuration');
     await formatNode(zero);
@@ -272,7 +272,7 @@ describe('a directory that cannot be used is named, with what to do', () => {
     expect(readdirSync(config.dataDir)).toEqual(before);
   });
 
-  it('a busy port is said at once, and everything is given back', async () => {
+  it('a port in use fails the start at once, and releases the directory and the other ports', async () => {
     const [config] = await configs(1);
     if (config === undefined) throw new Error('no configuration');
     await formatNode(config);

@@ -32,26 +32,26 @@ function recording(costMs: number, directory = temporary()) {
   const recorder = new StateRecorder({ directory, code, marks: [], preview, logger, nowMs: () => clock.nowMs });
   onTestFinished(() => recorder.abandon());
   const prepares = chain(0, 100).values();
-  const look = async (): Promise<void> => {
-    recorder.look(node.replica);
+  const check = async (): Promise<void> => {
+    recorder.check(node.replica);
     await new Promise((resolve) => process.nextTick(resolve));
   };
   const prepare = async (): Promise<void> => {
     const next = prepares.next().value;
     node.hear(prepareOf(0, next, next.header.op - 1));
-    await look();
+    await check();
   };
   const ops = (): number[] => readStateMarks(directory).map(({ op }) => op);
-  return { replica: node.replica, recorder, previews, logger, clock, look, prepare, ops };
+  return { replica: node.replica, recorder, previews, logger, clock, check, prepare, ops };
 }
 
 test('each prepare is marked before any write can complete, and once', async () => {
-  const { prepare, look, ops, previews, recorder } = recording(0);
+  const { prepare, check, ops, previews, recorder } = recording(0);
   for (const op of [1, 2, 3]) {
     await prepare();
     expect(ops().at(-1)).toBe(op);
   }
-  await look();
+  await check();
   await recorder.close();
   expect([ops(), previews.mock.calls.length]).toEqual([[1, 2, 3], 3]);
 });
@@ -65,7 +65,7 @@ test('a restarted replica marks nothing until it has a primary, because its peer
   const recorder = new StateRecorder({ directory, code, marks: [], preview, logger: { write: () => {} } });
   onTestFinished(() => recorder.close());
   const marksAfterLook = async (): Promise<number> => {
-    recorder.look(node.replica);
+    recorder.check(node.replica);
     await new Promise((resolve) => process.nextTick(resolve));
     return readStateMarks(directory).length;
   };
@@ -89,12 +89,12 @@ test('costly marks are delayed and merged, and a stop marks the last op', async 
 test.each(['quarantine', 'dispute', 'healed'])(
   'marks that may be of a diverged state are removed: %s',
   async (field) => {
-    const { replica, prepare, look, ops, recorder } = recording(0);
+    const { replica, prepare, check, ops, recorder } = recording(0);
     await prepare();
     await prepare();
     const sound = replica.divergence;
     replica.divergence = { ...sound, [field]: { op: 1, own: '' } };
-    await look();
+    await check();
     expect(ops()).toEqual(field === 'healed' ? [2] : []);
     replica.divergence = sound;
     await prepare();

@@ -10,12 +10,12 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 const open = (): WipedPeerCheck => new WipedPeerCheck(directory, new RecordingLogger(), 3);
 
-it('a view that went back is told apart from a later machine, and is remembered across restarts', async () => {
+it('a lower view is refused unless the incarnation is newer, also after a restart', async () => {
   const first = open();
   expect(first.problem(2, { incarnation: 0, view: 0 })).toBe(null);
-  first.heard(2, { incarnation: 0, view: 4 });
-  first.heard(2, { incarnation: 0, view: 9 });
-  first.heard(2, { incarnation: 0, view: 7 });
+  first.record(2, { incarnation: 0, view: 4 });
+  first.record(2, { incarnation: 0, view: 9 });
+  first.record(2, { incarnation: 0, view: 7 });
   expect(first.problem(2, { incarnation: 0, view: 9 })).toBe(null);
   expect(first.problem(2, { incarnation: 0, view: 8 })).toMatch(/kimberlite recover/);
   expect(first.problem(1, { incarnation: 0, view: 0 })).toBe(null);
@@ -23,26 +23,26 @@ it('a view that went back is told apart from a later machine, and is remembered 
 
   const again = open();
   expect(again.problem(2, { incarnation: 0, view: 0 })).toMatch(/view 0, was view 9/);
-  // Table H gave it a view of its own, which need not be above every one that the lost machine was in.
+  // A replacement gets its own view (Table H, replica replacement), which may be below the lost replica's highest.
   expect(again.problem(2, { incarnation: 1, view: 6 })).toBe(null);
-  again.heard(2, { incarnation: 1, view: 6 });
+  again.record(2, { incarnation: 1, view: 6 });
   expect(again.problem(2, { incarnation: 0, view: 12 })).toMatch(/another machine/);
   await again.close();
 });
 
-it('how many founded the cluster is as configured until somebody was met, and then for good', async () => {
+it('the original group size follows the configuration until a peer connects, and is then fixed', async () => {
   const own = join(directory, 'founded');
   mkdirSync(own);
   const configured = (count: number): WipedPeerCheck => new WipedPeerCheck(own, new RecordingLogger(), count);
   expect(configured(5).founded).toBe(5);
   const corrected = configured(3);
-  corrected.heard(2, { incarnation: 0, view: 20 });
+  corrected.record(2, { incarnation: 0, view: 20 });
   await corrected.close();
   expect(configured(5).founded).toBe(3);
   expect(configured(5).problem(2, { incarnation: 0, view: 19 })).toMatch(/was view 20/);
 });
 
-it('what the directory held at its first start is kept, also before anybody was met', async () => {
+it('the initial state is saved even before a peer connects', async () => {
   const own = join(directory, 'began');
   mkdirSync(own);
   const first = new WipedPeerCheck(own, new RecordingLogger(), 3);
@@ -54,31 +54,31 @@ it('what the directory held at its first start is kept, also before anybody was 
   expect([again.origin(), again.founded]).toEqual([{ began: 'op 9 (ab)' }, 5]);
 });
 
-it('the first op of the cluster is kept, and learnt of the first replica that is met, never of a later one', async () => {
+it('the first op is saved, and is adopted only from the first peer that connects', async () => {
   const own = join(directory, 'first-op');
   mkdirSync(own);
   const late = new WipedPeerCheck(own, new RecordingLogger(), 3);
-  late.heard(1, { incarnation: 0, view: 5, firstOp: 'ab' });
-  late.heard(2, { incarnation: 0, view: 5, firstOp: 'cd' });
+  late.record(1, { incarnation: 0, view: 5, firstOp: 'ab' });
+  late.record(2, { incarnation: 0, view: 5, firstOp: 'cd' });
   await late.close();
   expect(new WipedPeerCheck(own, new RecordingLogger(), 3).origin()).toEqual({ firstOp: 'ab' });
   rmSync(join(own, 'peers.json'));
   const early = new WipedPeerCheck(own, new RecordingLogger(), 3);
-  early.heard(1, { incarnation: 0, view: 0 });
-  early.heard(2, { incarnation: 0, view: 5, firstOp: 'cd' });
+  early.record(1, { incarnation: 0, view: 0 });
+  early.record(2, { incarnation: 0, view: 5, firstOp: 'cd' });
   expect(early.origin()).toEqual({});
   await early.close();
 });
 
-it('what found no room is written once there is some', async () => {
+it('a failed save is retried', async () => {
   const own = join(directory, 'full');
-  // In the way of the new file, as a full disk would be.
+  // Makes the save fail, as a full disk would.
   mkdirSync(join(own, 'peers.json.new'), { recursive: true });
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   try {
     const logger = new RecordingLogger();
     const full = new WipedPeerCheck(own, logger, 3);
-    full.heard(2, { incarnation: 0, view: 7 });
+    full.record(2, { incarnation: 0, view: 7 });
     await vi.waitFor(() => expect(logger.text('warn')).toContain('cannot save the peer history'));
     rmSync(join(own, 'peers.json.new'), { recursive: true });
     vi.advanceTimersByTime(10_000);
@@ -91,9 +91,9 @@ it('what found no room is written once there is some', async () => {
   );
 });
 
-it('a flipped bit anywhere makes it begin anew, and shuts nobody out', async () => {
+it('a flipped bit anywhere resets the history, and locks out no replica', async () => {
   const one = open();
-  one.heard(2, { incarnation: 0, view: 3 });
+  one.record(2, { incarnation: 0, view: 3 });
   await one.close();
   const path = join(directory, 'peers.json');
   const bytes = readFileSync(path);
@@ -106,7 +106,7 @@ it('a flipped bit anywhere makes it begin anew, and shuts nobody out', async () 
 });
 
 it.each(['', '{', '[1]', '{"checksum":"","replicas":[{"incarnation":-1,"view":0}]}', '{"length":3}'])(
-  'begins anew from a damaged file: %s',
+  'starts empty from a damaged file: %s',
   (text) => {
     writeFileSync(join(directory, 'peers.json'), text);
     expect(open().problem(2, { incarnation: 0, view: 0 })).toBe(null);

@@ -80,7 +80,7 @@ test('watch escapes values in a real process', async () => {
 test('a log line is escaped without loss, also when dev shows it', () => {
   const lines: string[] = [];
   const to = { write: (line: string) => void lines.push(line) };
-  createLogger({ level: 'info', replica: 0, standing: () => undefined, to }).write('warn', text, { name: text });
+  createLogger({ level: 'info', replica: 0, position: () => undefined, to }).write('warn', text, { name: text });
   const logged = lines.join('');
   expectInert(logged);
   expect(logged).toMatch(/}\n$/);

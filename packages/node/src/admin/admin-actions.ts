@@ -1,12 +1,15 @@
 import type { MemberChange } from '@kimberlite/vsr';
 
-/** What an operator may ask of a node. Answered by the primary; another node says why not. */
+/** Operator actions. Only the primary performs them; another node returns a refusal. */
 export interface AdminActions {
-  /** Fences off the machine that was that replica (Table H). Whoever asks vouches that it never runs again. */
+  /**
+   * Fences off that replica's incarnation (Table H, replica replacement). The caller guarantees that it never runs
+   * again.
+   */
   readonly replace: (replica: number) => Promise<ReplaceAnswer>;
-  /** Asks for another group. A dry run changes nothing. */
+  /** Requests a membership change. A dry run changes nothing. */
   readonly change: (change: MemberChange, dryRun: boolean) => Promise<ChangeAnswer>;
-  /** Asks the others to take over. */
+  /** Hands the primary role to another replica. */
   readonly transfer: () => TransferAnswer;
 }
 
@@ -48,14 +51,14 @@ export type ChangeAnswer =
 export type TransferAnswer = { readonly ok: true } | Refusal;
 
 /**
- * No web page can send this header unasked, so none can make a browser act for it. Its value is the cluster that is meant; older
- * releases send "1".
+ * A web page cannot send this header without a CORS preflight, so it cannot make a browser run an action. The value is
+ * the target cluster's id; older releases send "1".
  */
 export const actionHeader = 'x-kimberlite-action';
 
 /**
- * Why a request is not for this node; null: it is. The address that a primary tells of itself may be a loopback one, where
- * on the operator's machine another cluster's node answers.
+ * Why a request is not for this cluster, or null. A primary may advertise a loopback address, at which the operator's
+ * host runs a node of another cluster.
  */
 function misdirected(meant: unknown, own: string): string | null {
   if (meant === own || meant === '1') return null;

@@ -13,7 +13,7 @@ import { listenOn } from '../network/listen.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { headerBytesMax, livenessTickMs } from '../network/socket-limits.ts';
 
-/** HTML by path, such as `/`; each complete in itself. */
+/** Self-contained HTML pages by path, such as `/`. */
 export type Pages = Readonly<Record<string, string>>;
 
 export interface AdminOptions {
@@ -24,15 +24,15 @@ export interface AdminOptions {
   readonly pages: Pages;
   readonly registry: Registry;
   readonly status: () => StatusRow;
-  /** Is the process sound? Kubernetes restarts it when not. */
+  /** The checks of `/livez`. Kubernetes restarts the process if one fails. */
   readonly live: () => readonly HealthCheck[];
-  /** Can it serve clients now? */
+  /** The checks of `/readyz`: whether the node can serve clients now. */
   readonly ready: () => readonly HealthCheck[];
-  /** Has it come up? */
+  /** The checks of `/startupz`. */
   readonly started: () => readonly HealthCheck[];
   readonly actions: AdminActions;
   readonly routes?: readonly AdminRoute[];
-  /** How long a connection may move nothing. Default: longer than any action takes. */
+  /** How long a connection may transfer nothing. The default is longer than any action takes. */
   readonly idleMaxMs?: number;
 }
 
@@ -42,7 +42,7 @@ const openPaths: readonly string[] = ['/livez', '/readyz', '/startupz', '/metric
 const requestTimeoutMs = 5000;
 const idleMaxDefaultMs = 30_000;
 
-/** Health, metrics, status and the dashboard; and what operators ask for. Owns the admin port. */
+/** The admin port: health checks, metrics, status, the dashboard and operator actions. */
 export class AdminHttp {
   private readonly options: AdminOptions;
   private readonly server: Server;
@@ -67,7 +67,7 @@ export class AdminHttp {
     );
     options.tls?.protect(this.server, 'admin', options.budget);
     options.budget.guard(this.server);
-    // An answer that nobody reads has no other end, and enough of them would keep the health checks out.
+    // Without a timeout, unread responses would hold their sockets and eventually lock out health checks.
     this.server.setTimeout(options.idleMaxMs ?? idleMaxDefaultMs);
   }
 
@@ -100,7 +100,7 @@ export class AdminHttp {
     }
     response.setHeader('vary', 'Origin');
     if (origin !== undefined) {
-      // Its own page names this very address as its origin where a browser sends one at all.
+      // The node's own dashboard has this address as its origin.
       if (!access.originAllowed(origin) && origin.replace(/^https?:\/\//, '') !== host) {
         const why = `origin ${origin} is not allowed; add it to allowedOrigins if you trust it\n`;
         return reply(response, 403, 'text/plain', why);
@@ -134,7 +134,7 @@ export class AdminHttp {
     if (isOpen || (await this.admits(request, response, 'read'))) return this.route(path, response);
   }
 
-  /** Sends the refusal if not. Only an admitted request's connection is safe from being displaced by newer ones. */
+  /** Authorizes a request, or sends the refusal. Only an admitted request's connection is safe from being displaced. */
   private async admits(request: IncomingMessage, response: ServerResponse, role: Requirement): Promise<boolean> {
     const refusal = await this.options.authorize(request, request.url ?? '/', role);
     if (refusal === null) {

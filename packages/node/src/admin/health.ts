@@ -1,4 +1,4 @@
-/** One check: null when it is fine, else the reason it is not. */
+/** The result of one check, with the reason if it fails. */
 export interface HealthCheck {
   readonly name: string;
   readonly problem: string | null;
@@ -6,7 +6,7 @@ export interface HealthCheck {
 
 export interface Health {
   readonly healthy: boolean;
-  /** A check a line. */
+  /** One line per check. */
   readonly text: string;
 }
 

@@ -7,15 +7,15 @@ import { collectProcessMetrics } from './process-metrics.ts';
 
 export { metricNames } from './metric-help.ts';
 
-/** A count, and how it is told apart from others of its name. */
+/** One series of a counter: its value and labels. */
 interface Tally {
   readonly labels: Readonly<Record<string, string>>;
   value: number;
 }
 
 /**
- * Prometheus metrics of one node, all named `kimberlite_…` beside prom-client's `process_` and `nodejs_` ones.
- * Counting is an addition: prom-client, which hashes labels at each step, sees the sums at a scrape.
+ * A node's Prometheus metrics, named `kimberlite_…`, and prom-client's `process_` and `nodejs_` ones. Counters are
+ * plain sums that prom-client receives at each scrape, because it would hash the labels on every increment.
  */
 export class NodeMetrics implements Metrics {
   readonly registry = new Registry();
@@ -48,7 +48,7 @@ export class NodeMetrics implements Metrics {
     this.tally(name, peer, 'peer').value += by;
   }
 
-  /** Rare events told apart by a reason from a fixed list. */
+  /** Counts a rare event, labelled with a reason from a fixed list. */
   countReason(name: string, reason: string): void {
     this.tally(name, reason, 'reason').value += 1;
   }
@@ -132,7 +132,7 @@ export class NodeMetrics implements Metrics {
   }
 }
 
-/** There before anything is counted: without the second, a difference to it is nothing, and an alert on that never fires. */
+/** Counters that are exported from the start. An alert on the difference from a missing series would never fire. */
 const fromZero = [
   'damage_found_total',
   'damage_repaired_total',

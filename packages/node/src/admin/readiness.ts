@@ -3,25 +3,25 @@ import type { HostPhase } from '@kimberlite/host';
 import type { ReplicaHealth } from '@kimberlite/wire';
 import type { HealthCheck } from './health.ts';
 
-/** What the checks look at; gathered at each request. */
+/** The inputs of the health checks, gathered for each request. */
 export interface NodeCondition {
   readonly phase: HostPhase;
-  /** Of the replica; undefined before it has booted. */
+  /** The replica's status; undefined before it has booted. */
   readonly status: string | undefined;
   /** Undefined before the replica has booted. */
   readonly health: ReplicaHealth | undefined;
-  /** The checkpoint that is being read; null: none is. */
+  /** The checkpoint being loaded, or null. */
   readonly loading: { readonly op: number; readonly done: number; readonly parts: number } | null;
-  /** Why it is quarantined, for people; null while it is not. */
+  /** Why the replica is quarantined, or null. */
   readonly divergence: string | null;
-  /** What it waits for that only people can give it; null: nothing. */
-  readonly waitsFor: string | null;
+  /** A problem that needs an operator, or null. */
+  readonly operatorProblem: string | null;
   readonly fatal: Error | null;
   readonly stopping: boolean;
   readonly replica: number;
   /** The replicas of the group that vote. */
   readonly voters: readonly number[];
-  /** By other replica, what keeps it apart; null where the connection is up. */
+  /** For each other replica, why its connection is down, or null if it is up. */
   readonly peers: ReadonlyMap<number, string | null>;
 }
 
@@ -65,10 +65,10 @@ function stateProblem({ loading }: NodeCondition): string | null {
   return `is being read from the checkpoint at op ${op}: ${done} of ${parts} parts`;
 }
 
-function replicaProblem({ status, divergence, waitsFor, health }: NodeCondition): string | null {
+function replicaProblem({ status, divergence, operatorProblem, health }: NodeCondition): string | null {
   if (status === undefined) return 'has not booted yet';
   if (divergence !== null) return `is in ${status}: ${oneLine(divergence)}`;
-  if (waitsFor !== null) return `is in ${status}: ${oneLine(waitsFor)}`;
+  if (operatorProblem !== null) return `is in ${status}: ${oneLine(operatorProblem)}`;
   if (status !== 'normal') return `is in ${status}`;
   if (health === undefined || health.isCaughtUp) return null;
   return health.lag > 0
@@ -82,7 +82,7 @@ function contactProblem({ health }: NodeCondition): string | null {
   return `has no contact with a quorum and its primary (replicas that answer: ${health.contacts.join(', ') || 'none'})`;
 }
 
-/** Without a majority nothing commits, whoever is primary. */
+/** No op can commit without a connected majority. */
 function peersProblem({ peers, replica, voters }: NodeCondition): string | null {
   const others = voters.filter((voter) => voter !== replica);
   const apart = others.flatMap((voter): [number, string][] => {

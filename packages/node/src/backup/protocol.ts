@@ -60,7 +60,7 @@ export const note = z.discriminatedUnion('ok', [progress, refusal]);
 export interface Report {
   readonly backupAgeMs?: number;
   readonly archiveAgeMs?: number;
-  /** Gaps that this node has not been told about. */
+  /** Gaps that have not been reported to this node. */
   readonly gaps?: number;
 }
 

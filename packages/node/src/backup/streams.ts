@@ -9,7 +9,7 @@ import { currentSource, progressOf, readOps, readPiece, refuse, trustedSource, w
 /** How soon a stream looks for new ops. Polling keeps backups out of the commit path. */
 const busyPollMs = 25;
 const idlePollMs = 100;
-/** An idle stream repeats its progress this often, so that the caller can tell it from a stalled node. */
+/** An idle stream repeats its progress this often, so that the caller can distinguish it from a stalled node. */
 const repeatMs = 1000;
 
 /** Sends the applied ops after `after` as they appear. Returns why it ended early, or null. */

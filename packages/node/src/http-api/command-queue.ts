@@ -54,7 +54,7 @@ const mayResend = (result: CommandResult): boolean =>
  */
 export class CommandQueue {
   private readonly options: CommandQueueOptions;
-  /** Jobs whose last turn came to nothing. They go first, where their batch's limits are unused. */
+  /** Jobs that made no progress in their last batch. They go first in the next, while its limits are unused. */
   private readonly crowdedOut = new Set<Running>();
   private readonly waiting = new Set<Running>();
   private isDraining = false;
@@ -112,22 +112,22 @@ export class CommandQueue {
     const jobs = this.queued();
     const sliceMax = Math.ceil(commandsPerRequestMax / jobs.length);
     const space = { commands: commandsPerRequestMax, bytes: requestBodyBytesMax - batchOverheadBytes, replyShare: 1 };
-    const turns: Promise<void>[] = [];
+    const slices: Promise<void>[] = [];
     for (const job of jobs) {
       // Answers to Query commands are cut from a reply that is too large, so they share it with no other job.
-      if (space.commands === 0 || (job.hasQuery && turns.length > 0)) break;
+      if (space.commands === 0 || (job.hasQuery && slices.length > 0)) break;
       const objection = job.objection?.(job.commands[job.next] as EncodedCommand) ?? null;
       const slice = objection === null ? takeSlice(job, sliceMax, space) : [];
       if (objection === null && slice.length === 0) continue;
       this.dequeue(job);
       if (objection !== null) job.finish(objection);
-      else turns.push(this.takeTurn(job, slice).catch(job.crash));
+      else slices.push(this.runSlice(job, slice).catch(job.crash));
       if (job.hasQuery) break;
     }
-    return turns;
+    return slices;
   }
 
-  private async takeTurn(job: Running, slice: readonly EncodedCommand[]): Promise<void> {
+  private async runSlice(job: Running, slice: readonly EncodedCommand[]): Promise<void> {
     const { sender, canChain } = this.options;
     const timeoutMs = leftMs(job);
     const isChained = slice.length > 1 && canChain();

@@ -1,4 +1,4 @@
-/** Bytes of one body: the largest command in base64, with room to spare. Parsing more at once would delay heartbeats. */
+/** Bytes of one body: the largest command in base64, plus a margin. Parsing more at once would delay heartbeats. */
 export const bodyBytesMax = 4_194_304;
 
 /** Bytes of the bodies of all running requests. */

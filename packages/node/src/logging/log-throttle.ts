@@ -1,13 +1,13 @@
-/** A stranger that comes again and again for the same reason is one line in this time, or it fills the disk. */
+/** A repeated message is logged once in this time, so that an untrusted caller cannot fill the disk. */
 const repeatAfterMs = 60_000;
-/** Different lines that are remembered. */
+/** Distinct messages that are remembered. */
 const linesMax = 100;
 
-/** Which lines about strangers have been written lately. */
+/** Limits how often untrusted callers can cause the same log message. */
 export class LogThrottle {
   private readonly atMs = new Map<string, number>();
 
-  /** True: it is to be written, and counts as written now. */
+  /** Returns whether to log the message now, and if so records it as logged. */
   shouldLog(text: string): boolean {
     const now = performance.now();
     if (now - (this.atMs.get(text) ?? -repeatAfterMs) < repeatAfterMs) return false;

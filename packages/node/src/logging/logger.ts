@@ -6,8 +6,8 @@ import type { LogLevel } from '../config/config.ts';
 export interface LoggerOptions {
   readonly level: LogLevel;
   readonly replica: number;
-  /** Where the replica stands, for every line; undefined before it has booted. */
-  readonly standing: () => { readonly view: number; readonly op: number } | undefined;
+  /** The view and op that each line carries; undefined before the replica has booted. */
+  readonly position: () => { readonly view: number; readonly op: number } | undefined;
   /** Default: stderr. */
   readonly to?: DestinationStream;
 }
@@ -39,7 +39,7 @@ function withViewParts(fields: Record<string, unknown>): Record<string, unknown>
   return { epoch: epochOf(view), viewInEpoch: viewInEpoch(view), ...fields };
 }
 
-function createPino({ level, replica, standing, to }: LoggerOptions): Pino {
+function createPino({ level, replica, position, to }: LoggerOptions): Pino {
   const settings = {
     level,
     base: { replica },
@@ -47,24 +47,24 @@ function createPino({ level, replica, standing, to }: LoggerOptions): Pino {
     formatters: { level: (label: string) => ({ level: label }), log: withViewParts },
     // JSON escapes only the C0 controls, and operators read logs in terminals.
     hooks: { streamWrite: (line: string): string => `${escapeControls(line.trimEnd())}\n` },
-    // A line's own view and op win: they are of the moment it speaks about.
+    // A line's own `view` and `op` take precedence, because they describe the logged event.
     mixin: () => {
-      const now = standing();
+      const now = position();
       return now === undefined ? {} : { view: now.view, op: now.op };
     },
   };
   return pino(settings, to ?? openLogStream(2));
 }
 
-/** How often a tenth of a second is waited for a reader that is behind, until that has read everything. */
+/** How many 100 ms waits a slow reader may cause, until it has caught up. */
 const waitsMax = 2;
-/** What a reader that has stopped, or a full disk, may leave here; later lines are lost. */
+/** Bytes buffered for a stalled reader or a full disk. Later lines are dropped. */
 const unreadBytesMax = 1_048_576;
 const retryMs = 100;
 
 /**
- * Written synchronously, so that the last words of a process are not lost. But whoever reads the log may be gone or stand
- * still, and the disk it goes to may be full: no reason to stop a replica.
+ * Writes synchronously, so that the last lines before an exit are not lost. A closed or stalled reader, or a full disk,
+ * must not stop the replica.
  */
 export function openLogStream(fd: number): DestinationStream {
   let waits = 0;

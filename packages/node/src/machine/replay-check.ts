@@ -17,7 +17,7 @@ function changesBetween(before: CodeVersions, now: CodeVersions): string {
   return changed.map((key) => `${names[key]} was ${before[key]} and is ${now[key]}`).join('; ');
 }
 
-/** Says what differs, and which code has changed since the mark was made. */
+/** Describes what differs, and which code has changed since the mark was made. */
 export function describeMismatch(
   { mark, differs }: ReplayMismatch,
   marks: readonly RecordedMark[],

@@ -32,7 +32,7 @@ export class ReplayGuard {
       ...options,
       stateMachine: { ...options.stateMachine, apply: preview.apply },
       stateMarks: marks,
-      afterEvents: (replica) => recorder.look(replica),
+      afterEvents: (replica) => recorder.check(replica),
     };
   }
 

@@ -71,7 +71,7 @@ export class StateRecorder<State> {
   }
 
   /** Call it after the replica has handled events. */
-  look(replica: ReplicaState<State>): void {
+  check(replica: ReplicaState<State>): void {
     if (this.isClosed) return;
     // Create the file at the boot, so that no op waits for it.
     if (this.replica === undefined) this.withFile(() => {});
@@ -84,7 +84,7 @@ export class StateRecorder<State> {
     if (this.isScheduled || !this.isDue(replica)) return;
     this.isScheduled = true;
     const waitMs = -this.refill() / timeShare;
-    // The next tick follows the sending of this turn's messages, and precedes the completion of any write.
+    // The next tick follows the sending of this iteration's messages, and precedes the completion of any write.
     if (waitMs <= 0) process.nextTick(() => this.record());
     else this.timer = setTimeout(() => this.record(), Math.min(Math.ceil(waitMs) + 1, delayMsMax));
   }
@@ -144,7 +144,7 @@ export class StateRecorder<State> {
       this.write(this.previewOf(replica));
     } else if (applied !== this.lastId) this.write(markOfApplied(replica));
     this.creditMs = Math.max(-debtMsMax, this.creditMs - (this.nowMs() - this.creditAtMs));
-    this.look(replica);
+    this.check(replica);
   }
 
   private previewOf(replica: ReplicaState<State>): StateMark {

@@ -9,7 +9,7 @@ export interface Address {
 const hostName = /^(?=.{1,253}$)[a-z0-9_]([a-z0-9_-]{0,62}[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]{0,62}[a-z0-9_])?)*\.?$/i;
 const ipv6 = /^[0-9a-f:.]+$/i;
 
-/** Connections are made by URL, and not everything that looks like a host may stand in one: 10.0.0.256 may not. */
+/** Connections are dialled by URL, so the host must be valid in one. 10.0.0.256 is not. */
 const isHost = (host: string, bracketed: boolean): boolean =>
   bracketed ? ipv6.test(host) && URL.canParse(`ws://[${host}]`) : hostName.test(host) && URL.canParse(`ws://${host}`);
 
@@ -34,7 +34,7 @@ export function parseAddress(text: string): Result<Address, string> {
 export const formatAddress = ({ host, port }: Address): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 
-/** Listening there means every interface; nobody can be told to connect to it. */
+/** Whether the host means "all interfaces". Such an address cannot be advertised. */
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
 /** Names and addresses that never leave this machine. */
@@ -45,6 +45,6 @@ export const isLoopback = (host: string): boolean =>
   /^127(\.\d{1,3}){3}$/.test(host) ||
   /^::ffff:127(\.\d{1,3}){3}$/.test(host);
 
-/** What to dial or to print for something bound to `bound`: a wildcard becomes the loopback address. */
+/** The address at which to dial a bound port: a wildcard becomes the loopback address. */
 export const reachable = (bound: Address): Address =>
   isWildcard(bound.host) ? { host: bound.host === '::' ? '::1' : '127.0.0.1', port: bound.port } : bound;

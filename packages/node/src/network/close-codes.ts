@@ -1,6 +1,6 @@
 import { truncateUtf8 } from './truncate-utf8.ts';
 
-/** Why one replica does not accept another. Each is a close code of its own, so that both sides can say it. */
+/** Why one replica refuses another. Each has its own close code, so that both sides can log it. */
 export type PeerRefusalCode =
   | 'wrong-version'
   | 'wrong-cluster'
@@ -14,10 +14,10 @@ export type PeerRefusalCode =
   | 'stopping';
 
 export interface PeerRefusal {
-  /** The two nodes list different replicas. Known to the side that refuses. */
-  readonly isOfGroups?: true;
+  /** The two nodes list different replicas. Set only on the refusing side. */
+  readonly isGroupMismatch?: true;
   readonly code: PeerRefusalCode;
-  /** A sentence for people, with what was found, what was expected, and the key to look at. */
+  /** States what was found, what was expected, and which key to check. */
   readonly message: string;
 }
 

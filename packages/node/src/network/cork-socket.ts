@@ -8,8 +8,8 @@ function flush(): void {
 }
 
 /**
- * Holds back what is written to `socket` until the code that runs now has returned: all frames of one turn leave in
- * one system call. Call it before each write.
+ * Buffers writes to `socket` until the running code has returned, so that its frames leave in one system call. Call it
+ * before each write.
  */
 export function cork(socket: Duplex): void {
   if (pending.has(socket)) return;

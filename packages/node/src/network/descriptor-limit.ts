@@ -14,7 +14,7 @@ const descriptorsMin = 176;
 /** The smallest useful share of a port: a dashboard, a scrape and a few probes at once. */
 const smallShare = 16;
 
-/** What the system lets this process have open at a time. Elsewhere than on Linux it is not known, and taken to be enough. */
+/** This process's open file limit. Outside Linux it is unknown, and assumed to be enough. */
 function descriptorsMax(): number {
   try {
     const [, soft] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];

@@ -27,14 +27,14 @@ function explain(error: NodeJS.ErrnoException, address: Address, key: PortKey): 
   }
 }
 
-/** Resolves to where the server listens: with port 0 the system has chosen one. */
+/** Resolves to the bound address, in which port 0 is replaced by the actual port. */
 export function listenOn(server: Server, address: Address, key: PortKey): Promise<Address> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => reject(new ListenError(explain(error, address, key)));
     server.once('error', failed);
     server.listen({ host: address.host, port: address.port }, () => {
       server.off('error', failed);
-      // Such as too many open files at accept: that one connection is lost, the port stays.
+      // A failed accept, as with too many open files, loses one connection and must not close the port.
       server.on('error', () => {});
       const bound = server.address();
       const port = bound !== null && typeof bound === 'object' ? bound.port : address.port;

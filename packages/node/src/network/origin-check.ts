@@ -1,14 +1,14 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isLoopback } from './address.ts';
 
-// A browser lets any web page connect to any address, loopback included. Two headers that a page cannot forge tell a
-// stranger's page from our own: `Origin` names the page; `Host` names what the browser was told to reach, so that a
-// page whose own name was made to resolve to this machine (DNS rebinding) is found out.
+// A browser lets any web page connect to any address, including loopback. Two headers that a page cannot forge identify
+// untrusted pages. `Origin` names the page. `Host` names the target, which exposes a page whose own name was made to
+// resolve to this host (DNS rebinding).
 
 export interface OriginCheckOptions {
   /** Names and addresses under which this node is reached, besides loopback. */
   readonly hosts: readonly string[];
-  /** Origins of pages that may connect; asked anew each time, since members become known as they are met. */
+  /** Origins of pages that may connect. Read for each request, because members' URLs become known as they connect. */
   readonly origins: () => readonly string[];
 }
 
@@ -65,7 +65,7 @@ export class OriginCheck {
     return isLoopback(host) || this.hosts.has(host) || host === local;
   }
 
-  /** Programs send no origin and are not what this protects against. */
+  /** A request without an origin is allowed: it does not come from a web page. */
   originAllowed(origin: string | undefined): boolean {
     if (origin === undefined) return true;
     const canonical = canonicalOrigin(origin);

@@ -2,10 +2,10 @@ import { frameBytesMax } from '@kimberlite/base';
 import type { ServerOptions as HttpOptions } from 'node:http';
 import type { ClientOptions, ServerOptions } from 'ws';
 
-/** The handshake of a connection, from dialling or accepting to the first frame that counts. */
+/** The time allowed for a handshake, from dialling or accepting to the first valid frame. */
 export const handshakeTimeoutMs = 2000;
 
-/** What a client may send before its token is accepted: a hello with the longest token, and room to spare. */
+/** What a client may send before its token is accepted: a hello with the longest token, plus a margin. */
 export const unauthenticatedBytesMax = 32_768;
 /** Connections on the client port that have not logged in yet, when tokens are required. */
 export const unauthenticatedMax = 512;
@@ -15,13 +15,13 @@ export const idleKnownMax = 16_384;
 /** The same for connections whose last request had no valid token or needed none, such as a CORS preflight. */
 export const idleAnonymousMax = 1024;
 
-/** New clients let in per turn of the event loop; each takes a fraction of a millisecond. */
-export const clientsPerTurn = 8;
+/** Client upgrades handled per event-loop iteration. Each takes a fraction of a millisecond. */
+export const upgradesPerIteration = 8;
 
-/** Connections on the peer port that have not introduced themselves yet. */
-export const strangersMax = 64;
+/** Peer connections that have not finished their handshake. */
+export const peerHandshakesMax = 64;
 
-/** Between two looks at whether the other end is alive. */
+/** The interval between liveness checks of a connection. */
 export const livenessTickMs = 1000;
 
 /** Clients pinged at once, and the pause before the next ones. Pinging thousands at once would delay heartbeats. */
@@ -29,25 +29,25 @@ export const pingsPerSlice = 100;
 export const pingSliceMs = 50;
 
 /**
- * Ticks without a sign of life after which a connection counts as dead. Ticks, not time: a process that was stopped
- * itself has not waited.
+ * Ticks without a sign of life after which a connection counts as dead. Counting ticks excludes the time in which this
+ * process was stalled.
  */
 export const peerSilentTicksMax = 3;
 export const clientSilentTicksMax = 10;
 
-/** How long a closing connection may take to say goodbye before it is cut. */
+/** How long a close handshake may take before the socket is destroyed. */
 export const closeGraceMs = 1000;
 
 /** Bytes of an HTTP upgrade request's headers. */
 export const headerBytesMax = 16_384;
 
 /**
- * Connections that a port holds beside those that it is for. Each takes a file descriptor, greeted or not, and a node that
- * has none left for its log stops: so what comes beyond them is dropped at the door.
+ * Connections that a port holds besides its established ones; further ones are dropped. Each takes a file descriptor,
+ * and a node stops if it has none left for its log.
  */
 export const idleConnectionsMax = 256;
 
-/** Of the ports that only wait for an upgrade. Without the interval Node looks for connections that are late twice a minute. */
+/** For ports that only accept upgrades. By default, Node enforces the timeouts only every 30 seconds. */
 export const upgradeServerOptions = {
   maxHeaderSize: headerBytesMax,
   requestTimeout: handshakeTimeoutMs,

@@ -1,6 +1,6 @@
 import { utf8Length } from '@kimberlite/base';
 
-/** The longest beginning of `text`, by whole characters, within that many bytes of UTF-8. */
+/** Truncates `text` at a character boundary, to at most `bytesMax` bytes of UTF-8. */
 export function truncateUtf8(text: string, bytesMax: number): string {
   if (utf8Length(text) <= bytesMax) return text;
   let kept = '';

@@ -9,8 +9,8 @@ import {
   type Hasher,
 } from '@kimberlite/base';
 
-// The platform's checksums and its decoding of text give the same values as the plain ones in base (a test compares them) and are many times
-// faster. Measured on Node 20 with 100 bytes: crypto.hash 0.5 µs, createHash 1.1 µs.
+// Native checksums and text decoding. They give the same results as the portable ones in base (a test compares them),
+// and are many times faster. Measured on Node 20 with 100 bytes: crypto.hash 0.5 µs, createHash 1.1 µs.
 
 const digits = 32;
 
@@ -30,7 +30,7 @@ export const nodeCrc32: Crc32 =
     : plainCrc32;
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-/** Below so many bytes a call of the platform's costs more than the decoding. */
+/** Below this many bytes, a native call costs more than the decoding. */
 const decodedAtOnceMin = 48;
 
 /** Decodes a range of UTF-8 bytes. Returns undefined if they are invalid. */

@@ -3,8 +3,8 @@ import type { Clock } from '@kimberlite/host';
 const millisecondUs = 1000;
 
 /**
- * The machine's clocks. `Date.now` ticks in milliseconds; between its ticks the monotonic clock counts on, so that
- * readings have microseconds and are never further than a millisecond from what the machine believes.
+ * The system's clocks. `Date.now` has millisecond resolution, so the monotonic clock supplies the microseconds. A
+ * reading is always within a millisecond of the wall clock.
  */
 export function createClock(now: () => number = Date.now, monotonicMs: () => number = () => performance.now()): Clock {
   let offsetUs = 0;

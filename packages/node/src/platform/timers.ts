@@ -15,8 +15,8 @@ interface Armed {
 }
 
 /**
- * One timer of each name. A timer that is due fires only after the sockets have been read once more: after a pause
- * of the process the heartbeats that arrived meanwhile count before the timeout that missed them does (pitfall 28).
+ * One timer per name. A due timer fires only after the sockets have been read once more, so that heartbeats that
+ * arrived during a process stall are handled before the timeout (pitfall 28: a timeout despite heartbeats).
  */
 export class NodeTimers implements Timers {
   private readonly armed = new Map<HostTimer, Armed>();
@@ -44,7 +44,7 @@ export class NodeTimers implements Timers {
     this.armed.set(timer, armed);
     const isBackground = delayMs >= backgroundDelayMsMin && backgroundTimers.includes(timer);
     if (isBackground) this.backgroundDueMs = Math.min(this.backgroundDueMs, dueMs);
-    // The platform has no timeout below a millisecond: work that goes on in the next turn would mostly wait.
+    // `setTimeout` waits at least a millisecond, which would dominate work that continues in the next iteration.
     if (delayMs > 0)
       armed.timeout = setTimeout(this.wake, delayMs + (isBackground ? backgroundSlackMs : 0), timer, armed);
     else setImmediate(this.fire, timer, armed);
@@ -62,7 +62,7 @@ export class NodeTimers implements Timers {
   };
 
   private readonly fire = (timer: HostTimer, armed: Armed): void => {
-    // Set again or cancelled by what was read in between.
+    // The input that was read meanwhile may have reset or cancelled the timer.
     if (this.armed.get(timer) !== armed) return;
     this.armed.delete(timer);
     this.fired(timer);
@@ -92,9 +92,9 @@ export class NodeTimers implements Timers {
     this.armed.delete(timer);
   };
 
-  /** After every socket that was ready has been read: the requests of all clients of this turn meet in one prepare. */
-  readonly defer = (turn: () => void): void => {
-    setImmediate(turn);
+  /** Runs after every ready socket has been read, so that the requests of one event-loop iteration share a prepare. */
+  readonly defer = (callback: () => void): void => {
+    setImmediate(callback);
   };
 
   close(): void {

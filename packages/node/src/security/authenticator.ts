@@ -5,7 +5,7 @@ import { callerFields, err, ok, type Result } from '@kimberlite/base';
 import type { Credentials, Logger, Metrics } from '@kimberlite/host';
 import { LogThrottle } from '../logging/log-throttle.ts';
 
-/** Who may proceed. */
+/** An accepted login. */
 export interface Login {
   /** Absent for an unrestricted caller without a token. */
   readonly credentials?: Credentials;

@@ -18,7 +18,7 @@ export interface IdentityProviderOptions {
 }
 
 const fileName = 'provider-keys.json';
-/** A day outlasts a provider's outage and an operator's night. */
+/** A day outlasts a provider's outage, and lets an operator respond the next morning. */
 const keepSecondsDefault = 86_400;
 
 /** `source` is a hash of the URL, which may hold a secret. Keys from another URL are not used. */

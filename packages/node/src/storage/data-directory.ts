@@ -60,7 +60,7 @@ export const openDirectoryReadOnly = (path: string, { places }: HeldFiles): File
  */
 export async function createDirectory(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true, mode: 0o700 });
-  // Windows has no such thing as the sync of a directory, and needs none.
+  // Windows cannot sync a directory, and does not need to.
   if (first === undefined || process.platform === 'win32') return;
   for (let made = resolve(path); made.length >= resolve(first).length; made = dirname(made)) {
     const parent = await open(dirname(made), 'r');

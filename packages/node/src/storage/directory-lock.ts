@@ -5,8 +5,8 @@ import * as path from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
 import { flock, isFlocked } from './flock.ts';
 
-// Two processes on one directory would each overwrite what the other acknowledged. The lock has to be gone the moment
-// its holder is, however that ended. On Linux a node takes two locks. The kernel frees both with the process, and
+// Two processes on one directory would each overwrite what the other acknowledged. The lock must end with its holder,
+// even after a crash. On Linux a node takes two locks. The kernel frees both with the process, and
 // neither leaves anything in the directory:
 // - A listening socket in the abstract namespace, named after the directory's device and inode. It reports the holder's
 //   process id and is the only lock that release 0.1.0 knows, but it is visible in one network namespace only.
@@ -25,7 +25,7 @@ export interface DirectoryLockError {
   readonly pid?: number;
 }
 
-/** How long the holder may take to say who it is; a stopped one never does. */
+/** How long the holder has to report its process id. A suspended one never does. */
 const answerTimeoutMs = 500;
 const lockFile = 'lock';
 
@@ -67,7 +67,7 @@ function askHolder(name: string): Promise<number | null> {
     socket.setEncoding('utf8');
     socket.setTimeout(answerTimeoutMs, finish);
     socket.on('data', (piece: string) => {
-      // A process id has few digits; whoever sends more is not one of ours.
+      // A process id has few digits. Bound what any other program may send.
       text = (text + piece).slice(0, 16);
     });
     socket.on('end', finish);
@@ -79,7 +79,7 @@ function listen(name: string): Promise<Result<net.Server, NodeJS.ErrnoException>
   return new Promise((resolve) => {
     const server = net.createServer((socket) => {
       socket.on('error', () => {});
-      // Not left to the other side to close: a suspended process never does, and the release waits for all connections.
+      // Close from this side: a suspended caller never would, and the release waits for all connections.
       socket.end(`${process.pid}`, () => socket.destroy());
     });
     server.once('error', (cause: NodeJS.ErrnoException) => resolve(err(cause)));
@@ -136,7 +136,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** Elsewhere: a file with the holder's process id, taken over when that process is gone. */
+/** The lock outside Linux: a file with the holder's process id, which is taken over once that process has ended. */
 async function lockByFile(directory: string): Promise<LockResult> {
   const file = path.join(directory, lockFile);
   for (let attempt = 0; attempt < 2; attempt++) {
@@ -155,7 +155,7 @@ async function lockByFile(directory: string): Promise<LockResult> {
   return inUse(directory, null);
 }
 
-/** Takes the directory for this process until it releases it or ends, in whichever way. */
+/** Locks the directory until it is released or this process ends. */
 export async function lockDirectory(
   directory: string,
   options: { readonly platform?: NodeJS.Platform } = {},
@@ -173,11 +173,11 @@ export async function lockDirectory(
   }
 }
 
-/** Whether the name is taken, without taking it: nobody who starts meanwhile runs into the question. */
+/** Tests the socket lock without taking it, so that a node that starts meanwhile is not refused. */
 function isListening(name: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ path: name });
-    // The system takes the connection for its listener, so a stopped holder counts too.
+    // The operating system accepts the connection, so a suspended holder is detected too.
     socket.on('connect', () => {
       socket.destroy();
       resolve(true);

@@ -13,13 +13,15 @@ export interface FileDiskOptions {
   readonly directory: string;
   /** For reading beside a running node: files are opened for reading, and every change fails with `read-only`. */
   readonly readOnly?: boolean;
-  /** The files that are listed, and where each is read. Default: what lies in the directory, under its name. */
+  /** The files to list, and the path of each. Default: the directory's files. */
   readonly places?: ReadonlyMap<string, string>;
 }
 
-/** Files kept open. The log touches few at a time; reads of old segments are what turns over. */
+/** Files kept open. The log uses few at a time; only reads of old segments cause evictions. */
 const openFilesMax = 64;
-/** Zeros written, and synced, at once while a file is created: keeps the appends' own syncs short meanwhile. */
+/**
+ * Bytes of zeros written and synced at a time while a file is created, so that concurrent appends still sync quickly.
+ */
 const zerosBytes = 1_048_576;
 const zeros = new Uint8Array(zerosBytes);
 
@@ -35,10 +37,10 @@ const codes: Readonly<Record<string, DiskError['code']>> = {
 };
 
 /**
- * Memory that a read fills to its last byte, or nobody gets. To set it to zero first would take this thread longer than
- * checking what is read: the system gives pages as they are touched, and so the reading thread touches them.
+ * A read either fills this buffer or fails without exposing it. Zeroing it would cost the main thread more than
+ * verifying the data, because the first touch allocates each page; this way the I/O thread pays for that.
  */
-function unsetBytes(lengthBytes: number): Uint8Array {
+function uninitializedBytes(lengthBytes: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafeSlow(lengthBytes);
   return new Uint8Array(buffer, byteOffset, lengthBytes);
 }
@@ -47,17 +49,14 @@ interface Handle {
   readonly fd: number;
   /** Opened so that every write is durable when it returns. */
   readonly durable: boolean;
-  /** Calls under way; only idle handles are closed to make room. */
+  /** Calls in progress. Only an idle handle is evicted. */
   users: number;
   lastUse: number;
-  /** The name is gone or another file's; the last call under way closes it. */
+  /** The handle was evicted, or its file removed or replaced. The last call in progress closes it. */
   forgotten: boolean;
 }
 
-/**
- * Linux syncs within the write itself, which saves a second call. Elsewhere the flag is missing or means less than a
- * sync does.
- */
+/** On Linux, `O_DSYNC` syncs within the write, which saves a call. Elsewhere it is missing or weaker than a sync. */
 const writesDurably = process.platform === 'linux';
 const readWrite = writesDurably ? fs.constants.O_RDWR | fs.constants.O_DSYNC : fs.constants.O_RDWR;
 
@@ -69,8 +68,10 @@ class FileDiskImpl implements FileDisk {
   private readonly places: ReadonlyMap<string, string> | undefined;
   private readonly handles = new Map<string, Handle>();
   private readonly opening = new Map<string, Opened[]>();
-  /** Created or grown here since their last sync, which has to cover the length too: counts up with each growth. */
-  private readonly fresh = new Map<string, number>();
+  /**
+   * Files created or grown since their last sync, which must also cover the length. The value changes with each growth.
+   */
+  private readonly resized = new Map<string, number>();
   private growths = 0;
   private uses = 0;
   private pending = 0;
@@ -103,7 +104,7 @@ class FileDiskImpl implements FileDisk {
     return this.places?.get(file) ?? path.join(this.directory, file);
   }
 
-  /** Counts a call as under way until its completion, which comes after the call has returned. */
+  /** Counts a call as pending until it completes, and ensures that it completes only after the call has returned. */
   private tracked<T>(done: Completion<T>): Completion<T> {
     this.pending += 1;
     let returned = false;
@@ -127,7 +128,7 @@ class FileDiskImpl implements FileDisk {
     return this.readOnly;
   }
 
-  /** Runs `use` with the file's handle, which stays open until `use` has called what it was given. */
+  /** Runs `use` with the file's handle, which stays open until `use` calls `finish`. */
   private withHandle<T>(file: string, done: Completion<T>, use: (handle: Handle, finish: Completion<T>) => void): void {
     this.open(file, (opened) => {
       if (!opened.ok) return done(opened);
@@ -151,7 +152,7 @@ class FileDiskImpl implements FileDisk {
     const waiters = [opened];
     this.opening.set(file, waiters);
     fs.open(this.path(file), this.readOnly ? fs.constants.O_RDONLY : readWrite, (cause, fd) => {
-      // The name may have gone meanwhile, or be another file's: then this one is for those who wait alone.
+      // If the file was removed or replaced meanwhile, the handle serves only the waiting calls and is not cached.
       const isNamed = this.opening.get(file) === waiters;
       if (isNamed) this.opening.delete(file);
       const answer = (result: Result<Handle, DiskError>): void => {
@@ -178,7 +179,7 @@ class FileDiskImpl implements FileDisk {
     let idlest: string | null = null;
     let lastUse = Number.POSITIVE_INFINITY;
     for (const [file, handle] of this.handles) {
-      if (handle.users > 0 || handle.lastUse >= lastUse || this.fresh.has(file)) continue;
+      if (handle.users > 0 || handle.lastUse >= lastUse || this.resized.has(file)) continue;
       idlest = file;
       lastUse = handle.lastUse;
     }
@@ -208,7 +209,7 @@ class FileDiskImpl implements FileDisk {
 
   private grew(file: string): void {
     this.growths += 1;
-    this.fresh.set(file, this.growths);
+    this.resized.set(file, this.growths);
   }
 
   list(completion: Completion<readonly string[]>): void {
@@ -262,7 +263,7 @@ class FileDiskImpl implements FileDisk {
 
   read(file: string, offset: number, lengthBytes: number, completion: Completion<Uint8Array>): void {
     this.withHandle<Uint8Array>(file, this.tracked(completion), ({ fd }, finish) => {
-      const bytes = unsetBytes(lengthBytes);
+      const bytes = uninitializedBytes(lengthBytes);
       const readFrom = (at: number): void => {
         if (at >= lengthBytes) return finish(ok(bytes));
         fs.read(fd, bytes, at, lengthBytes - at, offset + at, (cause, count) => {
@@ -295,7 +296,7 @@ class FileDiskImpl implements FileDisk {
 
   writeDurable(file: string, offset: number, bytes: Uint8Array, completion: Completion<void>): void {
     const open = this.handles.get(file);
-    // Every op comes this way twice. The file is open and one system call does it all, which completes later anyway.
+    // Fast path, taken twice per op: the file is open, and one asynchronous system call writes and syncs.
     if (open?.durable === true && !this.readOnly && bytes.length > 0) {
       this.pending += 1;
       this.acquire(open);
@@ -314,7 +315,7 @@ class FileDiskImpl implements FileDisk {
     });
   }
 
-  /** Goes on after a short write, which the system may do at any time. */
+  /** Continues after a short write, which the system may return at any time. */
   private writeAll(file: string, fd: number, offset: number, bytes: Uint8Array, done: Completion<void>): void {
     if (bytes.length === 0) return done(ok(undefined));
     fs.write(fd, bytes, 0, bytes.length, offset, (cause, count) => {
@@ -332,10 +333,10 @@ class FileDiskImpl implements FileDisk {
   }
 
   private syncHandle(file: string, { fd }: Handle, done: Completion<void>): void {
-    const covered = this.fresh.get(file);
+    const covered = this.resized.get(file);
     const synced = (cause: NodeJS.ErrnoException | null): void => {
-      // A file that grew meanwhile stays fresh.
-      if (cause === null && this.fresh.get(file) === covered) this.fresh.delete(file);
+      // A file that grew meanwhile needs another full sync.
+      if (cause === null && this.resized.get(file) === covered) this.resized.delete(file);
       done(cause === null ? ok(undefined) : err(this.error(file, cause)));
     };
     // The length of any other file has not changed, so its contents are all there is to sync.
@@ -346,12 +347,12 @@ class FileDiskImpl implements FileDisk {
   syncDirectory(completion: Completion<void>): void {
     const done = this.tracked(completion);
     if (this.refuseChange('', done)) return;
-    // Windows has no such thing and needs none.
+    // Windows cannot sync a directory, and does not need to.
     if (process.platform === 'win32') return done(ok(undefined));
     fs.open(this.directory, 'r', (cause, fd) => {
       if (cause !== null) return done(err(this.error('', cause)));
       fs.fsync(fd, (failed) => {
-        // Whatever the reason: names that others rely on may be lost, and that is final.
+        // Report any failure as `io`, which is fatal: directory entries that the log relies on may be lost.
         fs.close(fd, () => done(failed === null ? ok(undefined) : this.fail('io', '', failed.message)));
       });
     });
@@ -362,11 +363,11 @@ class FileDiskImpl implements FileDisk {
     if (this.refuseChange(from, done)) return;
     fs.rename(this.path(from), this.path(to), (cause) => {
       if (cause !== null) return done(err(this.error(from, cause)));
-      // Handles go by name; whoever uses the file next opens it under the new one.
+      // Handles are cached by name. The next call opens the file under its new one.
       this.forget(to);
       this.forget(from);
-      this.fresh.delete(to);
-      if (this.fresh.delete(from)) this.grew(to);
+      this.resized.delete(to);
+      if (this.resized.delete(from)) this.grew(to);
       done(ok(undefined));
     });
   }
@@ -377,7 +378,7 @@ class FileDiskImpl implements FileDisk {
     fs.unlink(this.path(file), (cause) => {
       if (cause !== null) return done(err(this.error(file, cause)));
       this.forget(file);
-      this.fresh.delete(file);
+      this.resized.delete(file);
       done(ok(undefined));
     });
   }
@@ -386,7 +387,8 @@ class FileDiskImpl implements FileDisk {
     const done = this.tracked(completion);
     fs.statfs(this.directory, (cause, stats) => {
       if (cause !== null) return done(err(this.error('', cause)));
-      // Some say nothing of their size (ramfs, tmpfs without a limit, others in user space): what does not fit is seen in writing.
+      // Some file systems report no size (ramfs, unlimited tmpfs, FUSE). There, only a failed write reveals a full
+      // disk.
       done(ok(stats.blocks === 0 ? Number.MAX_SAFE_INTEGER : stats.bavail * stats.bsize));
     });
   }
@@ -411,5 +413,5 @@ class FileDiskImpl implements FileDisk {
   }
 }
 
-/** A directory of real files. It must exist; `list` says `missing` when it does not. */
+/** Opens a directory as a `Disk`. If it does not exist, `list` fails with `missing`. */
 export const createFileDisk = (options: FileDiskOptions): FileDisk => new FileDiskImpl(options);

@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Under which Linux shows what this process has open, also what has lost its name. */
+/** Linux lists this process's open files here, including deleted ones. */
 const openFiles = '/proc/self/fd';
 
 /**
@@ -38,7 +38,7 @@ export class HeldFiles {
       this.descriptors.push(descriptor);
       this.places.set(name, existsSync(openFiles) ? join(openFiles, String(descriptor)) : path);
     } catch (error) {
-      // Let go of since it was listed: what the superblock says from now on does not need it.
+      // The file was deleted after the listing, so the current superblock does not need it.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
   }

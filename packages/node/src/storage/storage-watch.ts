@@ -31,7 +31,7 @@ const watched = (stats: BigIntStats): WatchedFile => ({ stats, writesStarted: 0,
 const isSameInode = (a: BigIntStats, b: BigIntStats): boolean => a.dev === b.dev && a.ino === b.ino;
 
 /** Other errors say nothing about the file's identity; a failing device shows in reads and writes. */
-const look = (path: string): Promise<BigIntStats | 'gone' | 'unknown'> =>
+const statFile = (path: string): Promise<BigIntStats | 'gone' | 'unknown'> =>
   stat(path, { bigint: true }).catch(({ code = '' }: NodeJS.ErrnoException) =>
     goneCodes.has(code) ? 'gone' : 'unknown',
   );
@@ -54,7 +54,7 @@ export class StorageWatch {
   /** Records the files as they are now. The caller holds the directory's lock. */
   static async open(path: string, disk: Disk): Promise<StorageWatch> {
     const watch = new StorageWatch(path, await stat(path, { bigint: true }), disk);
-    for (const file of await readdir(path)) watch.track(file, await look(join(path, file)));
+    for (const file of await readdir(path)) watch.track(file, await statFile(join(path, file)));
     return watch;
   }
 
@@ -112,7 +112,7 @@ export class StorageWatch {
   }
 
   private async checkDirectory(): Promise<string | null> {
-    const now = await look(this.path);
+    const now = await statFile(this.path);
     if (now === 'gone') return `The data directory ${this.path} was removed, renamed or unmounted`;
     if (now === 'unknown' || isSameInode(now, this.directory)) return null;
     return `The data directory ${this.path} was replaced, unmounted or mounted over`;
@@ -121,7 +121,7 @@ export class StorageWatch {
   private async checkFile(name: string, file: WatchedFile, listener: StorageListener): Promise<string | null> {
     const path = join(this.path, name);
     const { stats, writesEnded, writesSeen } = file;
-    const now = await look(path);
+    const now = await statFile(path);
     // The node may have removed or renamed it meanwhile.
     if (now === 'unknown' || this.files.get(name) !== file || this.stopped) return null;
     if (now === 'gone') return `${path} was removed or renamed`;
@@ -155,7 +155,7 @@ export class StorageWatch {
 
   private rename(disk: Disk, from: string, to: string, done: Completion<void>): void {
     // Synchronous, so that the disk counts the rename as under way from this call on. The inode is cached.
-    const stats = lookNow(join(this.path, from));
+    const stats = statFileSync(join(this.path, from));
     const replaced = this.files.get(to);
     this.files.delete(from);
     this.files.delete(to);
@@ -167,7 +167,7 @@ export class StorageWatch {
   }
 }
 
-function lookNow(path: string): BigIntStats | 'unknown' {
+function statFileSync(path: string): BigIntStats | 'unknown' {
   try {
     return statSync(path, { bigint: true });
   } catch {

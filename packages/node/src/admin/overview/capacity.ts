@@ -14,11 +14,11 @@ async function lastBackupMs(registry: Registry): Promise<number | null> {
   return seconds.length === 0 ? null : Math.max(...seconds) * 1000;
 }
 
-/** Returns a function that reads the node's capacity. At most one of its questions to the disk is pending. */
+/** Returns a function that reads the node's capacity. At most one of its disk queries is pending. */
 export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
   const { directory, heap, metrics } = parts;
   let pending: Promise<number | null> | null = null;
-  const askDisk = (): Promise<number | null> =>
+  const readFreeBytes = (): Promise<number | null> =>
     new Promise((resolve) => {
       setTimeout(resolve, diskWaitMs, null).unref();
       directory.disk.free((free) => {
@@ -28,7 +28,7 @@ export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
       });
     });
   return async () => {
-    const diskFreeBytes = await (pending ??= askDisk());
+    const diskFreeBytes = await (pending ??= readFreeBytes());
     return {
       state: stateSize(parts),
       heapLiveBytes: heap.liveBytes,

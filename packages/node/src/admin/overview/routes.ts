@@ -31,7 +31,7 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
     return { replica: config.replica, events: history.events.after(0) };
   };
 
-  // No more than the client port tells every token.
+  // The client port gives every token the same information.
   const endpoints = (_query: URLSearchParams, request: IncomingMessage): ClusterEndpoints => {
     const { cluster, replica, epoch, members } = host.statusRow();
     const { tenantId = 'all', tables = null } = guard.grantOf(request) ?? {};

@@ -17,13 +17,12 @@ export interface ClientLinkEvents {
 const policyViolation = 1008;
 
 /**
- * One client's connection. Output that the client does not read piles up here: past a quarter of the bound nothing
- * more is read from it, so that it asks for nothing more; past the bound the owner closes it.
+ * One client's connection. Once its unread output exceeds a quarter of the limit, reading pauses, so that it can
+ * request no more. Above the limit, the owner closes it.
  */
 export class ClientLink {
   readonly id: ConnectionId;
-  /** True once its first frame has come. */
-  greeted = false;
+  hasSentFrame = false;
   /** Null until the token in its first frame, or the lack of one, is accepted. */
   login: Login | null = null;
   private readonly socket: WebSocket;
@@ -32,7 +31,7 @@ export class ClientLink {
   private sentBytes = 0;
   private drainedBytes = 0;
   private silentTicks = 0;
-  private leaving = false;
+  private closing = false;
 
   constructor(options: {
     readonly id: ConnectionId;
@@ -47,15 +46,15 @@ export class ClientLink {
     this.raw = options.raw;
     this.queueBytesMax = options.queueBytesMax;
     socket.on('message', (data: Buffer, isBinary: boolean) => {
-      if (this.leaving) return;
-      this.greeted = true;
+      if (this.closing) return;
+      this.hasSentFrame = true;
       if (isBinary) events.frame(this, plainBytes(data));
       else events.badFrame(this, 'received a text frame; send binary frames');
     });
     // Oversized or malformed frames end here; `close` follows.
     socket.on('error', (error) => events.badFrame(this, error.message));
     socket.on('close', () => events.ended(this));
-    // Not its messages: a large one is heard of once all of it is there.
+    // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
     this.raw.on('data', () => {
       this.silentTicks = 0;
     });
@@ -63,16 +62,16 @@ export class ClientLink {
   }
 
   get isClosing(): boolean {
-    return this.leaving;
+    return this.closing;
   }
 
   get waitingBytes(): number {
     return this.socket.bufferedAmount;
   }
 
-  /** False: what waits has passed the bound already, and nothing was added. */
+  /** Returns false and sends nothing if the queue already exceeds its limit. */
   send(frame: Uint8Array): boolean {
-    if (this.leaving || this.socket.readyState !== WebSocket.OPEN) return true;
+    if (this.closing || this.socket.readyState !== WebSocket.OPEN) return true;
     const waiting = this.socket.bufferedAmount;
     if (waiting > this.queueBytesMax) return false;
     cork(this.raw);
@@ -84,22 +83,24 @@ export class ClientLink {
     return true;
   }
 
-  /** The reason travels in the close frame; a client that does not read it is cut a moment later. */
+  /**
+   * Sends the reason in the close frame. The socket is destroyed after `closeGraceMs` if the client does not respond.
+   */
   close(reason: string): void {
-    if (this.leaving) return;
-    this.leaving = true;
-    // The close frame of the other side must be seen.
+    if (this.closing) return;
+    this.closing = true;
+    // Resume reading, to receive the client's close frame.
     this.socket.resume();
     this.socket.close(policyViolation, closeReason(reason));
     setTimeout(() => this.socket.terminate(), closeGraceMs).unref();
   }
 
   terminate(): void {
-    this.leaving = true;
+    this.closing = true;
     this.socket.terminate();
   }
 
-  /** Called at even intervals. False: no sign of life for too many of them. */
+  /** Call it periodically. Returns false after too many ticks without a sign of life. */
   tick(): boolean {
     const drained = this.sentBytes - this.socket.bufferedAmount;
     if (drained > this.drainedBytes) {
@@ -114,7 +115,7 @@ export class ClientLink {
   }
 
   private readAgain(): void {
-    if (!this.leaving && this.socket.isPaused && this.socket.bufferedAmount <= this.queueBytesMax / 4)
+    if (!this.closing && this.socket.isPaused && this.socket.bufferedAmount <= this.queueBytesMax / 4)
       this.socket.resume();
   }
 }

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
-import { type Clients, type ConnectionId, type Credentials, FewATurn, type Logger } from '@kimberlite/host';
+import { type Clients, type ConnectionId, type Credentials, WorkSlices, type Logger } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { OriginCheck } from '../origin-check.ts';
@@ -23,7 +23,7 @@ import { LogThrottle } from '../../logging/log-throttle.ts';
 import type { SocketBudget } from '../socket-budget.ts';
 import {
   clientServerOptions,
-  clientsPerTurn,
+  upgradesPerIteration,
   closeGraceMs,
   handshakeTimeoutMs,
   livenessTickMs,
@@ -67,14 +67,14 @@ export interface ClientNetworkOptions {
 }
 
 /**
- * Waiting bytes of one connection from which it counts, and what has to be added to such before the total is looked at again:
- * to sum up a thousand slow clients for each of the thousand that a change is told to would take the node a third of a second.
+ * A queue above this size is large. The total is recomputed only after this many bytes were added to large queues:
+ * summing 1,000 queues for each of 1,000 notifications would take a third of a second.
  */
-const worthCountingBytes = 262_144;
+const largeQueueBytes = 262_144;
 
 const isActionUpgrade = ({ request }: Upgrade): boolean => request.url?.split('?', 1)[0] === actionPath;
 
-/** Client connections, and the port they come in by. Numbers are never used twice. */
+/** The client port and its connections. Connection ids are never reused. */
 export class ClientNetwork implements Clients {
   private readonly options: ClientNetworkOptions;
   private readonly server: Server;
@@ -85,12 +85,12 @@ export class ClientNetwork implements Clients {
   /** The client sockets that this node forwards to another replica. */
   private readonly tunnels = new Set<Duplex>();
   private readonly actions = new Set<WebSocket>();
-  /** After a failover all clients come at once: heartbeats and messages of peers go in between. */
-  private readonly entrance = new FewATurn((turn) => setImmediate(turn), clientsPerTurn);
+  /** All clients reconnect at once after a failover. Pacing them lets heartbeats and peer messages through. */
+  private readonly pendingUpgrades = new WorkSlices((callback) => setImmediate(callback), upgradesPerIteration);
   private readonly refusalThrottle = new LogThrottle();
   private readonly frames: FramePacer<ConnectionId>;
   private lastId = 0;
-  /** Added to connections with much waiting since the total was looked at. */
+  /** Bytes added to large queues since the total was last computed. */
   private uncountedBytes = 0;
   private liveness: NodeJS.Timeout | undefined;
   private nextPings: NodeJS.Timeout | undefined;
@@ -127,9 +127,9 @@ export class ClientNetwork implements Clients {
     if (!link.send(frame)) return this.dropSlow(link);
     this.options.metrics.count('client_frames_sent_total', 1);
     this.options.metrics.count('client_bytes_sent_total', frame.length);
-    if (link.waitingBytes <= worthCountingBytes) return;
+    if (link.waitingBytes <= largeQueueBytes) return;
     this.uncountedBytes += frame.length;
-    if (this.uncountedBytes > worthCountingBytes) this.boundTotal();
+    if (this.uncountedBytes > largeQueueBytes) this.boundTotal();
   };
 
   readonly waitingBytes = (connection: ConnectionId): number => this.links.get(connection)?.waitingBytes ?? 0;
@@ -152,18 +152,18 @@ export class ClientNetwork implements Clients {
     this.enqueue(upgrade.socket, () => this.serve(upgrade));
   }
 
-  /** No new connections; those there are stay. */
+  /** Refuses new connections, and keeps the existing ones. */
   refuseNew(): void {
     this.stopped = true;
     this.server.close();
   }
 
-  /** Tells every client and closes. */
+  /** Notifies every client, and closes the port. */
   async stop(): Promise<void> {
     this.stopped = true;
     clearInterval(this.liveness);
     clearTimeout(this.nextPings);
-    for (const link of this.links.values()) this.hangUp(link, 'stopping', 'this node is stopping; use another one');
+    for (const link of this.links.values()) this.disconnect(link, 'stopping', 'this node is stopping; use another one');
     for (const socket of this.tunnels) socket.destroy();
     for (const socket of this.actions) socket.terminate();
     await new Promise<void>((resolve) => {
@@ -176,7 +176,7 @@ export class ClientNetwork implements Clients {
   private enqueue(socket: Duplex, handle: () => void): void {
     // The client may leave while it waits, and the socket has no other listener yet.
     socket.on('error', () => socket.destroy());
-    this.entrance.add(() => {
+    this.pendingUpgrades.add(() => {
       if (!socket.destroyed) handle();
     });
   }
@@ -293,7 +293,7 @@ export class ClientNetwork implements Clients {
       codec,
       socket,
       accepted: (result, frames) => this.onLogin(link, socket, result, frames),
-      refused: (code, message) => this.hangUp(link, code, message),
+      refused: (code, message) => this.disconnect(link, code, message),
     });
     this.lastId += 1;
     const link: ClientLink = new ClientLink({
@@ -313,15 +313,15 @@ export class ClientNetwork implements Clients {
     });
     this.links.set(link.id, link);
     metrics.gauge('client_connections', this.links.size);
-    // After the sockets have been read: a hello that came while this process slept is in time.
-    setTimeout(() => setImmediate(() => this.expectGreeting(link)), handshakeTimeoutMs).unref();
+    // Read the sockets first, so that a hello that arrived while this process was stalled still counts.
+    setTimeout(() => setImmediate(() => this.expectHello(link)), handshakeTimeoutMs).unref();
     this.options.opened(link.id);
   }
 
   private onLogin(link: ClientLink, socket: Duplex, login: Login, frames: readonly Uint8Array[]): void {
     if (!this.links.has(link.id)) return;
     const full = this.served.has(socket) ? null : this.capacityProblem('serve');
-    if (full !== null) return this.hangUp(link, 'too-many', full);
+    if (full !== null) return this.disconnect(link, 'too-many', full);
     this.takeSlot(socket);
     link.login = login;
     if (login.credentials !== undefined) this.options.authenticated(link.id, login.credentials);
@@ -331,18 +331,18 @@ export class ClientNetwork implements Clients {
   /** Closes the connection and returns false if its token has expired or its signing key was removed. */
   private keepsLogin(link: ClientLink): boolean {
     const reason = link.login?.lapsed?.() ?? null;
-    if (reason !== null && !link.isClosing) this.hangUp(link, 'unauthenticated', reason);
+    if (reason !== null && !link.isClosing) this.disconnect(link, 'unauthenticated', reason);
     return reason === null;
   }
 
-  private expectGreeting(link: ClientLink): void {
-    if (link.greeted || !this.links.has(link.id)) return;
-    this.hangUp(link, 'not-greeted', `no hello received within ${handshakeTimeoutMs} ms`);
+  private expectHello(link: ClientLink): void {
+    if (link.hasSentFrame || !this.links.has(link.id)) return;
+    this.disconnect(link, 'not-greeted', `no hello received within ${handshakeTimeoutMs} ms`);
   }
 
   private onBadFrame(link: ClientLink, what: string): void {
     if (!this.links.has(link.id)) return;
-    this.hangUp(link, /max payload/i.test(what) ? 'too-large' : 'bad-frame', what);
+    this.disconnect(link, /max payload/i.test(what) ? 'too-large' : 'bad-frame', what);
   }
 
   private onEnded(link: ClientLink): void {
@@ -351,7 +351,7 @@ export class ClientNetwork implements Clients {
     this.options.closed(link.id);
   }
 
-  private hangUp(link: ClientLink, code: ConnectionErrorCode, message: string): void {
+  private disconnect(link: ClientLink, code: ConnectionErrorCode, message: string): void {
     const { metrics, logger, codec } = this.options;
     metrics.countReason('client_refusals_total', code);
     // The authenticator logs failed logins. Callers that have not logged in must not be able to fill the log.
@@ -362,7 +362,7 @@ export class ClientNetwork implements Clients {
     link.close(`${code}: ${message}`);
   }
 
-  /** Its replies have nowhere to go: what waits is given back at once, not after a goodbye it would not read. */
+  /** Frees the queue at once, without a close handshake that the client would not read. */
   private dropSlow(link: ClientLink): void {
     const { metrics, logger } = this.options;
     metrics.countReason('client_refusals_total', 'slow-reader');
@@ -395,7 +395,7 @@ export class ClientNetwork implements Clients {
     for (const link of slice) {
       if (!this.links.has(link.id) || !this.keepsLogin(link)) continue;
       if (link.tick()) continue;
-      if (link.waitingBytes > worthCountingBytes) this.dropSlow(link);
+      if (link.waitingBytes > largeQueueBytes) this.dropSlow(link);
       else {
         this.options.metrics.countReason('client_refusals_total', 'silent');
         link.terminate();

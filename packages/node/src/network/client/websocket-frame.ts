@@ -1,4 +1,4 @@
-/** Bytes up to which copying a payload behind its header costs less than writing the two separately. */
+/** Bytes up to which copying a payload after its header costs less than writing the two separately. */
 export const copiedBytesMax = 16_384;
 
 const finalBinary = 0x82;

@@ -16,15 +16,15 @@ import type { Codec, PeerHello } from '@kimberlite/wire';
 import type { PeerRefusal, PeerRefusalCode } from '../close-codes.ts';
 
 /**
- * Two replicas introduce themselves, each side in the same two frames:
+ * The handshake between two replicas. Each side sends the same two frames:
  *
  * 1. challenge: magic u32 · handshake version u8 · secured u8 · nonce of 32 bytes
  * 2. introduction: proof of 32 bytes, then a peer hello as `wire` frames it
  *
- * With a shared secret the proof is an HMAC over the sender's side, both nonces and the hello, so neither side has to
- * say the secret, and what one side says proves nothing when it is played back on another connection or the other way
- * round. Without one it is zeros. The frames that follow are not authenticated one by one: the secret keeps strangers
- * and misconfigured nodes out; where the network itself is hostile, run the peers inside a private one.
+ * With a shared secret the proof is an HMAC over the sender's side, both nonces and the hello, so the secret is never
+ * sent, and a proof cannot be replayed on another connection or in the other direction. Without a secret the proof is
+ * zeros. Later frames are not authenticated: the secret keeps out untrusted callers and misconfigured nodes, but a
+ * hostile network needs TLS or a private network.
  */
 export const challengeBytes = 38;
 const magic = 0x434c_424b; // "KBLC"
@@ -44,9 +44,9 @@ export type HandshakeStep =
 export interface HandshakeOptions {
   readonly side: HandshakeSide;
   readonly own: PeerHello;
-  /** Why what the other says of itself cannot be; null: it can. */
-  readonly remembered: (hello: PeerHello) => string | null;
-  /** The replica that was dialled; null for the side that was called. */
+  /** Why the peer's hello contradicts the peer history, or null. */
+  readonly historyProblem: (hello: PeerHello) => string | null;
+  /** The replica that was dialled; null for the acceptor. */
   readonly expected: ReplicaId | null;
   readonly secret: string | null;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
@@ -158,8 +158,8 @@ const rangeOf = ({ protocolVersion, protocolVersionOldest }: PeerHello): Version
 });
 
 /**
- * Two releases may run together where they have a version in common, and both speak the one in force. Null: they do.
- * The message must fit a 123-byte close reason.
+ * Returns why two releases cannot run together, or null. They need a common version, and both must support the one in
+ * force. The message must fit a 123-byte close reason.
  */
 function compareVersions(own: PeerHello, their: PeerHello): string | null {
   const [here, there] = [rangeOf(own), rangeOf(their)];
@@ -181,10 +181,13 @@ function compareVersions(own: PeerHello, their: PeerHello): string | null {
   return null;
 }
 
-type Comparison = Pick<HandshakeOptions, 'side' | 'own' | 'expected' | 'remembered'>;
+type Comparison = Pick<HandshakeOptions, 'side' | 'own' | 'expected' | 'historyProblem'>;
 
-/** What must be equal before two nodes may exchange a single message of the protocol; null when it is. */
-export function compareHellos({ side, own, expected, remembered }: Comparison, their: PeerHello): PeerRefusal | null {
+/** Returns why two nodes must not exchange protocol messages, or null. */
+export function compareHellos(
+  { side, own, expected, historyProblem }: Comparison,
+  their: PeerHello,
+): PeerRefusal | null {
   const no = (code: PeerRefusalCode, message: string): PeerRefusal => ({ code, message });
   const version = compareVersions(own, their);
   if (version !== null) return no('wrong-version', version);
@@ -196,21 +199,21 @@ export function compareHellos({ side, own, expected, remembered }: Comparison, t
     );
     return no('wrong-cluster', `replica ${there}, replica ${here}; fix --machine`);
   }
-  // Each machine restored with its own backup, or one only formatted: the majority would undo what the others have.
+  // The nodes were restored from different backups, or one was only formatted. A majority would undo the others' data.
   if (their.began !== undefined && own.began !== undefined && their.began !== own.began)
     return no('wrong-cluster', `nodes began with ${their.began} and ${own.began}; restore all from one backup`);
-  // Somebody used a clusterId twice, and named an address of the one in the other: their logs would be taken for one.
+  // Two clusters share a clusterId, and one lists an address of the other. Their logs must not be mixed.
   if (their.firstOp !== undefined && own.firstOp !== undefined && their.firstOp !== own.firstOp)
     return no(
       'wrong-cluster',
       'two clusters with different data share this clusterId; correct the addresses in `replicas`',
     );
-  // Of different epochs one has yet to learn of the other's group, and is told over this very connection.
+  // Compare groups only within an epoch. A node in an older epoch learns the new group over this connection.
   if (their.epoch === own.epoch && their.voters.join() !== own.voters.join()) {
     const groups = `voters differ (${their.voters.join()} vs ${own.voters.join()})`;
     return {
       ...no('wrong-limits', `${groups}; give all nodes the same \`replicas\`, or join with \`kimberlite member add\``),
-      isOfGroups: true,
+      isGroupMismatch: true,
     };
   }
   for (const limit of ['pipelineMax', 'slots', 'checkpointInterval'] as const) {
@@ -223,7 +226,7 @@ export function compareHellos({ side, own, expected, remembered }: Comparison, t
   }
   const misplaced = compareReplicas({ side, own, expected }, their);
   if (misplaced !== null) return misplaced;
-  const forgotten = remembered(their);
+  const forgotten = historyProblem(their);
   return forgotten === null ? null : no('forgotten', forgotten);
 }
 
@@ -233,7 +236,7 @@ function compareReplicas(
 ): PeerRefusal | null {
   const no = (message: string): PeerRefusal => ({ code: 'wrong-replica', message });
   if (their === own.replica) return no(`both nodes run as replica ${their}: give each its own \`replica\``);
-  // Later a replica may be a standby, or have been removed and not know it.
+  // After epoch 0, a non-voter may be a standby, or a removed replica that does not know it yet.
   if (own.epoch === 0 && epoch === 0 && !own.voters.includes(their)) {
     return no(
       `replica ${their} is not a member of this cluster of ${own.voters.length}; add it with \`kimberlite member add\``,

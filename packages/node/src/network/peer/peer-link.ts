@@ -14,31 +14,31 @@ export interface PeerLinkEvents {
   /** Both sides have accepted: frames may be sent. Not called after `ended`. */
   readonly accepted: (hello: PeerHello, version: number, key: Uint8Array) => void;
   readonly frame: (frame: Uint8Array) => void;
-  /** Exactly once. `refusal` when one side refused the other; `byThem` when it was the other one. */
+  /** Called exactly once. `refusal` is set if one side refused the other, and `byThem` if the peer refused. */
   readonly ended: (why: PeerLinkEnd) => void;
 }
 
 export interface PeerLinkEnd {
   readonly refusal: PeerRefusal | null;
   readonly byThem: boolean;
-  /** Who it was, where this side had accepted it and the other did not accept us. */
-  readonly met: PeerHello | null;
-  /** What the socket said otherwise: a system error's code, or how it closed. */
+  /** The peer's handshake message, if this side accepted it but the peer never confirmed. */
+  readonly peerHello: PeerHello | null;
+  /** A system error code, or how the socket closed. */
   readonly reason: string;
 }
 
-/** Of what a stranger answers, in a line of the log. */
-const answerBytesMax = 200;
+/** Bytes of an unexpected HTTP response that are logged. */
+const responseBytesMax = 200;
 
 /** Ticks after which a busy connection is pinged anyway, to measure its round trip. */
 const roundTripTicks = 3;
 
-/** ws hands out Buffers, whose `slice` does not copy; the pure rooms get plain arrays. */
+/** ws delivers Buffers, whose `slice` does not copy. The pure packages expect plain arrays. */
 export const plainBytes = (data: Buffer): Uint8Array => new Uint8Array(data.buffer, data.byteOffset, data.length);
 
 /**
- * One connection between two replicas: handshake, bounded sending, and noticing that the other end has gone without a
- * word (a pulled cable closes no socket). Owns the WebSocket.
+ * One connection between two replicas: its handshake, its bounded send queue, and pings that detect a silent failure
+ * such as a pulled cable. Owns the WebSocket.
  */
 export class PeerLink {
   private readonly socket: WebSocket;
@@ -46,8 +46,8 @@ export class PeerLink {
   private readonly events: PeerLinkEvents;
   private readonly queueBytesMax: number;
   private handshake: PeerHandshake | null;
-  /** Accepted here, while nothing has shown yet that the other side accepts us. */
-  private met: { readonly hello: PeerHello; readonly version: number; readonly key: Uint8Array } | null = null;
+  /** Set after this side has accepted the peer, until the peer shows that it has accepted this side. */
+  private unconfirmed: { readonly hello: PeerHello; readonly version: number; readonly key: Uint8Array } | null = null;
   private readonly deadline: NodeJS.Timeout;
   private liveness: NodeJS.Timeout | undefined;
   private silentTicks = 0;
@@ -61,7 +61,7 @@ export class PeerLink {
   private roundTripMs: number | null = null;
   private refusal: PeerRefusal | null = null;
   private lastError = '';
-  private over = false;
+  private hasEnded = false;
 
   constructor(
     socket: WebSocket,
@@ -88,22 +88,25 @@ export class PeerLink {
     socket.on('close', (code, reason) => this.end(code, reason.toString()));
   }
 
-  /** To be called once the WebSocket is open, with the stream under it. */
+  /** Call it once the WebSocket is open, with its underlying stream. */
   opened(raw: Duplex): void {
     this.raw = raw;
-    // Not its messages: a large one is heard of once all of it is there.
+    // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
     raw.on('data', () => {
       this.silentTicks = 0;
     });
     if (this.handshake !== null) this.write(this.handshake.challenge());
   }
 
-  /** Plain HTTP came back instead of a WebSocket: its first words say why, of a replica that refuses as of a stranger. */
-  turnedAway(response: IncomingMessage): void {
+  /**
+   * Handles an HTTP response in place of the upgrade. Its first line becomes the reason, whether or not a replica sent
+   * it.
+   */
+  upgradeRefused(response: IncomingMessage): void {
     const finish = (text: string): void => {
       if (this.lastError !== '') return;
       const [line = ''] = text.split(/[\r\n]/, 1);
-      this.lastError = `HTTP ${response.statusCode ?? ''}${line === '' ? '' : `: ${truncateUtf8(line, answerBytesMax)}`}`;
+      this.lastError = `HTTP ${response.statusCode ?? ''}${line === '' ? '' : `: ${truncateUtf8(line, responseBytesMax)}`}`;
       this.socket.terminate();
     };
     response.on('error', () => {});
@@ -112,14 +115,19 @@ export class PeerLink {
   }
 
   get accepted(): boolean {
-    return this.handshake === null && this.met === null && !this.over && this.socket.readyState === WebSocket.OPEN;
+    return (
+      this.handshake === null &&
+      this.unconfirmed === null &&
+      !this.hasEnded &&
+      this.socket.readyState === WebSocket.OPEN
+    );
   }
 
   figures(): PeerFigures {
     return { roundTripMs: this.roundTripMs, queuedBytes: this.socket.bufferedAmount };
   }
 
-  /** False: dropped, because the link is not up or too much is waiting for it already. */
+  /** Returns false and drops the frame if the link is down or its queue is full. */
   send(frame: Uint8Array): boolean {
     if (!this.accepted) return false;
     const waiting = this.socket.bufferedAmount;
@@ -129,9 +137,9 @@ export class PeerLink {
     return true;
   }
 
-  /** Says why, and ends. The refusal travels in the close frame, so that both logs show it. */
+  /** Closes the connection. The close frame carries the refusal, so that both nodes log it. */
   refuse(refusal: PeerRefusal): void {
-    if (this.over || this.refusal !== null) return;
+    if (this.hasEnded || this.refusal !== null) return;
     this.refusal = refusal;
     this.socket.close(closeCodeOf(refusal.code), closeReason(refusal.message));
     setTimeout(() => this.socket.terminate(), closeGraceMs).unref();
@@ -147,7 +155,7 @@ export class PeerLink {
   }
 
   private onMessage(data: Buffer, isBinary: boolean): void {
-    if (this.over || this.refusal !== null) return;
+    if (this.hasEnded || this.refusal !== null) return;
     if (!isBinary)
       return this.refuse({ code: 'bad-frame', message: 'received a text frame; replicas send binary frames' });
     const frame = plainBytes(data);
@@ -163,8 +171,9 @@ export class PeerLink {
         return this.refuse(step.refusal);
       case 'accepted':
         this.handshake = null;
-        this.met = step;
-        // Answered behind our introduction, and not at all by a side that refused it.
+        this.unconfirmed = step;
+        // The pong confirms the handshake: the peer reads this ping after our hello, and does not answer if it refuses
+        // that.
         return this.ping();
     }
   }
@@ -185,11 +194,11 @@ export class PeerLink {
     this.confirm();
   }
 
-  /** Something came that only a side sends which has accepted us. */
+  /** Completes the handshake. A peer sends pongs and frames only after it has accepted this side. */
   private confirm(): void {
-    if (this.met === null || this.over || this.refusal !== null) return;
-    const { hello, version, key } = this.met;
-    this.met = null;
+    if (this.unconfirmed === null || this.hasEnded || this.refusal !== null) return;
+    const { hello, version, key } = this.unconfirmed;
+    this.unconfirmed = null;
     clearTimeout(this.deadline);
     this.liveness = setInterval(() => this.tick(), livenessTickMs);
     this.events.accepted(hello, version, key);
@@ -208,13 +217,18 @@ export class PeerLink {
   }
 
   private end(code: number, reason: string): void {
-    if (this.over) return;
-    this.over = true;
+    if (this.hasEnded) return;
+    this.hasEnded = true;
     clearTimeout(this.deadline);
     clearInterval(this.liveness);
-    const theirs = this.refusal === null ? refusalOfCloseCode(code) : undefined;
-    const refusal = this.refusal ?? (theirs === undefined ? null : { code: theirs, message: reason });
+    const remoteCode = this.refusal === null ? refusalOfCloseCode(code) : undefined;
+    const refusal = this.refusal ?? (remoteCode === undefined ? null : { code: remoteCode, message: reason });
     const how = this.lastError !== '' ? this.lastError : `closed with ${code}${reason === '' ? '' : ` (${reason})`}`;
-    this.events.ended({ refusal, byThem: theirs !== undefined, met: this.met?.hello ?? null, reason: how });
+    this.events.ended({
+      refusal,
+      byThem: remoteCode !== undefined,
+      peerHello: this.unconfirmed?.hello ?? null,
+      reason: how,
+    });
   }
 }

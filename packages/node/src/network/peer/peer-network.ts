@@ -18,16 +18,16 @@ import { PeerNames } from './peer-names.ts';
 import { LogThrottle } from '../../logging/log-throttle.ts';
 import type { NodeTls } from '../../security/node-tls.ts';
 import type { SocketBudget } from '../socket-budget.ts';
-import { dialOptions, serverSocketOptions, strangersMax, upgradeServerOptions } from '../socket-limits.ts';
+import { dialOptions, serverSocketOptions, peerHandshakesMax, upgradeServerOptions } from '../socket-limits.ts';
 import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 
 export interface PeerNetworkOptions {
   readonly replica: ReplicaId;
   /** Where each replica is reached, by id. Resolved again at each dial. */
   readonly addresses: readonly Address[];
-  /** Null until this node knows what its directory holds: nobody is met before. */
+  /** Null until the data directory has been read. No handshake starts before then. */
   readonly hello: () => PeerHello | null;
-  readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'heard'>;
+  readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'record'>;
   readonly secret: string | null;
   readonly tls: NodeTls | undefined;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
@@ -35,13 +35,13 @@ export interface PeerNetworkOptions {
   readonly budget: SocketBudget;
   /** Takes over a client connection that another node has forwarded. */
   readonly forwarded: (upgrade: Upgrade) => void;
-  /** Jitter. */
+  /** For the jitter of reconnect delays. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
   /** A peer's process appears to have ended: its connection closed, and its port refuses new ones. */
   readonly exited?: (peer: ReplicaId) => void;
-  /** A node of this cluster was met that lists other replicas. */
-  readonly disagreed?: (message: string) => void;
+  /** A handshake showed that a node of this cluster lists different replicas. */
+  readonly groupMismatch?: (message: string) => void;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
@@ -50,43 +50,43 @@ interface Peer {
   readonly replica: ReplicaId;
   /** The id as the label of its metrics. */
   readonly name: string;
-  /** Null: not known yet. Whoever has the higher id dials, so it may be met all the same. */
+  /** Null if unknown. A peer with a higher id dials this node, so it can connect anyway. */
   address: Address | null;
-  /** Where it may be as well: the log and the configuration say different things, and either may be out of date. */
-  elsewhere: Address | null;
+  /** A second address to try if the log and the configuration disagree. Either may be out of date. */
+  alternate: Address | null;
   link: PeerLink | null;
   readonly probe: ExitProbe;
   /** From the last handshake that succeeded. */
   hello: PeerHello | null;
-  /** What was agreed on then. */
+  /** The protocol version negotiated in that handshake. */
   version: number;
   failures: number;
   redial: NodeJS.Timeout | undefined;
-  /** What went wrong last at each address and was said already: an outage is one line, not one a second. */
-  readonly said: Map<string | null, string>;
-  /** What keeps the pair apart now, for readiness checks. */
+  /** The last problem logged for each address, so that an outage is logged once. */
+  readonly logged: Map<string | null, string>;
+  /** Why the connection is down, for readiness checks. */
   problem: string;
 }
 
 const addressText = ({ address }: Peer): string | null => (address === null ? null : formatAddress(address));
 
 const addressesOf = (peer: Peer | undefined): readonly Address[] =>
-  [peer?.address, peer?.elsewhere].flatMap((address) => address ?? []);
+  [peer?.address, peer?.alternate].flatMap((address) => address ?? []);
 
-/** False: it was said already. */
+/** Returns false if this problem was the last one logged for the peer's address. */
 function shouldLog(peer: Peer, text: string): boolean {
   const at = addressText(peer);
-  if (peer.said.get(at) === text) return false;
-  peer.said.set(at, text);
+  if (peer.logged.get(at) === text) return false;
+  peer.logged.set(at, text);
   return true;
 }
 
 const path = '/peer';
 
-/** Attempts in vain before a line says so: while a cluster starts, the others are a moment late. */
-const failuresBeforeWord = 4;
+/** Failed dials before one is logged. While a cluster starts, some nodes are always a moment late. */
+const failuresBeforeLog = 4;
 
-/** Connections to the other replicas, one a pair, dialled by the higher id. Owns the peer port. */
+/** The connections to the other replicas: one per pair, dialled by the higher id. Owns the peer port. */
 export class PeerNetwork implements Network {
   readonly forwarding: PeerForwarding;
   private readonly options: PeerNetworkOptions;
@@ -94,7 +94,7 @@ export class PeerNetwork implements Network {
   private readonly peers: readonly Peer[];
   private readonly server: Server;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
-  private readonly strangers = new Set<PeerLink>();
+  private readonly handshaking = new Set<PeerLink>();
   private readonly refusalThrottle = new LogThrottle();
   private closed = false;
   private dialling = false;
@@ -107,14 +107,14 @@ export class PeerNetwork implements Network {
       replica: replicaId(index),
       name: String(index),
       address: options.addresses[index] ?? null,
-      elsewhere: null,
+      alternate: null,
       link: null,
       probe: this.makeProbe(replicaId(index)),
       hello: null,
       version: ownVersions.newest,
       failures: 0,
       redial: undefined,
-      said: new Map(),
+      logged: new Map(),
       problem: 'not connected yet',
     }));
     const server = createServer(upgradeServerOptions);
@@ -129,29 +129,29 @@ export class PeerNetwork implements Network {
     watchPeerFigures(options.metrics.registry, () => this.figures());
   }
 
-  /** Rejects with a `ListenError`. Resolves to where it listens. */
+  /** Resolves to the bound address, or rejects with a `ListenError`. */
   listen(address: Address): Promise<Address> {
     return listenOn(this.server, address, 'peer');
   }
 
-  /** Connects to every replica with a lower id, and again whenever that is lost. */
+  /** Connects to every replica with a lower id, and reconnects whenever a connection is lost. */
   dial(): void {
     this.dialling = true;
     for (const peer of this.others()) if (peer.replica < this.options.replica) this.dialOne(peer);
   }
 
-  /** The log tells where replicas were added. Empty: as configured. */
+  /** Adopts the peer addresses recorded in the log. An empty one means the configured address. */
   readonly meet = (addresses: readonly string[]): void => {
     for (const [replica, text] of addresses.entries()) {
       const peer = this.peers[replica];
       const parsed = parseAddress(text);
       if (peer === undefined || !parsed.ok || replica === this.options.replica) continue;
       const { host, port } = parsed.value;
-      if ([peer.address, peer.elsewhere].some((known) => known?.host === host && known.port === port)) continue;
+      if ([peer.address, peer.alternate].some((known) => known?.host === host && known.port === port)) continue;
       const first = peer.address === null;
       peer.address = parsed.value;
-      peer.elsewhere = this.options.addresses[replica] ?? null;
-      peer.said.clear();
+      peer.alternate = this.options.addresses[replica] ?? null;
+      peer.logged.clear();
       if (first && this.dialling && replica < this.options.replica) this.dialOne(peer);
     }
   };
@@ -165,13 +165,12 @@ export class PeerNetwork implements Network {
     metrics.countPeer('peer_bytes_sent_total', peer.name, frame.length);
   };
 
-  /** A message says in which view its sender is. */
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
-    this.options.wipedPeerCheck.heard(from, { incarnation, view });
+    this.options.wipedPeerCheck.record(from, { incarnation, view });
 
   readonly versionTo = (to: ReplicaId): number => this.peers[to]?.version ?? ownVersions.newest;
 
-  /** What the others said about themselves, by replica; null for those never met and for this one. */
+  /** Each replica's last handshake message; null for this replica, and for one that has never connected. */
   hellos(): readonly (PeerHello | null)[] {
     return this.peers.map((peer) => peer.hello);
   }
@@ -192,7 +191,7 @@ export class PeerNetwork implements Network {
     return new Map(this.others().map(({ replica, link }) => [replica, link?.figures() ?? down]));
   }
 
-  /** Replica by replica, what keeps it apart; null where the connection is up. This replica is left out. */
+  /** For each other replica, why its connection is down, or null if it is up. */
   problems(): ReadonlyMap<ReplicaId, string | null> {
     return new Map(this.others().map((peer) => [peer.replica, this.problemOf(peer)]));
   }
@@ -211,14 +210,14 @@ export class PeerNetwork implements Network {
       peer.probe.cancel();
       peer.link?.refuse({ code: 'stopping', message: `replica ${this.options.replica} is stopping` });
     }
-    for (const link of this.strangers) link.terminate();
+    for (const link of this.handshaking) link.terminate();
     await new Promise<void>((resolve) => {
       this.server.close(() => resolve());
       this.server.closeAllConnections();
     });
   }
 
-  /** Whoever is known to be somewhere, or has come by itself. */
+  /** The other replicas that have a known address or have connected. */
   private others(): readonly Peer[] {
     const known = ({ address, hello }: Peer): boolean => address !== null || hello !== null;
     return this.peers.filter((peer) => peer.replica !== this.options.replica && known(peer));
@@ -251,9 +250,9 @@ export class PeerNetwork implements Network {
     }
     if (request.url !== path) return refuse(404, 'this port is for the other replicas of the cluster');
     const own = this.options.hello();
-    // Every start goes through this: nothing to warn of.
+    // This happens at every start, so it is not logged.
     if (own === null) return refuseUpgrade(socket, 503, 'this node is still opening its data directory');
-    if (this.closed || this.strangers.size >= strangersMax) return refuse(503, 'too many connections at once');
+    if (this.closed || this.handshaking.size >= peerHandshakesMax) return refuse(503, 'too many connections at once');
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       const link = this.makeLink(webSocket, 'acceptor', null, own, socket);
       link.opened(socket);
@@ -267,7 +266,8 @@ export class PeerNetwork implements Network {
     this.names.resolve(address.host, (resolved) => {
       const own = this.options.hello();
       if (this.closed || own === null) return;
-      if (!resolved.ok) return this.onFailed(peer, { refusal: null, byThem: false, met: null, reason: resolved.error });
+      if (!resolved.ok)
+        return this.onFailed(peer, { refusal: null, byThem: false, peerHello: null, reason: resolved.error });
       // The types of ws misdeclare `checkServerIdentity`; it passes these options on to `tls.connect`.
       const tls: object | null | undefined = this.options.tls?.dialOptions();
       const options = { ...dialOptions, ...resolved.value, ...tls };
@@ -277,7 +277,7 @@ export class PeerNetwork implements Network {
 
   private onDialled(peer: Peer, webSocket: WebSocket, own: PeerHello): void {
     const link = this.makeLink(webSocket, 'dialer', peer, own);
-    webSocket.on('unexpected-response', (_request, response) => link.turnedAway(response));
+    webSocket.on('unexpected-response', (_request, response) => link.upgradeRefused(response));
     webSocket.on('upgrade', (response) => {
       webSocket.once('open', () => link.opened(response.socket));
     });
@@ -291,57 +291,57 @@ export class PeerNetwork implements Network {
     incoming?: Duplex,
   ): PeerLink {
     const { wipedPeerCheck, secret, codec, queueBytesMax } = this.options;
-    const remembered = (their: PeerHello): string | null => wipedPeerCheck.problem(their.replica, their);
+    const historyProblem = (their: PeerHello): string | null => wipedPeerCheck.problem(their.replica, their);
     const known: { peer: Peer | null } = { peer: null };
     const link: PeerLink = new PeerLink(webSocket, {
-      handshake: { side, own, remembered, expected: dialled?.replica ?? null, secret, codec },
+      handshake: { side, own, historyProblem, expected: dialled?.replica ?? null, secret, codec },
       queueBytesMax,
       events: {
         accepted: (their, version, key) => {
           if (incoming !== undefined) this.options.budget.established(incoming);
-          this.strangers.delete(link);
+          this.handshaking.delete(link);
           known.peer = this.peers[their.replica] ?? null;
           if (known.peer !== null) this.onAccepted(known.peer, link, their, version, key);
         },
         frame: (frame) => {
           const from = known.peer;
-          // What a replaced connection still delivers is dropped: frames of one sender come from one connection.
+          // Drop frames from a replaced connection, so that a sender's frames come from one connection at a time.
           if (from === null || from.link !== link) return;
           this.options.metrics.countPeer('peer_frames_received_total', from.name, 1);
           this.options.receive(from.replica, frame);
         },
         ended: (why) => {
-          this.strangers.delete(link);
-          const met = why.met === null ? undefined : this.peers[why.met.replica];
-          this.onEnded(known.peer ?? dialled ?? met ?? null, link, why);
+          this.handshaking.delete(link);
+          const claimed = why.peerHello === null ? undefined : this.peers[why.peerHello.replica];
+          this.onEnded(known.peer ?? dialled ?? claimed ?? null, link, why);
         },
       },
     });
-    this.strangers.add(link);
+    this.handshaking.add(link);
     return link;
   }
 
   private onAccepted(peer: Peer, link: PeerLink, hello: PeerHello, version: number, key: Uint8Array): void {
     const old = peer.link;
-    this.options.wipedPeerCheck.heard(hello.replica, hello);
+    this.options.wipedPeerCheck.record(hello.replica, hello);
     peer.link = link;
     peer.hello = hello;
     peer.version = version;
     peer.failures = 0;
-    peer.said.clear();
+    peer.logged.clear();
     peer.problem = '';
     peer.probe.connected();
     this.forwarding.connected(peer.replica, { addresses: () => addressesOf(peer), version, key });
     const { endpoint } = hello;
     this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
-    // Only the other end can know that the old one is dead: the newest connection is the true one.
+    // The newest connection wins, because only the other end can know that the old one is dead.
     old?.refuse({ code: 'replaced', message: 'replaced by a newer connection between the same replicas' });
   }
 
   private onEnded(peer: Peer | null, link: PeerLink, why: PeerLinkEnd): void {
     const { refusal, reason } = why;
-    if (refusal !== null && refusal.code !== 'replaced' && refusal.code !== 'stopping') this.sayRefusal(peer, why);
-    if (refusal?.isOfGroups === true) this.options.disagreed?.(refusal.message);
+    if (refusal !== null && refusal.code !== 'replaced' && refusal.code !== 'stopping') this.logRefusal(peer, why);
+    if (refusal?.isGroupMismatch === true) this.options.groupMismatch?.(refusal.message);
     if (peer === null) return;
     if (peer.link === link) {
       peer.link = null;
@@ -358,14 +358,14 @@ export class PeerNetwork implements Network {
   private onFailed(peer: Peer, { refusal, byThem, reason }: PeerLinkEnd): void {
     const who = byThem ? 'refused by the peer: ' : '';
     peer.problem = refusal === null ? reason : `${who}${refusal.code}: ${refusal.message}`;
-    if (refusal === null && peer.link === null && peer.failures >= failuresBeforeWord) this.sayOnce(peer, reason);
+    if (refusal === null && peer.link === null && peer.failures >= failuresBeforeLog) this.logUnreachable(peer, reason);
     if (!this.closed && peer.replica < this.options.replica) this.redial(peer, reason === 'ECONNREFUSED');
   }
 
-  /** We held a good connection and somebody else introduced itself as this very replica. */
+  /** The peer replaced a working connection, because another process presented this replica's id. */
   private onReplaced(peer: Peer): void {
-    // Not at once, or the two would throw each other out without end.
-    peer.failures = failuresBeforeWord * 2;
+    // Back off, or the two processes would keep replacing each other's connection.
+    peer.failures = failuresBeforeLog * 2;
     const text = `another process runs as replica ${this.options.replica}: stop one of the two`;
     this.options.metrics.countReason('peer_refusals_total', 'replaced');
     if (shouldLog(peer, text)) this.options.logger.write('error', text, { peer: peer.replica });
@@ -373,16 +373,16 @@ export class PeerNetwork implements Network {
 
   private redial(peer: Peer, connectionRefused: boolean): void {
     const delayMs = reconnectDelayMs({ failures: peer.failures, connectionRefused, random: this.options.random });
-    // Where it was a moment ago it is looked for once more.
-    if (peer.failures > 0 && peer.elsewhere !== null) {
-      [peer.address, peer.elsewhere] = [peer.elsewhere, peer.address];
+    // Retry the last working address once, then alternate.
+    if (peer.failures > 0 && peer.alternate !== null) {
+      [peer.address, peer.alternate] = [peer.alternate, peer.address];
     }
     peer.failures += 1;
     clearTimeout(peer.redial);
     peer.redial = setTimeout(() => this.dialOne(peer), delayMs);
   }
 
-  private sayRefusal(peer: Peer | null, { refusal, byThem }: PeerLinkEnd): void {
+  private logRefusal(peer: Peer | null, { refusal, byThem }: PeerLinkEnd): void {
     if (refusal === null) return;
     const { code, message } = refusal;
     this.options.metrics.countReason('peer_refusals_total', code);
@@ -396,7 +396,7 @@ export class PeerNetwork implements Network {
     this.options.logger.write('error', text, { ...fields, address: addressText(peer) });
   }
 
-  private sayOnce(peer: Peer, reason: string): void {
+  private logUnreachable(peer: Peer, reason: string): void {
     if (!shouldLog(peer, reason)) return;
     const fields = { peer: peer.replica, address: addressText(peer), reason };
     this.options.logger.write('warn', 'cannot reach a replica; retrying', fields);

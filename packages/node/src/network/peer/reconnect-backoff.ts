@@ -1,18 +1,18 @@
 import { backoffMs, randomFloat, type RandomState } from '@kimberlite/base';
 
-/** First wait: a node that was restarted is back within a few of these. */
+/** The first delay. A restarted node is back within a few of these. */
 const firstMs = 10;
 
 /**
- * Longest wait while the other machine answers that nobody listens there. Asking costs it nothing, and the moment the
- * process is back the pair should be connected.
+ * The longest delay while the peer's host refuses connections. Retrying is cheap, and a restarted peer should reconnect
+ * at once.
  */
 const refusedMaxMs = 80;
 
-/** Longest wait otherwise: a machine that is gone, a name that does not resolve. */
+/** The longest delay otherwise, as when the host is down or its name does not resolve. */
 const otherMaxMs = 1000;
 
-/** Delay before the next attempt, after `failures` attempts in a row; jittered, so that a cluster does not knock in step. */
+/** The delay after `failures` consecutive failed attempts. Jitter keeps the nodes from retrying together. */
 export function reconnectDelayMs(options: {
   failures: number;
   connectionRefused: boolean;

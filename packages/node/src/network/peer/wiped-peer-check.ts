@@ -6,7 +6,7 @@ import type { Logger } from '@kimberlite/host';
 import { z } from 'zod';
 import { nodeHasher } from '../../platform/checksums.ts';
 
-/** What a replica said of itself: which of the machines with that identity it is, and the highest view it was in. */
+/** A peer's last reported incarnation, and the highest view that it was in. */
 export interface PeerRecord {
   readonly incarnation: number;
   readonly view: number;
@@ -14,11 +14,11 @@ export interface PeerRecord {
 }
 
 const fileName = 'peers.json';
-/** Until what could not be written is tried again: the disk may have been full. */
-const againMs = 10_000;
+/** The delay before a failed save is retried. The disk may have been full. */
+const retryMs = 10_000;
 const natural = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const known = z.array(z.strictObject({ incarnation: natural, view: natural }).nullable()).max(replicasMax);
-/** A view that rot made higher would shut out a sound replica: so the file has a checksum. */
+/** The file has a checksum, because a corrupted, higher view would lock out a healthy replica. */
 const stored = z.strictObject({
   checksum: z.string(),
   replicas: known,
@@ -27,25 +27,25 @@ const stored = z.strictObject({
   firstOp: z.string().optional(),
 });
 
-interface Remembered {
+interface PeerHistory {
   readonly replicas: readonly (PeerRecord | null)[];
-  /** Left out in files from before it was kept. */
+  /** Absent in older files. */
   readonly founded?: number | undefined;
   readonly began?: string | undefined;
   readonly firstOp?: string | undefined;
 }
 
-const nothing: Remembered = { replicas: [] };
+const emptyHistory: PeerHistory = { replicas: [] };
 
-const checksumOf = ({ replicas, founded, began, firstOp }: Remembered): string => {
+const checksumOf = ({ replicas, founded, began, firstOp }: PeerHistory): string => {
   const isOld = [founded, began, firstOp].every((value) => value === undefined);
   return nodeHasher(encodeUtf8(JSON.stringify(isOld ? replicas : { replicas, founded, began, firstOp })));
 };
 
 /**
- * What this node remembers of the others. A view never goes back: a replica that comes with a lower one than it has said
- * before has lost its memory, and must not take part under the same identity (Table H). Kept in a file beside the data, for
- * the time when all nodes were stopped; without it, or with a damaged one, the memory begins anew.
+ * The peer history. A replica's view never decreases, so one that reports a lower view than before has lost its data,
+ * and must not rejoin under the same incarnation (Table H, replica replacement). The history is saved in the data
+ * directory, so that it survives a stop of all nodes. It starts empty if that file is missing or damaged.
  */
 export class WipedPeerCheck {
   /** Null for a node in memory, which saves nothing. */
@@ -53,22 +53,22 @@ export class WipedPeerCheck {
   private readonly logger: Logger;
   private readonly known: (PeerRecord | null)[];
   /**
-   * With how many replicas the cluster was founded: what the configuration says, until another replica was met that says the
-   * same. From then on the configuration has no say in it.
+   * The size of the original group. It comes from the configuration until a matching peer has connected, and from the
+   * saved history afterwards.
    */
   readonly founded: number;
   private isFounded: boolean;
   private began: string | undefined;
-  /** Id of the first op that the cluster committed: what tells it from all others, whatever their clusterId. */
+  /** The id of the first committed op. It distinguishes clusters that share a clusterId. */
   private firstOp: string | undefined;
   private writing: Promise<void> | null = null;
   private changed = false;
-  private again: NodeJS.Timeout | undefined;
+  private retry: NodeJS.Timeout | undefined;
 
   constructor(directory: string | null, logger: Logger, replicaCount: number) {
     this.directory = directory;
     this.logger = logger;
-    const { replicas, founded, began, firstOp } = directory === null ? nothing : read(join(directory, fileName));
+    const { replicas, founded, began, firstOp } = directory === null ? emptyHistory : read(join(directory, fileName));
     this.began = began;
     this.firstOp = firstOp;
     this.known = [...replicas];
@@ -76,41 +76,41 @@ export class WipedPeerCheck {
     this.isFounded = founded !== undefined;
   }
 
-  /** The cluster is there: with the first replica that is met, or at once where there is no other. */
+  /** Fixes the size of the original group. Call it when the first peer connects, or at once on a single node. */
   found(): void {
     if (this.isFounded) return;
     this.isFounded = true;
-    this.keep();
+    this.save();
   }
 
-  /** Whether it has ever met a replica that it could talk to. */
-  hasMet(): boolean {
+  /** Whether this node has ever accepted a peer, or was started as a single node. */
+  hasConnected(): boolean {
     return this.isFounded;
   }
 
-  /** What the cluster came from, for greetings, as far as it is known. */
+  /** The cluster's origin as far as it is known, for the handshake. */
   origin(): { readonly began?: string; readonly firstOp?: string } {
     const { began, firstOp } = this;
     return { ...(began === undefined ? {} : { began }), ...(firstOp === undefined ? {} : { firstOp }) };
   }
 
-  /** With what the directory held at its first start. */
+  /** Records what the directory held at its first start. */
   begin(began: string): void {
     if (this.began !== undefined) return;
     this.began = began;
-    this.keep();
+    this.save();
   }
 
-  /** `find` is asked until it knows; null: it does not. */
+  /** Records the first op's id, unless it is already known. `find` returns null if it cannot supply it. */
   noteFirstOp(find: () => string | null): void {
     if (this.firstOp !== undefined) return;
     const id = find();
     if (id === null) return;
     this.firstOp = id;
-    this.keep();
+    this.save();
   }
 
-  /** Why a replica that says this of itself is not to be heard; null: it may be. */
+  /** Why a replica that reports this record must be refused, or null. */
   problem(replica: number, { incarnation, view }: PeerRecord): string | null {
     const before = this.known[replica] ?? null;
     if (before === null || incarnation > before.incarnation) return null;
@@ -122,8 +122,8 @@ export class WipedPeerCheck {
     return `data directory is new or stale (${formatView(view)}, was ${formatView(before.view)}); empty it and run \`kimberlite recover\``;
   }
 
-  heard(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
-    // Whoever has met nobody yet belongs to those it meets: it may come too late to see that op itself.
+  record(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
+    // A new node adopts its first peer's value, because that op may have been trimmed before it joined.
     if (!this.isFounded && firstOp !== undefined) this.noteFirstOp(() => firstOp);
     this.found();
     const before = this.known[replica] ?? null;
@@ -134,34 +134,34 @@ export class WipedPeerCheck {
       return;
     }
     this.known[replica] = { incarnation, view };
-    this.keep();
+    this.save();
   }
 
-  private keep(): void {
+  private save(): void {
     this.changed = true;
     this.writing ??= this.write();
   }
 
-  /** Resolves when what was heard is on the disk. */
+  /** Resolves when the pending save has ended. */
   async close(): Promise<void> {
     await this.writing;
-    clearTimeout(this.again);
+    clearTimeout(this.retry);
   }
 
-  /** Views change seldom; one write at a time, and another when something came meanwhile. */
+  /** Runs one write at a time, and repeats it if the history changed meanwhile. */
   private async write(): Promise<void> {
     while (this.changed) {
       this.changed = false;
       try {
         const replicas = Array.from({ length: replicasMax }, (_, i) => this.known[i] ?? null);
         const founded = this.isFounded ? this.founded : undefined;
-        const remembered = { replicas, founded, began: this.began, firstOp: this.firstOp };
-        await this.replace(JSON.stringify({ checksum: checksumOf(remembered), ...remembered }));
+        const history = { replicas, founded, began: this.began, firstOp: this.firstOp };
+        await this.replace(JSON.stringify({ checksum: checksumOf(history), ...history }));
       } catch (error) {
-        // It protects against a mistake of people's; the node does its work without it.
+        // The history only guards against operator mistakes, so the node continues without it.
         this.logger.write('warn', `cannot save the peer history to ${fileName}; retrying`, { error: String(error) });
-        clearTimeout(this.again);
-        this.again = setTimeout(() => this.keep(), againMs).unref();
+        clearTimeout(this.retry);
+        this.retry = setTimeout(() => this.save(), retryMs).unref();
       }
     }
     this.writing = null;
@@ -181,11 +181,11 @@ export class WipedPeerCheck {
   }
 }
 
-function read(path: string): Remembered {
+function read(path: string): PeerHistory {
   try {
     const parsed = stored.safeParse(JSON.parse(readFileSync(path, 'utf8')));
-    return parsed.success && parsed.data.checksum === checksumOf(parsed.data) ? parsed.data : nothing;
+    return parsed.success && parsed.data.checksum === checksumOf(parsed.data) ? parsed.data : emptyHistory;
   } catch {
-    return nothing;
+    return emptyHistory;
   }
 }
