@@ -13,7 +13,7 @@ import { Authenticator } from '../src/security/authenticator.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingLogger, sample } from './records.ts';
-import { slowLine, ticksUntil } from './slow-line.ts';
+import { slowProxy, ticksUntil } from './slow-proxy.ts';
 
 const codec = createCodec();
 const closing: (() => unknown)[] = [];
@@ -280,9 +280,9 @@ describe('a connection', () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     closing.push(() => vi.useRealTimers());
     const { port, received, closed } = await server();
-    const line = await slowLine({ host: '127.0.0.1', port }, 1_000);
-    closing.push(line.close);
-    const { socket } = client(line.address.port);
+    const proxy = await slowProxy({ host: '127.0.0.1', port }, 1_000);
+    closing.push(proxy.close);
+    const { socket } = client(proxy.address.port);
     socket.on('open', () => {
       socket.send(new Uint8Array(1));
       socket.send(new Uint8Array(20_000));

@@ -1,4 +1,4 @@
-/** Polls `condition` until it holds. Throws after `timeoutMs`. */
+/** Like the test kit's `until`, but polls every 2 ms: some tests send data or advance fake timers in each poll. */
 export async function eventually(what: string, condition: () => boolean, timeoutMs = 10_000): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!condition()) {

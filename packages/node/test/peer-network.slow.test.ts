@@ -11,7 +11,7 @@ import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingLogger, sample } from './records.ts';
 import { refusingPort } from './refusing-port.ts';
-import { slowLine, ticksUntil } from './slow-line.ts';
+import { slowProxy, ticksUntil } from './slow-proxy.ts';
 
 const codec = createCodec();
 const cluster = clusterId('0123456789abcdef0123456789abcdef');
@@ -204,17 +204,17 @@ describe('two replicas of one cluster', () => {
   it('detect a connection that went silent without closing, and redial', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere]);
     // A proxy that can fail silently, without FIN or RST.
-    const wire = await startProxy({ to: zero.at.port });
-    closing.push(wire.close);
-    const two = await node(2, [wire.address, nowhere, nowhere]);
+    const proxy = await startProxy({ to: zero.at.port });
+    closing.push(proxy.close);
+    const two = await node(2, [proxy.address, nowhere, nowhere]);
     two.network.dial();
     await eventually('connected', () => connected(two, 0) && connected(zero, 2));
-    wire.cut();
+    proxy.cut();
     await eventually('both ends notice', () => !connected(two, 0) && !connected(zero, 2), 15_000);
     await eventually('the loss is logged', () =>
       /lost the connection to a replica.*no reply to 3 pings/.test(two.logger.text()),
     );
-    wire.restore();
+    proxy.restore();
     await eventually('connected again', () => connected(two, 0) && connected(zero, 2), 15_000);
   });
 
@@ -238,9 +238,9 @@ describe('two replicas of one cluster', () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     closing.push(() => vi.useRealTimers());
     const zero = await node(0, [nowhere, nowhere, nowhere]);
-    const line = await slowLine(zero.at, 1_000);
-    closing.push(line.close);
-    const two = await node(2, [line.address, nowhere, nowhere]);
+    const proxy = await slowProxy(zero.at, 1_000);
+    closing.push(proxy.close);
+    const two = await node(2, [proxy.address, nowhere, nowhere]);
     two.network.dial();
     await ticksUntil('connected', () => connected(zero, 2) && connected(two, 0));
     two.network.send(replicaId(0), new Uint8Array(10_000));

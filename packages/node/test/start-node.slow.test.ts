@@ -9,6 +9,7 @@ import { createCodec, type ServerMessage, type StatusRow } from '@kimberlite/wir
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { freePorts } from '../../../test/support/ports.ts';
+import { until } from '../../../test/support/wait.ts';
 import { checkConfig, type NodeConfig } from '../src/config/config.ts';
 import { explainProblems } from '../src/config/config-problem.ts';
 import { formatNode } from '../src/format-node.ts';
@@ -50,30 +51,15 @@ async function start(config: NodeConfig): Promise<RunningNode & { readonly lines
 const statusOf = async (node: RunningNode): Promise<StatusRow> =>
   (await (await fetch(`${node.adminUrl}/status`)).json()) as StatusRow;
 
-async function until<T>(what: string, ask: () => Promise<T>, holds: (value: T) => boolean): Promise<T> {
+/** Polls `read` until its value satisfies `holds`, and returns that value. A failed read is retried. */
+async function readUntil<T>(what: string, read: () => Promise<T>, holds: (value: T) => boolean): Promise<T> {
   let latest: T | undefined;
-  let asking = false;
-  await eventually(
-    what,
-    () => {
-      if (!asking) {
-        asking = true;
-        void ask().then(
-          (value) => {
-            latest = value;
-            asking = false;
-          },
-          () => {
-            asking = false;
-          },
-        );
-      }
-      return latest !== undefined && holds(latest);
-    },
-    20_000,
-  );
-  if (latest === undefined) throw new Error('unreachable');
-  return latest;
+  const isDone = async (): Promise<boolean> => {
+    latest = await read().catch(() => undefined);
+    return latest !== undefined && holds(latest);
+  };
+  await until(what, isDone, 20_000);
+  return latest as T;
 }
 
 const failureOf = async (promise: Promise<unknown>): Promise<string> =>
@@ -102,7 +88,7 @@ describe('a cluster of three nodes', () => {
     for (const config of all) await formatNode(config);
     const nodes = await Promise.all(all.map(start));
     await Promise.all(nodes.map((node) => node.opened));
-    const rows = await until(
+    const rows = await readUntil(
       'there is a primary and all are connected',
       () => Promise.all(nodes.map(statusOf)),
       (seen) =>
@@ -121,7 +107,7 @@ describe('a cluster of three nodes', () => {
 
     const view = rows[primary]?.view ?? 0;
     await leaving.stop();
-    const after = await until(
+    const after = await readUntil(
       'another primary is there',
       () => Promise.all(staying.map(statusOf)),
       (seen) => seen.some((row) => row.role === 'primary' && row.status === 'normal'),
@@ -130,7 +116,7 @@ describe('a cluster of three nodes', () => {
     expect(leaving.lines.text()).not.toContain('the handover did not finish');
 
     const again = await start(leavingConfig(all, primary));
-    await until(
+    await readUntil(
       'it is back',
       () => statusOf(again),
       (row) => row.status === 'normal' && row.role === 'backup',
@@ -152,7 +138,7 @@ describe('a cluster of three nodes', () => {
     const founders = all.slice(0, 3).map((config) => ({ ...config, replicas: config.replicas.slice(0, 3) }));
     for (const config of founders) await formatNode(config);
     const nodes = await Promise.all(founders.map(start));
-    await until(
+    await readUntil(
       'all are connected',
       () => Promise.all(nodes.map(statusOf)),
       (seen) => seen.every((row) => row.members.every((member) => member.adminUrl !== null)),
