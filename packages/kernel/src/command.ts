@@ -433,6 +433,8 @@ export type ClientCommand = Command<Fields>;
 
 export type LoggedCommand = ClientCommand | InternalCommand;
 
+export type CommandOf<Type extends LoggedCommand['type']> = Extract<LoggedCommand, { readonly type: Type }>;
+
 interface NullsOption {
   /** How `where` treats null. `validate` rewrites the condition and removes the option. @default 'lowest' */
   readonly nulls?: Nulls;

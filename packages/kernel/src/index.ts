@@ -16,6 +16,14 @@ export { refounded } from './restore/restore-version-1.ts';
 export { showCell, showRow, toJson } from './values/cell.ts';
 export { toBase64 } from './values/text-forms.ts';
 export type * from './command.ts';
+export {
+  type Access,
+  type CommandDefinition,
+  commandDefinitions,
+  commandTypes,
+  type CommandWith,
+  hasFact,
+} from './command-definitions.ts';
 export type * from './effect.ts';
 export type * from './error.ts';
 export { eraseOutcome } from './state/erase-outcomes.ts';
@@ -71,7 +79,7 @@ export {
   withoutKey,
 } from './rejections/stored-rejection.ts';
 export { withVersion1Wording } from './rejections/version-1-wording.ts';
-export { commandTypes, validate, validateInVersion } from './validation/validate.ts';
+export { validate, validateInVersion } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
 export { isName } from './validation/validate-value.ts';
 export { isRecord } from './values/canonical-json.ts';

@@ -1,4 +1,11 @@
-import { type CommandInput, type CommandResult, isRecord, type Precondition, type Row } from '@kimberlite/kernel';
+import {
+  commandDefinitions,
+  type CommandInput,
+  type CommandResult,
+  isRecord,
+  type Precondition,
+  type Row,
+} from '@kimberlite/kernel';
 import type { TransactionResult, WriteOptions } from '../calls/call-types.ts';
 import { checkCommand } from '../calls/command-guards.ts';
 import { mapRecord } from '../calls/convert-input.ts';
@@ -178,14 +185,13 @@ export class TransactionTable<R extends object = Row> {
     const command = finishCommand(whole, target.mapping);
     const index = recording.commands.push(command) - 1;
     recording.targets.set(index, target);
-    if (command['returning'] === undefined && !bulkTypes.includes(draft.type)) return this as unknown as Handle;
+    if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many')
+      return this as unknown as Handle;
     const handle = new TransactionTable(target, recording);
     recording.pending.set(handle, index);
     return handle as Handle;
   }
 }
-
-const bulkTypes: readonly Draft['type'][] = ['InsertMany', 'UpdateWhere', 'DeleteWhere'];
 
 /** Records a transaction's preconditions and writes. It is valid only inside the callback of `Tenant.transaction`. */
 export class TransactionBuilder {

@@ -1,45 +1,28 @@
-import { assert, unreachable } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import { alertOfBudget, alertOfUse, alertOfWork, isBudgetNearlyUsed, noteUse } from './quota-alerts.ts';
-import { applyAlterTable } from './alter-table.ts';
-import { applyMessage } from './apply-message.ts';
-import { applyCancel } from './apply-schedule.ts';
-import { applyRowCommand } from './apply-row.ts';
-import { applyCreateIndex, applyDropIndex, continueIndex } from './apply-index.ts';
-import { applyCreateProjection, applyDropProjection, continueProjection } from './apply-projection.ts';
-import {
-  applyCreateTable,
-  applyCreateTenant,
-  applyDeleteTenant,
-  applyDropTable,
-  applySetQuota,
-  applySetRetention,
-} from './apply-schema.ts';
-import type { ClientCommand, LoggedCommand, QueryCommand } from '../command.ts';
+import { continueIndex } from './apply-index.ts';
+import { continueProjection } from './apply-projection.ts';
+import type { ClientCommand, LoggedCommand } from '../command.ts';
+import { addsData, hasFact } from '../command-definitions.ts';
 import { Draft } from '../state/draft.ts';
-import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
-import { commandHash, markedHash, needsRoomForOutcome, recall, remember, windowTenant } from '../state/idempotency.ts';
+import { claimsVersion, commandHash, markedHash, recall, remember, windowTenant } from '../state/idempotency.ts';
 import { fairSharesVersion, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '../limits.ts';
 import { isCrowdedOut, type Outcome } from '../outcome.ts';
-import { query } from '../query/query.ts';
 import { countCommand, rateProblem } from './rate-quota.ts';
-import { duplicateIdempotencyId, tenantNotFound } from '../rejections/reject.ts';
+import { duplicateIdempotencyId } from '../rejections/reject.ts';
 import type { KernelState } from '../state/state.ts';
 import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
-import { isInternal } from './internal-commands.ts';
-import { applyRevokeTokens } from './revoke-tokens.ts';
-import { fireTimers, tellTimer } from './timers.ts';
+import { tellTimer } from './timers.ts';
 import { commandWeight } from './command-weight.ts';
 import { returnAgain } from './returning.ts';
-import { applyOrSkip } from './skip-schema.ts';
-import { applyAtomically, applyTransaction } from './transaction.ts';
-import { claimsVersion } from '../validation/validate-claim.ts';
 import { withVersion1Wording } from '../rejections/version-1-wording.ts';
 import { utf8Key } from '../values/key.ts';
-import { reclaim, reclaimHistoryTo } from './reclaim.ts';
+import { reclaim } from './reclaim.ts';
 import { upgradeAccounting } from './upgrade-accounting.ts';
 import { beginTenant } from './write-limits.ts';
+import { execute } from './execute.ts';
 
 /** A committed command with the metadata assigned by consensus. */
 export interface CommittedCommand {
@@ -75,90 +58,6 @@ export interface AppliedBatch {
   readonly outcomes: readonly Outcome[];
   /** One list per command, in order. */
   readonly effects: readonly (readonly Effect[])[];
-}
-
-function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined {
-  const answer = query(draft, command.query);
-  if (!answer.ok) return answer.error;
-  const isPresent = command.query.at === undefined;
-  assert(!isPresent || answer.value.position === draft.position, 'a query in the log answers at its own position');
-  draft.result = answer.value;
-  return undefined;
-}
-
-/** Does what one command says, or gives the reason why not and changes nothing. */
-function execute(draft: Draft, command: LoggedCommand): KernelError | undefined {
-  switch (command.type) {
-    case 'Insert':
-    case 'Update':
-    case 'Upsert':
-    case 'Delete':
-    case 'Increment':
-      return applyRowCommand(draft, command);
-    case 'InsertMany':
-    case 'UpdateWhere':
-    case 'DeleteWhere':
-    case 'Schedule':
-      return applyAtomically(draft, command);
-    case 'Publish':
-    case 'Send':
-      return applyMessage(draft, command);
-    case 'Cancel':
-      return applyCancel(draft, command);
-    case 'Transaction':
-      return applyTransaction(draft, command);
-    case 'Query':
-      return runQuery(draft, command);
-    case 'CreateTenant':
-      return applyOrSkip(draft, command, applyCreateTenant);
-    case 'DeleteTenant':
-      return applyOrSkip(draft, command, applyDeleteTenant);
-    case 'CreateTable':
-      return applyOrSkip(draft, command, applyCreateTable);
-    case 'AlterTable':
-      return applyAlterTable(draft, command);
-    case 'DropTable':
-      return applyOrSkip(draft, command, applyDropTable);
-    case 'CreateIndex':
-      return applyOrSkip(draft, command, applyCreateIndex);
-    case 'DropIndex':
-      return applyOrSkip(draft, command, applyDropIndex);
-    case 'CreateProjection':
-      return applyOrSkip(draft, command, applyCreateProjection);
-    case 'DropProjection':
-      return applyOrSkip(draft, command, applyDropProjection);
-    case 'Checkpoint':
-      // For tenants that were deleted under protocol version 1.
-      eraseTenantNames(draft);
-      draft.emit({ type: 'FlushToDisk', op: draft.op, position: draft.position });
-      draft.result = { scheduled: true };
-      return undefined;
-    case 'Compact':
-      // Which checkpoint is the newest that a quorum has is no part of the state: the replicas agree on it themselves.
-      draft.emit({ type: 'DeleteFile', name: 'checkpoint/superseded' });
-      draft.emit({ type: 'DeleteFile', name: 'log/superseded' });
-      draft.result = { scheduled: true };
-      return undefined;
-    case 'SetBudget':
-      draft.budgetBytes = command.budgetBytes;
-      return undefined;
-    case 'SetQuota':
-      return applySetQuota(draft, command);
-    case 'SetRetention':
-      return applySetRetention(draft, command);
-    case 'RevokeTokens':
-      return applyRevokeTokens(draft, command);
-    case 'ClaimKey':
-      return command.tenantId === 0 || draft.tenant(command.tenantId) ? undefined : tenantNotFound(command.tenantId);
-    case 'TimerFired':
-      return fireTimers(draft);
-    case 'ReclaimHistory':
-      return reclaimHistoryTo(draft, command.limitBytes);
-    case 'ContinueWork':
-      return undefined;
-    default:
-      return unreachable(command);
-  }
 }
 
 /** Runs a command that was not seen before. */
@@ -208,7 +107,8 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
     const first = restoreOutcome(known.outcome);
     return first.ok ? { ...first, isReplay: true } : first;
   }
-  const full = needsRoomForOutcome(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
+  // Outcomes count towards the budget. A command that adds no data is exempt, so that space can always be freed.
+  const full = addsData(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
   if (full !== undefined) {
     draft.rejected++;
     return { ok: false, error: full, position: draft.position };
@@ -222,6 +122,12 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
     remember(draft, tenantId, idKey, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome);
   }
   return outcome;
+}
+
+function run(draft: Draft, { command, idempotencyId, version }: CommittedCommand): Outcome {
+  if (hasFact(command, 'idempotency', 'none')) return runFirst(draft, command);
+  const id = idempotencyId ?? command.idempotencyId;
+  return id === undefined ? runFirst(draft, command) : runOnce(draft, command, id, version);
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */
@@ -241,10 +147,7 @@ function applyOne(draft: Draft, entry: CommittedCommand, refusal?: KernelError):
   const wasNearlyFull = isBudgetNearlyUsed(draft);
   const { command } = entry;
   if (draft.version >= fairSharesVersion && 'tenantId' in command) beginTenant(draft, command.tenantId);
-  const id =
-    command.type === 'Query' || isInternal(command) ? undefined : (entry.idempotencyId ?? command.idempotencyId);
-  const outcome =
-    id === undefined || isInternal(command) ? runFirst(draft, command) : runOnce(draft, command, id, entry.version);
+  const outcome = run(draft, entry);
   if (draft.work.size > 0) continueWork(draft, workRows(command, outcome));
   if (draft.accounting > 1) reclaim(draft);
   // Last: what is remembered of a command takes room as well, and so does what is built behind it.

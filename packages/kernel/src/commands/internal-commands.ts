@@ -1,19 +1,24 @@
 import { isNatural, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { InternalCommand, LoggedCommand } from '../command.ts';
+import type { CommandOf, InternalCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { invalid } from '../validation/validate-value.ts';
+import { invalid, type Unknowns } from '../validation/validate-value.ts';
 
-// The commands that the cluster gives itself. `validate` is for clients and does not know them.
+// The commands that the primary issues. `validate` is for clients and rejects them.
 
-export const isInternal = (command: LoggedCommand): command is InternalCommand =>
-  command.type === 'TimerFired' || command.type === 'ContinueWork' || command.type === 'ReclaimHistory';
+type InternalType = InternalCommand['type'];
+
+const readers: { readonly [Type in InternalType]: (value: Unknowns) => CommandOf<Type> | null } = {
+  TimerFired: () => ({ type: 'TimerFired' }),
+  ContinueWork: () => ({ type: 'ContinueWork' }),
+  ReclaimHistory: ({ limitBytes }) => (isNatural(limitBytes) ? { type: 'ReclaimHistory', limitBytes } : null),
+};
+
+const isInternalType = (type: unknown): type is InternalType =>
+  typeof type === 'string' && Object.hasOwn(readers, type);
 
 /** Parses an internal command from the log. Accepts a value of any type. */
 export function readInternal(value: unknown): Result<InternalCommand, KernelError> {
-  const type = isRecord(value) ? value['type'] : undefined;
-  if (type === 'TimerFired' || type === 'ContinueWork') return ok({ type });
-  const limitBytes = isRecord(value) ? value['limitBytes'] : undefined;
-  if (type === 'ReclaimHistory' && isNatural(limitBytes)) return ok({ type, limitBytes });
-  return invalid('type', ['notInternal']);
+  const command = isRecord(value) && isInternalType(value['type']) ? readers[value['type']](value) : null;
+  return command === null ? invalid('type', ['notInternal']) : ok(command);
 }

@@ -1,7 +1,6 @@
 import type { LoggedCommand } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import { windowTenant } from '../state/idempotency.ts';
-import { isInternal } from './internal-commands.ts';
 import { quotaMarkShare } from '../limits.ts';
 import { effectiveBudgetBytes, type TenantState } from '../state/state.ts';
 
@@ -33,8 +32,7 @@ interface Use {
 /** One for all commands, each of which writes it anew. */
 const before: Use = { usedBytes: 0, rows: 0, tables: 0 };
 
-const tenantOf = (draft: Draft, command: LoggedCommand) =>
-  isInternal(command) ? undefined : draft.tenant(windowTenant(command));
+const tenantOf = (draft: Draft, command: LoggedCommand) => draft.tenant(windowTenant(command));
 
 /** Before a command is applied. */
 export const noteUse = (draft: Draft, command: LoggedCommand): void => note(tenantOf(draft, command));

@@ -1,13 +1,13 @@
 import { assert } from '@kimberlite/base';
 import { commandWeight } from './command-weight.ts';
 import { emitQuotaAlert } from './quota-alerts.ts';
-import type { ClientCommand, LoggedCommand } from '../command.ts';
+import type { LoggedCommand } from '../command.ts';
+import { commandDefinitions } from '../command-definitions.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, part, tenantPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { windowTenant } from '../state/idempotency.ts';
-import { isInternal } from './internal-commands.ts';
 import { tenantKey } from '../values/key.ts';
 import { clientRateReserve, quotaMarkShare, rateTellSeconds } from '../limits.ts';
 import { rateExceeded } from '../rejections/reject.ts';
@@ -18,14 +18,9 @@ import type { Rate } from '../state/state.ts';
 
 const second = (timestampUs: number): number => Math.floor(timestampUs / 1_000_000);
 
-/** Of the command's tenant; null: nothing bounds it. Reads change nothing, and are bounded by what each may look at. */
-function rateOf(draft: Draft, command: LoggedCommand): Rate | null {
-  // Timers can use up the quota, and the tenant must still be able to cancel them.
-  if (isInternal(command) || command.type === 'Query' || command.type === 'Cancel') return null;
-  // The commands that follow a claim are counted.
-  if (command.type === 'ClaimKey') return null;
-  return draft.tenant(windowTenant(command))?.rate ?? null;
-}
+/** The rate quota that applies to the command, or null. */
+const rateOf = (draft: Draft, command: LoggedCommand): Rate | null =>
+  commandDefinitions[command.type].isRateLimited ? (draft.tenant(windowTenant(command))?.rate ?? null) : null;
 
 const countedNow = (rate: Rate, timestampUs: number): number =>
   rate.second === second(timestampUs) ? rate.commands : 0;
@@ -68,7 +63,7 @@ const entity = new Digest();
 export function countCommand(draft: Draft, command: LoggedCommand): void {
   const rate = rateOf(draft, command);
   if (rate === null) return;
-  const tenant = draft.ownTenant(windowTenant(command as ClientCommand));
+  const tenant = draft.ownTenant(windowTenant(command));
   const before = countedNow(rate, draft.timestamp);
   const commands = before + commandWeight(command, draft.result);
   const now = second(draft.timestamp);

@@ -4,7 +4,7 @@ import { applyMessage } from './apply-message.ts';
 import { applyCancel, applySchedule } from './apply-schedule.ts';
 import { applyRowCommand, checkedKey, whereFailure } from './apply-row.ts';
 import { shownKey } from './build-row.ts';
-import type { BulkCommand, LoggedCommand, Precondition, Schedule, Transaction, TransactionPart } from '../command.ts';
+import type { CommandOf, Precondition, Transaction, TransactionPart } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { transactionPartsMax } from '../limits.ts';
@@ -33,30 +33,41 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
   return whereFailure(draft, table, condition.key, row, where);
 }
 
-export const isBulk = (command: LoggedCommand): command is BulkCommand =>
-  command.type === 'InsertMany' || command.type === 'UpdateWhere' || command.type === 'DeleteWhere';
+/** Applies a command, or returns its rejection. */
+export type Handler<C> = (draft: Draft, command: C) => KernelError | undefined;
 
-/** Whether the command can be rejected after it has changed the draft. */
-const needsFork = (command: TransactionPart<Fields>): boolean => isBulk(command) || command.type === 'Schedule';
-
-function applyPart(draft: Draft, command: TransactionPart<Fields>): KernelError | undefined {
-  switch (command.type) {
-    case 'Publish':
-    case 'Send':
-      return applyMessage(draft, command);
-    case 'Schedule':
-      return applySchedule(draft, command);
-    case 'Cancel':
-      return applyCancel(draft, command);
-    default:
-      return isBulk(command) ? applyBulkCommand(draft, command) : applyRowCommand(draft, command);
-  }
+interface PartHandler<C> {
+  readonly apply: Handler<C>;
+  /** Whether it can reject the command after it has changed the draft. */
+  readonly needsFork: boolean;
 }
 
-/** Applies a command that needs a fork, outside a transaction. */
-export function applyAtomically(draft: Draft, command: BulkCommand | Schedule): KernelError | undefined {
+const rowHandler = { apply: applyRowCommand, needsFork: false };
+const bulkHandler = { apply: applyBulkCommand, needsFork: true };
+
+const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<CommandOf<Type>> } = {
+  Insert: rowHandler,
+  Update: rowHandler,
+  Upsert: rowHandler,
+  Delete: rowHandler,
+  Increment: rowHandler,
+  InsertMany: bulkHandler,
+  UpdateWhere: bulkHandler,
+  DeleteWhere: bulkHandler,
+  Publish: { apply: applyMessage, needsFork: false },
+  Send: { apply: applyMessage, needsFork: false },
+  Schedule: { apply: applySchedule, needsFork: true },
+  Cancel: { apply: applyCancel, needsFork: false },
+};
+
+const handlerOf = (command: TransactionPart<Fields>) => partHandlers[command.type] as PartHandler<typeof command>;
+
+/** Applies a command that a transaction could hold, outside a transaction. */
+export function applyAlone(draft: Draft, command: TransactionPart<Fields>): KernelError | undefined {
+  const { apply, needsFork } = handlerOf(command);
+  if (!needsFork) return apply(draft, command);
   const fork = draft.fork();
-  const problem = applyPart(fork, command);
+  const problem = apply(fork, command);
   if (problem === undefined) draft.become(fork);
   else draft.drop(fork);
   return problem;
@@ -74,12 +85,12 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
     if (problem !== undefined) return reject.within(`if[${i}]`, problem);
   }
   // A rejected write to one row has changed nothing, so it needs no fork if it is alone.
-  const fork = commands.length === 1 && !commands.some(needsFork) ? draft : draft.fork();
+  const fork = commands.length === 1 && !commands.some((part) => handlerOf(part).needsFork) ? draft : draft.fork();
   const results: (CommandResult | null)[] = [];
   for (let i = 0; i < commands.length; i++) {
     const each = commands[i] as TransactionPart<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
-    const problem = applyPart(fork, each);
+    const problem = handlerOf(each).apply(fork, each);
     if (problem !== undefined) {
       if (fork !== draft) draft.drop(fork);
       return reject.within(`commands[${i}]`, problem);

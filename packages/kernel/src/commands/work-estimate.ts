@@ -1,3 +1,4 @@
+import type { CommandWith } from '../command-definitions.ts';
 import type { ClientCommand, DeleteWhere, TransactionPart, UpdateWhere } from '../command.ts';
 import { bulkRowsMax, bulkWork, bulkWorkMax, rowsExaminedMax, timerWork } from '../limits.ts';
 import { Effort, lookupWork } from '../query/effort.ts';
@@ -76,6 +77,7 @@ export class WorkEstimate {
         for (const part of command.commands) this.add(part);
         return;
       default:
+        command satisfies CommandWith<{ rows: 'none' }>;
         this.work += timerWork.part;
     }
   }

@@ -1,6 +1,6 @@
+import { addsData, type CommandWith } from '../command-definitions.ts';
 import type { ClientCommand, WriteCommand } from '../command.ts';
 import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax, scheduledBytesMax } from '../limits.ts';
-import { needsRoomForOutcome } from '../state/idempotency.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
@@ -71,7 +71,8 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
       return heapGrowthBytes(state, command) + (isValid && isNew ? indexBytes(state, table, places, 0) : 0);
     }
     default:
-      return needsRoomForOutcome(command) ? heapGrowthBytes(state, command) + Math.ceil(sentBytes) : 0;
+      command satisfies CommandWith<{ rows: 'none' } | { addsData: false }>;
+      return addsData(command) ? heapGrowthBytes(state, command) + Math.ceil(sentBytes) : 0;
   }
 }
 

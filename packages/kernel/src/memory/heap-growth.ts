@@ -1,9 +1,10 @@
 import { compileGrouping } from '../derived/aggregate.ts';
 import { toCell } from '../values/cell.ts';
 import { cellAt } from '../values/columns.ts';
+import { addsData, type CommandWith } from '../command-definitions.ts';
 import type { ClientCommand, Increment, Update, UpdateWhere, WriteCommand } from '../command.ts';
 import { groupHeapBytes, projectionHeapBytes } from './heap-estimate.ts';
-import { needsRoomForOutcome, windowTenant } from '../state/idempotency.ts';
+import { windowTenant } from '../state/idempotency.ts';
 import { findOutcome } from '../state/idempotency-window.ts';
 import { findPackedRow } from '../query/point-read.ts';
 import { type Fields, rowOfFields } from '../values/packed-fields.ts';
@@ -52,7 +53,8 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
     case 'CreateIndex':
       return schemaBytes + (tableOf(state, command)?.rows.size ?? 0) * indexEntryBytes;
     default:
-      return needsRoomForOutcome(command) ? schemaBytes : 0;
+      command satisfies CommandWith<{ rows: 'none' } | { addsData: false }>;
+      return addsData(command) ? schemaBytes : 0;
   }
 }
 
@@ -75,7 +77,7 @@ function rowGrowthBytes(state: KernelState, command: WriteCommand<Fields>): numb
  * does an update to values that are no larger, such as a lock renewal.
  */
 export function keepsSize(state: KernelState, command: ClientCommand): boolean {
-  if (command.type === 'Query' || !needsRoomForOutcome(command)) return true;
+  if (command.type === 'Query' || !addsData(command)) return true;
   if (command.idempotencyId !== undefined) {
     const window = state.idempotency.get(tenantKey(windowTenant(command)));
     if (window !== undefined && findOutcome(window, utf8Key(command.idempotencyId)) !== undefined) return true;

@@ -1,5 +1,6 @@
-import { assert, unreachable } from '@kimberlite/base';
-import type { ClientCommand } from '../command.ts';
+import { assert } from '@kimberlite/base';
+import { hasFact } from '../command-definitions.ts';
+import type { ClientCommand, LoggedCommand } from '../command.ts';
 import { type PlainRecord, scratch } from '../codec/packed.ts';
 import {
   idempotencyAgeMaxUs,
@@ -25,73 +26,9 @@ import type { KernelState, TenantState } from './state.ts';
 // A window per tenant, so that nobody evicts another's outcomes. The kernel page says LRU; but a hit must
 // not change state, so the order is by first use, which is by position.
 
-/** The tenant whose window remembers the command; 0 for what concerns the cluster or outlives its tenant. */
-export function windowTenant(command: ClientCommand): number {
-  switch (command.type) {
-    // First what comes by the hundred: the others are compared with every name on the way to theirs.
-    case 'Insert':
-    case 'Update':
-    case 'Upsert':
-    case 'Delete':
-      return command.tenantId;
-    case 'CreateTenant':
-    case 'DeleteTenant':
-    case 'Checkpoint':
-    case 'Compact':
-    case 'SetBudget':
-    case 'SetQuota':
-    case 'RevokeTokens':
-      return 0;
-    case 'Query':
-      return command.query.tenantId;
-    default:
-      return command.tenantId;
-  }
-}
-
-/**
- * Whether a command with an idempotency id has to leave room for its outcome. Outcomes are state: without this,
- * commands that themselves add nothing would fill it past its budget. What makes room always goes on.
- */
-export function needsRoomForOutcome(command: ClientCommand): boolean {
-  switch (command.type) {
-    case 'Insert':
-    case 'Update':
-    case 'Upsert':
-    case 'Increment':
-    case 'InsertMany':
-    case 'UpdateWhere':
-    case 'Publish':
-    case 'Send':
-    case 'Schedule':
-    case 'CreateTenant':
-    case 'CreateTable':
-    case 'AlterTable':
-    case 'CreateIndex':
-    case 'CreateProjection':
-      return true;
-    case 'Transaction':
-      return command.commands.some(needsRoomForOutcome);
-    case 'Delete':
-    case 'DeleteWhere':
-    case 'Cancel':
-    case 'DeleteTenant':
-    case 'DropTable':
-    case 'DropIndex':
-    case 'DropProjection':
-    case 'SetBudget':
-    case 'SetQuota':
-    case 'SetRetention':
-    case 'RevokeTokens':
-    case 'ClaimKey':
-    case 'Checkpoint':
-    case 'Compact':
-    case 'Query':
-      return false;
-    default:
-      return unreachable(command);
-  }
-}
+/** The tenant whose window remembers the command. It is 0 for the cluster's window, and if no window does. */
+export const windowTenant = (command: LoggedCommand): number =>
+  hasFact(command, 'idempotency', 'tenant') ? command.tenantId : 0;
 
 /** Identifies a command by its canonical form, without the idempotency id itself. */
 export function commandHash(command: ClientCommand): Digest {
@@ -102,6 +39,9 @@ export function commandHash(command: ClientCommand): Digest {
   scratch.hash(hash, zeroDigest);
   return hash;
 }
+
+/** The first protocol version with ClaimKey. */
+export const claimsVersion = 3;
 
 const version3Mark = new Digest(1);
 

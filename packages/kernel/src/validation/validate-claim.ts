@@ -3,9 +3,6 @@ import type { ClaimKey } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { checkIdempotencyId, checkTitle, checkWhole, type Unknowns } from './validate-value.ts';
 
-/** The first protocol version with ClaimKey. */
-export const claimsVersion = 3;
-
 export function checkClaimKey(value: Unknowns): Result<ClaimKey, KernelError> {
   const tenantId = checkWhole(value['tenantId'], 'tenantId', 0, Number.MAX_SAFE_INTEGER);
   if (!tenantId.ok) return tenantId;

@@ -9,15 +9,6 @@ import { checkTenantId, checkWhole, invalid, type Unknowns } from './validate-va
 
 // Messages and timers. They need protocol version 2.
 
-const common = ['type', 'idempotencyId', 'tenantId'];
-
-export const deliveryMembers = {
-  Publish: [...common, 'topic', 'message'],
-  Send: [...common, 'inbox', 'message'],
-  Schedule: [...common, 'timer', 'at', 'afterMs', 'everyMs', 'if', 'commands', 'ifNotExists'],
-  Cancel: [...common, 'timer'],
-};
-
 /** Checks the name of a topic, an inbox or a timer. */
 export function checkLabel(value: unknown, path: string): Result<string, KernelError> {
   const isLabel =

@@ -79,7 +79,7 @@ function checkMoment(value: unknown): Result<Moment, KernelError> {
   return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', ['moment', value]);
 }
 
-export const version1QueryMembers: readonly string[] = [
+export const version1QueryMembers = [
   'tenantId',
   'table',
   'where',
@@ -91,8 +91,8 @@ export const version1QueryMembers: readonly string[] = [
   'cursor',
   'explain',
   'at',
-];
-export const queryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
+] as const;
+const queryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
 
 export function checkQuery(value: unknown, version: number): Result<Query, KernelError> {
   if (!isRecord(value)) return invalid('', ['query', value]);

@@ -8,13 +8,7 @@ import { checkName, checkRow, checkTenantId, checkWhole, invalid, type Unknowns 
 /** What a command has from elsewhere: of the tenant, one in a transaction says nothing. */
 export type Given = { readonly idempotencyId?: string; readonly tenantId?: number };
 
-/** The members each of them may have in protocol version 1. */
-export const rowCommandMembers = {
-  Insert: ['type', 'idempotencyId', 'tenantId', 'table', 'row', 'expiresAt', 'ttlMs'],
-  Update: ['type', 'idempotencyId', 'tenantId', 'table', 'key', 'set', 'ifVersion', 'expiresAt', 'ttlMs'],
-  Upsert: ['type', 'idempotencyId', 'tenantId', 'table', 'row', 'ifVersion', 'expiresAt', 'ttlMs'],
-  Delete: ['type', 'idempotencyId', 'tenantId', 'table', 'key', 'ifVersion'],
-} as const satisfies Readonly<Record<RowCommand['type'], readonly string[]>>;
+export type Check<C> = (value: Unknowns, given: Given, version: number) => Result<C, KernelError>;
 
 interface InTable {
   readonly tenantId: number;
@@ -68,7 +62,7 @@ export function checkExpiry(command: Optional, value: Unknowns): Result<void, Ke
 }
 
 /** From protocol version 2 the row may be empty, for a table whose key is generated. */
-function checkInsert(value: Unknowns, given: Given, version: number): Result<RowCommand, KernelError> {
+export function checkInsert(value: Unknowns, given: Given, version: number): Result<RowCommand, KernelError> {
   const at = checkTable(value, given);
   if (!at.ok) return at;
   const { tenantId, table } = at.value;
@@ -80,7 +74,7 @@ function checkInsert(value: Unknowns, given: Given, version: number): Result<Row
   return expiry.ok ? ok(command) : expiry;
 }
 
-function checkUpsert(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+export function checkUpsert(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
   const at = checkTable(value, given);
   if (!at.ok) return at;
   const { tenantId, table } = at.value;
@@ -94,7 +88,7 @@ function checkUpsert(value: Unknowns, given: Given): Result<RowCommand, KernelEr
   return expiry.ok ? ok(command) : expiry;
 }
 
-function checkUpdate(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+export function checkUpdate(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
   const at = checkTable(value, given);
   if (!at.ok) return at;
   const { tenantId, table } = at.value;
@@ -110,7 +104,7 @@ function checkUpdate(value: Unknowns, given: Given): Result<RowCommand, KernelEr
   return expiry.ok ? ok(command) : expiry;
 }
 
-function checkDelete(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
+export function checkDelete(value: Unknowns, given: Given): Result<RowCommand, KernelError> {
   const at = checkTable(value, given);
   if (!at.ok) return at;
   const { tenantId, table } = at.value;
@@ -121,22 +115,4 @@ function checkDelete(value: Unknowns, given: Given): Result<RowCommand, KernelEr
   const command: Delete = { type: 'Delete', tenantId, table, key: key.value };
   addGiven(command, version.value, given);
   return ok(command);
-}
-
-export function checkRowCommand(
-  type: RowCommand['type'],
-  value: Unknowns,
-  given: Given,
-  version: number,
-): Result<RowCommand, KernelError> {
-  switch (type) {
-    case 'Insert':
-      return checkInsert(value, given, version);
-    case 'Update':
-      return checkUpdate(value, given);
-    case 'Upsert':
-      return checkUpsert(value, given);
-    case 'Delete':
-      return checkDelete(value, given);
-  }
 }

@@ -1,14 +1,23 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { Precondition, Schedule, Transaction, TransactionPart, WriteCommand } from '../command.ts';
+import type { Precondition, Schedule, Transaction, TransactionPart } from '../command.ts';
+import { partsIn } from '../command-definitions.ts';
 import type { KernelError } from '../error.ts';
 import { conditionsMax, transactionPartsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import { type Allowance, checkWhere, whereProblem } from './validate-where.ts';
-import { checkWrite, writeMembers } from './validate-write.ts';
-import { checkDelivery, checkTiming, deliveryMembers } from './validate-delivery.ts';
-import { addGiven, type Given, rowCommandMembers } from './validate-row-command.ts';
+import { withReturning, writeCheck } from './validate-write.ts';
+import { checkDelivery, checkTiming } from './validate-delivery.ts';
+import {
+  addGiven,
+  type Check,
+  checkDelete,
+  checkInsert,
+  checkUpdate,
+  checkUpsert,
+  type Given,
+} from './validate-row-command.ts';
 import {
   checkMembers,
   checkName,
@@ -19,7 +28,21 @@ import {
   type Unknowns,
 } from './validate-value.ts';
 
-const partMembers = { ...writeMembers, ...deliveryMembers };
+/** The checks of the commands that a transaction may hold. They also check such a command when it is sent alone. */
+export const partChecks: Readonly<Record<TransactionPart['type'], Check<TransactionPart>>> = {
+  Insert: withReturning(checkInsert),
+  Update: withReturning(checkUpdate),
+  Upsert: withReturning(checkUpsert),
+  Delete: withReturning(checkDelete),
+  Increment: withReturning(writeCheck('Increment')),
+  InsertMany: withReturning(writeCheck('InsertMany')),
+  UpdateWhere: withReturning(writeCheck('UpdateWhere')),
+  DeleteWhere: withReturning(writeCheck('DeleteWhere')),
+  Publish: (value, given) => checkDelivery('Publish', value, given),
+  Send: (value, given) => checkDelivery('Send', value, given),
+  Schedule: checkSchedule,
+  Cancel: (value, given) => checkDelivery('Cancel', value, given),
+};
 
 function checkCommand(
   value: unknown,
@@ -28,10 +51,11 @@ function checkCommand(
   isScheduled: boolean,
 ): Result<TransactionPart, KernelError> {
   if (!isRecord(value)) return invalid('', ['part', value]);
-  const { type, tenantId: own = tenantId } = value;
-  const members: Readonly<Record<string, readonly string[]>> = version > 1 ? partMembers : rowCommandMembers;
-  const allowed = typeof type === 'string' && Object.hasOwn(members, type) ? members[type] : undefined;
-  if (allowed === undefined) return invalid('type', ['partType', Object.keys(members).join(', '), type]);
+  const { tenantId: own = tenantId } = value;
+  const type = value['type'] as TransactionPart['type'];
+  const parts = partsIn(version);
+  const allowed = parts.get(type);
+  if (allowed === undefined) return invalid('type', ['partType', [...parts.keys()].join(', '), type]);
   if (own !== tenantId) return invalid('tenantId', ['partTenant', tenantId]);
   if (value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['partIdempotencyId']);
@@ -44,9 +68,7 @@ function checkCommand(
       'a scheduled transaction cannot schedule timers or return rows; use everyMs to repeat it, and a watch to see its rows',
     ]);
   }
-  if (type === 'Schedule') return checkSchedule(value, { tenantId }, version);
-  if (type === 'Publish' || type === 'Send' || type === 'Cancel') return checkDelivery(type, value, { tenantId });
-  return checkWrite(type as WriteCommand['type'], value, { tenantId }, version);
+  return partChecks[type](value, { tenantId }, version);
 }
 
 const version1PreconditionMembers = ['table', 'key', 'exists', 'version', 'where'];
@@ -125,7 +147,7 @@ export function checkTransaction(
   return ok(transaction);
 }
 
-export function checkSchedule(value: Unknowns, given: Given, version: number): Result<Schedule, KernelError> {
+function checkSchedule(value: Unknowns, given: Given, version: number): Result<Schedule, KernelError> {
   const timing = checkTiming(value);
   if (!timing.ok) return timing;
   const transaction = checkTransaction(value, given, version, true);

@@ -1,19 +1,11 @@
 import { ok, type Result } from '@kimberlite/base';
-import type { Assignments, BulkCommand, Increment, RowCommand, WriteCommand } from '../command.ts';
+import type { Assignments, BulkCommand, Increment, WriteCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { bulkRowsMax } from '../limits.ts';
 import type { OrderBy, Where } from '../query/query-types.ts';
 import type { Row } from '../values/value.ts';
 import { checkOrderBy, checkSelect } from './validate-query.ts';
-import {
-  addGiven,
-  checkExpiry,
-  checkIfVersion,
-  checkRowCommand,
-  checkTable,
-  type Given,
-  rowCommandMembers,
-} from './validate-row-command.ts';
+import { addGiven, type Check, checkExpiry, checkIfVersion, checkTable, type Given } from './validate-row-command.ts';
 import { checkRow, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 
@@ -35,21 +27,6 @@ interface Parts extends Writable<Assignments>, Writable<Given> {
 }
 
 const operators = ['set', 'add', 'min', 'max'] as const;
-const common = ['type', 'idempotencyId', 'tenantId', 'table', 'returning'];
-const expiring = ['expiresAt', 'ttlMs'];
-const matching = ['where', 'nulls', 'orderBy', 'limit'];
-
-/** The members that each command may have. */
-export const writeMembers: Readonly<Record<WriteCommand['type'], readonly string[]>> = {
-  Insert: [...rowCommandMembers.Insert, 'returning'],
-  Update: [...rowCommandMembers.Update, 'returning'],
-  Upsert: [...rowCommandMembers.Upsert, 'returning'],
-  Delete: [...rowCommandMembers.Delete, 'returning'],
-  Increment: [...common, 'key', ...operators, 'where', 'nulls', 'ifVersion', ...expiring],
-  InsertMany: [...common, 'rows', ...expiring],
-  UpdateWhere: [...common, ...matching, ...operators, ...expiring],
-  DeleteWhere: [...common, ...matching],
-};
 
 function checkAssignments(command: Parts, value: Unknowns): Checked {
   const assigned = new Set<string>();
@@ -104,41 +81,32 @@ function checkTarget(command: Parts, value: Unknowns, version: number): Checked 
   return command.type === 'DeleteWhere' ? ok(undefined) : checkAssignments(command, value);
 }
 
-function checkNewer(
-  type: Parts['type'],
-  value: Unknowns,
-  given: Given,
-  version: number,
-): Result<NewerCommand, KernelError> {
-  const at = checkTable(value, given);
-  if (!at.ok) return at;
-  const command: Parts = { type, tenantId: at.value.tenantId, table: at.value.table };
-  const target = type === 'InsertMany' ? checkRows(command, value) : checkTarget(command, value, version);
-  if (!target.ok) return target;
-  const ifVersion = checkIfVersion(value, 1);
-  if (!ifVersion.ok) return ifVersion;
-  addGiven(command, ifVersion.value, given);
-  const expiry = checkExpiry(command, value);
-  return expiry.ok ? ok(command as NewerCommand) : expiry;
+/** Returns the check of an Increment or a command for several rows. */
+export function writeCheck(type: Parts['type']): Check<NewerCommand> {
+  return (value, given, version) => {
+    const at = checkTable(value, given);
+    if (!at.ok) return at;
+    const command: Parts = { type, tenantId: at.value.tenantId, table: at.value.table };
+    const target = type === 'InsertMany' ? checkRows(command, value) : checkTarget(command, value, version);
+    if (!target.ok) return target;
+    const ifVersion = checkIfVersion(value, 1);
+    if (!ifVersion.ok) return ifVersion;
+    addGiven(command, ifVersion.value, given);
+    const expiry = checkExpiry(command, value);
+    return expiry.ok ? ok(command as NewerCommand) : expiry;
+  };
 }
 
-const isRowCommandType = (type: string): type is RowCommand['type'] => Object.hasOwn(rowCommandMembers, type);
-
-/** Checks a command whose members are all known in this protocol version. */
-export function checkWrite(
-  type: WriteCommand['type'],
-  value: Unknowns,
-  given: Given,
-  version: number,
-): Result<WriteCommand, KernelError> {
-  const command = isRowCommandType(type)
-    ? checkRowCommand(type, value, given, version)
-    : checkNewer(type, value, given, version);
-  const { returning } = value;
-  if (!command.ok || returning === undefined) return command;
-  if (returning !== true && !(Array.isArray(returning) && returning.length > 0)) {
-    return invalid('returning', ['rule', 'must be true or a list of column names; omit it to return nothing']);
-  }
-  const columns = returning === true ? ok(true as const) : checkSelect(returning, version, 'returning');
-  return columns.ok ? ok(Object.assign(command.value, { returning: columns.value })) : columns;
+/** Extends the check of a write with that of its `returning`. */
+export function withReturning(check: Check<WriteCommand>): Check<WriteCommand> {
+  return (value, given, version) => {
+    const command = check(value, given, version);
+    const { returning } = value;
+    if (!command.ok || returning === undefined) return command;
+    if (returning !== true && !(Array.isArray(returning) && returning.length > 0)) {
+      return invalid('returning', ['rule', 'must be true or a list of column names; omit it to return nothing']);
+    }
+    const columns = returning === true ? ok(true as const) : checkSelect(returning, version, 'returning');
+    return columns.ok ? ok(Object.assign(command.value, { returning: columns.value })) : columns;
+  };
 }

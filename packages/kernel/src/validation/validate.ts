@@ -1,17 +1,17 @@
 import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Command, CommandType } from '../command.ts';
+import { commandsIn, version1Quotas } from '../command-definitions.ts';
 import type { KernelError } from '../error.ts';
 import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
-import { checkClaimKey, claimsVersion } from './validate-claim.ts';
+import { checkClaimKey } from './validate-claim.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
-import { checkQuery, queryMembers, version1QueryMembers } from './validate-query.ts';
+import { checkQuery } from './validate-query.ts';
 import { checkRevokeTokens } from './validate-revocation.ts';
-import { checkTable, rowCommandMembers } from './validate-row-command.ts';
-import { checkDelivery, deliveryMembers } from './validate-delivery.ts';
-import { checkSchedule, checkTransaction } from './validate-transaction.ts';
+import { checkTable } from './validate-row-command.ts';
+import { checkTransaction, partChecks } from './validate-transaction.ts';
 import {
   checkIdempotencyId,
   checkMembers,
@@ -23,67 +23,12 @@ import {
   invalid,
   type Unknowns,
 } from './validate-value.ts';
-import { checkWrite, writeMembers } from './validate-write.ts';
 
 type Checked = Result<Command, KernelError>;
 /** The options that several commands share. */
 type Base = { idempotencyId?: string; ifNotExists?: true; ifExists?: true };
 
-const version1Quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'] as const;
 const quotaNames = [...version1Quotas, 'idempotencyWindow'] as const;
-
-const common = ['type', 'idempotencyId', 'tenantId'];
-
-/** The commands of protocol version 1 and their members. Rejections list both, so their order is frozen too. */
-const version1Members = {
-  CreateTenant: [...common, 'name', ...version1Quotas],
-  DeleteTenant: common,
-  CreateTable: [...common, 'table', 'columns', 'primaryKey'],
-  AlterTable: [...common, 'table', 'add', 'rename', 'drop'],
-  DropTable: [...common, 'table'],
-  CreateIndex: [...common, 'table', 'index', 'columns', 'unique'],
-  CreateProjection: [...common, 'projection', 'table', 'where', 'groupBy', 'aggregates'],
-  DropProjection: [...common, 'projection'],
-  DropIndex: [...common, 'index'],
-  ...rowCommandMembers,
-  Transaction: [...common, 'if', 'commands'],
-  Query: ['type', 'query', ...version1QueryMembers],
-  Checkpoint: ['type', 'idempotencyId'],
-  Compact: ['type', 'idempotencyId'],
-  SetBudget: ['type', 'idempotencyId', 'budgetBytes'],
-  SetQuota: [...common, ...version1Quotas],
-  SetRetention: [...common, 'retainBytes', 'retainSeconds'],
-};
-
-const version2Members = {
-  ...version1Members,
-  ...writeMembers,
-  ...deliveryMembers,
-  CreateTenant: [...common, 'name', ...quotaNames, 'ifNotExists'],
-  DeleteTenant: [...common, 'ifExists'],
-  CreateTable: [...version1Members.CreateTable, 'ifNotExists'],
-  DropTable: [...version1Members.DropTable, 'ifExists'],
-  CreateIndex: [...version1Members.CreateIndex, 'ifNotExists'],
-  DropIndex: [...version1Members.DropIndex, 'ifExists'],
-  CreateProjection: [...version1Members.CreateProjection, 'nulls', 'ifNotExists'],
-  DropProjection: [...version1Members.DropProjection, 'ifExists'],
-  Query: ['type', 'query', ...queryMembers],
-  SetQuota: [...common, ...quotaNames],
-  RevokeTokens: ['type', 'idempotencyId', 'tokenId', 'subject', 'expiresAt'],
-};
-
-/** The members each command may have. */
-const members: Readonly<Record<CommandType, readonly string[]>> = {
-  ...version2Members,
-  ClaimKey: [...common, 'fingerprint', 'firstCommandHash'],
-};
-
-function membersIn(version: number): Readonly<Record<string, readonly string[]>> {
-  if (version >= claimsVersion) return members;
-  return version > 1 ? version2Members : version1Members;
-}
-
-export const commandTypes = Object.keys(members) as readonly CommandType[];
 
 function checkCreateTenant(value: Unknowns, base: Base): Checked {
   const tenantId = checkTenantId(value['tenantId']);
@@ -178,78 +123,64 @@ function checkQueryCommand(value: Unknowns, version: number): Checked {
   return query.ok ? ok({ type: 'Query', query: query.value }) : query;
 }
 
-function checkTyped(type: CommandType, value: Unknowns, base: Base, version: number): Checked {
-  switch (type) {
-    case 'CreateTenant':
-      return checkCreateTenant(value, base);
-    case 'DeleteTenant': {
-      const tenantId = checkTenantId(value['tenantId']);
-      return tenantId.ok ? ok({ type, tenantId: tenantId.value, ...base }) : tenantId;
-    }
-    case 'CreateTable':
-      return checkCreateTable(value, base, version);
-    case 'AlterTable': {
-      const at = checkTable(value);
-      if (!at.ok) return at;
-      const alterations = checkAlterations(value, version);
-      return alterations.ok ? ok({ type, ...at.value, ...alterations.value, ...base }) : alterations;
-    }
-    case 'DropTable': {
-      const at = checkTable(value);
-      return at.ok ? ok({ type, ...at.value, ...base }) : at;
-    }
-    case 'CreateIndex':
-      return checkCreateIndex(value, base);
-    case 'DropIndex': {
-      const tenantId = checkTenantId(value['tenantId']);
-      if (!tenantId.ok) return tenantId;
-      const index = checkName(value['index'], 'index');
-      return index.ok ? ok({ type, tenantId: tenantId.value, index: index.value, ...base }) : index;
-    }
-    case 'CreateProjection':
-      return checkCreateProjection(value, base, version);
-    case 'DropProjection': {
-      const tenantId = checkTenantId(value['tenantId']);
-      if (!tenantId.ok) return tenantId;
-      const projection = checkName(value['projection'], 'projection');
-      return projection.ok ? ok({ type, tenantId: tenantId.value, projection: projection.value, ...base }) : projection;
-    }
-    case 'Insert':
-    case 'Update':
-    case 'Upsert':
-    case 'Delete':
-    case 'Increment':
-    case 'InsertMany':
-    case 'UpdateWhere':
-    case 'DeleteWhere':
-      return checkWrite(type, value, base, version);
-    case 'Transaction':
-      return checkTransaction(value, base, version);
-    case 'Publish':
-    case 'Send':
-    case 'Cancel':
-      return checkDelivery(type, value, base);
-    case 'Schedule':
-      return checkSchedule(value, base, version);
-    case 'Query':
-      return checkQueryCommand(value, version);
-    case 'Checkpoint':
-    case 'Compact':
-      return ok({ type, ...base });
-    case 'SetBudget': {
-      const budgetBytes = checkWhole(value['budgetBytes'], 'budgetBytes', 1, Number.MAX_SAFE_INTEGER);
-      return budgetBytes.ok ? ok({ type, budgetBytes: budgetBytes.value, ...base }) : budgetBytes;
-    }
-    case 'SetQuota':
-      return checkSetQuota(value, base, version);
-    case 'SetRetention':
-      return checkSetRetention(value, base, version);
-    case 'RevokeTokens':
-      return checkRevokeTokens(value, base);
-    case 'ClaimKey':
-      return checkClaimKey(value);
-  }
+function checkDeleteTenant(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  return tenantId.ok ? ok({ type: 'DeleteTenant', tenantId: tenantId.value, ...base }) : tenantId;
 }
+
+function checkAlterTable(value: Unknowns, base: Base, version: number): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const alterations = checkAlterations(value, version);
+  return alterations.ok ? ok({ type: 'AlterTable', ...at.value, ...alterations.value, ...base }) : alterations;
+}
+
+function checkDropTable(value: Unknowns, base: Base): Checked {
+  const at = checkTable(value);
+  return at.ok ? ok({ type: 'DropTable', ...at.value, ...base }) : at;
+}
+
+function checkDropIndex(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const index = checkName(value['index'], 'index');
+  return index.ok ? ok({ type: 'DropIndex', tenantId: tenantId.value, index: index.value, ...base }) : index;
+}
+
+function checkDropProjection(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const name = checkName(value['projection'], 'projection');
+  return name.ok ? ok({ type: 'DropProjection', tenantId: tenantId.value, projection: name.value, ...base }) : name;
+}
+
+function checkSetBudget(value: Unknowns, base: Base): Checked {
+  const budgetBytes = checkWhole(value['budgetBytes'], 'budgetBytes', 1, Number.MAX_SAFE_INTEGER);
+  return budgetBytes.ok ? ok({ type: 'SetBudget', budgetBytes: budgetBytes.value, ...base }) : budgetBytes;
+}
+
+/** Each check receives a command that has no unknown members. */
+const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version: number) => Checked>> = {
+  ...partChecks,
+  CreateTenant: checkCreateTenant,
+  DeleteTenant: checkDeleteTenant,
+  CreateTable: checkCreateTable,
+  AlterTable: checkAlterTable,
+  DropTable: checkDropTable,
+  CreateIndex: checkCreateIndex,
+  DropIndex: checkDropIndex,
+  CreateProjection: checkCreateProjection,
+  DropProjection: checkDropProjection,
+  Transaction: checkTransaction,
+  Query: (value, _, version) => checkQueryCommand(value, version),
+  Checkpoint: (_, base) => ok({ type: 'Checkpoint', ...base }),
+  Compact: (_, base) => ok({ type: 'Compact', ...base }),
+  SetBudget: checkSetBudget,
+  SetQuota: checkSetQuota,
+  SetRetention: checkSetRetention,
+  RevokeTokens: checkRevokeTokens,
+  ClaimKey: checkClaimKey,
+};
 
 function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<Base, KernelError> {
   const base: Base = {};
@@ -267,17 +198,17 @@ function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<B
 
 function check(value: unknown, version: number): Checked {
   if (!isRecord(value)) return invalid('', ['command', value]);
-  const type = value['type'];
-  const inVersion = membersIn(version);
-  const allowed = typeof type === 'string' && Object.hasOwn(inVersion, type) ? inVersion[type] : undefined;
-  if (allowed === undefined) return invalid('type', ['commandType', Object.keys(inVersion).join(', '), type]);
+  const type = value['type'] as CommandType;
+  const commands = commandsIn(version);
+  const allowed = commands.get(type);
+  if (allowed === undefined) return invalid('type', ['commandType', [...commands.keys()].join(', '), type]);
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['queryIdempotencyId']);
   }
   const known = checkMembers(value, '', allowed);
   if (!known.ok) return known;
   const base = checkBase(value);
-  return base.ok ? checkTyped(type as CommandType, value, base.value, version) : base;
+  return base.ok ? checks[type](value, base.value, version) : base;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { type Checksum, err, ok, type Result } from '@kimberlite/base';
-import { isRecord, type KernelState } from '@kimberlite/kernel';
+import { type CommandType, isRecord, type KernelState } from '@kimberlite/kernel';
 import { type Applied, type AppliedRequest, type StateMachine, systemClient } from '@kimberlite/vsr';
 import {
   type AccessPolicy,
@@ -36,7 +36,7 @@ export interface CustomStateMachine extends StateMachine<MachineState>, ChangeFe
 export type CustomOptions = Partial<Rollout>;
 
 /** The table kernel's commands that do not involve tables. */
-const operatorCommands: readonly unknown[] = ['RevokeTokens', 'Checkpoint', 'Compact'];
+const operatorCommands: readonly unknown[] = ['RevokeTokens', 'Checkpoint', 'Compact'] satisfies CommandType[];
 
 const fireTimersBody = packStable([{ type: 'FireTimers' }]);
 

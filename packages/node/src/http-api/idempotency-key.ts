@@ -4,6 +4,7 @@ import {
   type ClientCommand,
   type CommandInput,
   commandHash,
+  commandTypes,
   idempotencyIdBytesMax,
   isRecord,
   validate,
@@ -43,7 +44,9 @@ const sortMembers = (_: string, value: unknown): unknown =>
 
 /** The tenant that remembers a command's id, or 0. The command need not be valid. */
 function tenantOf(command: unknown): readonly number[] {
-  const tenantId: unknown = takesId(command) ? windowTenant(command as unknown as ClientCommand) : undefined;
+  if (!takesId(command)) return [];
+  const isKnown = commandTypes.some((type) => type === command['type']);
+  const tenantId: unknown = isKnown ? windowTenant(command as unknown as ClientCommand) : command['tenantId'];
   return isNatural(tenantId) ? [tenantId] : [];
 }
 

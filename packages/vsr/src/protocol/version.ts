@@ -7,7 +7,7 @@ import { describeVersions, protocolVersionOldest, speaks, type VersionRange } fr
 /**
  * The version that introduced each feature. A feature stays off until its version is in force, so that different
  * releases derive equal states and checkpoints from equal logs. New commands, such as RevokeTokens, are gated in
- * wire/src/state-machine/premature-commands.ts. Other behaviour is version 1.
+ * kernel/src/command-definitions.ts. Other behaviour is version 1.
  */
 export const features = {
   /** Checkpoints record the version in force (content form 3). */

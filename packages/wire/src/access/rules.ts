@@ -1,7 +1,15 @@
 import { type Grant, type Role, roles } from '@kimberlite/base';
-import type { ClientCommand, CommandType, CreateTable } from '@kimberlite/kernel';
+import {
+  type Access,
+  type ClientCommand,
+  type CommandDefinition,
+  commandDefinitions,
+  type CommandOf,
+  type CommandWith,
+  type CreateTable,
+} from '@kimberlite/kernel';
 
-// Every authorization rule. Each function returns why the grant is not enough, or null. Whatever has no rule is denied.
+// The authorization rules. Each function returns why the grant is not enough, or null. Whatever has no rule is denied.
 
 /** The operation reaches every tenant, or every table of its tenant. */
 const all = Symbol('all');
@@ -28,14 +36,11 @@ export const clusterDenial = (grant: Grant, what: string, role: Role): string | 
   need(grant, what, role, all, all);
 
 type Rule<C> = (grant: Grant, command: C) => string | null;
-type OnTenant = Extract<ClientCommand, { readonly tenantId: number }>;
-type OnTable = Extract<ClientCommand, { readonly table: string }>;
 
-const clusterAdmin: Rule<ClientCommand> = (grant, { type }) => clusterDenial(grant, type, 'admin');
-const tenantAdmin: Rule<OnTenant> = (grant, { type, tenantId }) => need(grant, type, 'admin', tenantId, all);
-const tenantWriter: Rule<OnTenant> = (grant, { type, tenantId }) => need(grant, type, 'write', tenantId, all);
-const tableAdmin: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'admin', tenantId, table);
-const tableWriter: Rule<OnTable> = (grant, { type, tenantId, table }) => need(grant, type, 'write', tenantId, table);
+function accessDenial(grant: Grant, command: ClientCommand, { role, on }: Access): string | null {
+  if (on === 'cluster') return clusterDenial(grant, command.type, role);
+  return need(grant, command.type, role, member(command, 'tenantId'), on === 'tenant' ? all : member(command, on));
+}
 
 /** The SDK creates exactly this table on a tenant's first lock, which a writer may take. */
 const isLockTable = ({ table, columns, primaryKey }: CreateTable): boolean =>
@@ -44,54 +49,30 @@ const isLockTable = ({ table, columns, primaryKey }: CreateTable): boolean =>
   columns.map(({ name }) => name).join() === 'name,holder' &&
   columns.every((column) => column.type === 'text' && !column.nullable && column.default === undefined);
 
-const commandRules: { readonly [Type in CommandType]: Rule<Extract<ClientCommand, { readonly type: Type }>> } = {
+type CustomType = CommandWith<{ access: 'custom' }>['type'];
+
+/** The rules that depend on a command's content. The other commands' definitions state theirs. */
+const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
   Query: (grant, { query }) => queryDenial(grant, query),
-  // The write role includes the read role, which `returning` and `where` need.
-  Insert: tableWriter,
-  Update: tableWriter,
-  Upsert: tableWriter,
-  Delete: tableWriter,
-  Increment: tableWriter,
-  InsertMany: tableWriter,
-  UpdateWhere: tableWriter,
-  DeleteWhere: tableWriter,
   Transaction: (grant, { tenantId, if: preconditions, commands }) =>
     firstDenial([...preconditions, ...commands], (part) =>
       'table' in part ? need(grant, 'Transaction', 'write', tenantId, part.table) : null,
     ) ?? firstDenial(commands, (command) => commandDenial(grant, command)),
-  // A token's list of tables also names its topics.
-  Publish: (grant, { type, tenantId, topic }) => need(grant, type, 'write', tenantId, topic),
-  Send: tenantWriter,
   // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
-  Schedule: (grant, command) =>
-    (command.everyMs === undefined
-      ? tenantWriter(grant, command)
-      : need(grant, 'a repeating timer', 'admin', command.tenantId, all)) ??
-    firstDenial(command.commands, (part) => commandDenial(grant, part)),
-  Cancel: tenantWriter,
-  CreateTable: (grant, command) => (isLockTable(command) ? tableWriter : tableAdmin)(grant, command),
-  AlterTable: tableAdmin,
-  DropTable: tableAdmin,
-  // Index names belong to the tenant, and a drop does not say which table it affects.
-  CreateIndex: tenantAdmin,
-  DropIndex: tenantAdmin,
-  CreateProjection: (grant, command) =>
-    tableAdmin(grant, command) ?? need(grant, command.type, 'admin', command.tenantId, command.projection),
-  DropProjection: (grant, { type, tenantId, projection }) => need(grant, type, 'admin', tenantId, projection),
-  SetRetention: tenantAdmin,
-  // A tenant's admin must not change its own quota, directly or by creating the tenant again.
-  CreateTenant: clusterAdmin,
-  DeleteTenant: clusterAdmin,
-  SetQuota: clusterAdmin,
-  SetBudget: clusterAdmin,
-  Checkpoint: clusterAdmin,
-  Compact: clusterAdmin,
-  RevokeTokens: clusterAdmin,
+  Schedule: (grant, { type, tenantId, everyMs, commands }) =>
+    (everyMs === undefined
+      ? need(grant, type, 'write', tenantId, all)
+      : need(grant, 'a repeating timer', 'admin', tenantId, all)) ??
+    firstDenial(commands, (part) => commandDenial(grant, part)),
+  CreateTable: (grant, command) =>
+    need(grant, command.type, isLockTable(command) ? 'write' : 'admin', command.tenantId, command.table),
+  CreateProjection: (grant, { type, tenantId, table, projection }) =>
+    need(grant, type, 'admin', tenantId, table) ?? need(grant, type, 'admin', tenantId, projection),
   // Any writer of a tenant can take its idempotency ids.
-  ClaimKey: (grant, command) =>
-    command.tenantId === 0
-      ? clusterAdmin(grant, command)
-      : need({ ...grant, tables: null }, command.type, 'write', command.tenantId, all),
+  ClaimKey: (grant, { type, tenantId }) =>
+    tenantId === 0
+      ? clusterDenial(grant, type, 'admin')
+      : need({ ...grant, tables: null }, type, 'write', tenantId, all),
 };
 
 function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null): string | null {
@@ -103,8 +84,10 @@ function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null):
 }
 
 export function commandDenial(grant: Grant, command: ClientCommand): string | null {
-  const rule = commandRules[command.type] as Rule<ClientCommand> | undefined;
-  return rule === undefined ? `${command.type} has no authorization rule` : rule(grant, command);
+  const { access } = (commandDefinitions[command.type] as CommandDefinition | undefined) ?? { access: 'internal' };
+  if (access === 'internal') return `${command.type} has no authorization rule`;
+  if (access !== 'custom') return accessDenial(grant, command, access);
+  return (customRules[command.type as CustomType] as Rule<ClientCommand>)(grant, command);
 }
 
 const anyWriter: Grant = { role: 'write', tenantId: 'all', tables: null };

@@ -3,6 +3,7 @@ import {
   type Checksum,
   type DecodeText,
   ok,
+  protocolVersion,
   replyBytesMax,
   type Result,
   type SessionNumber,
@@ -70,7 +71,7 @@ import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome, encodeVersion1Outcomes } from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
-import { explainedReply, isAllInForce, needsUpgrade } from './premature-commands.ts';
+import { explainedReply, needsUpgrade } from './premature-commands.ts';
 import { requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
@@ -230,8 +231,8 @@ function apply(
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
-  const isUsable =
-    admitted !== undefined && isAllInForce(admitted, version) && isCompactRequest === isCompact(request.body);
+  // Admission validates by the newest version. During an upgrade, the body is read again by the version in force.
+  const isUsable = admitted !== undefined && version >= protocolVersion;
   const logged: Result<Logged, WireError> = isUsable
     ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
     : readLogged(request, version, isCompactRequest);

@@ -7,24 +7,13 @@ import {
   validateInVersion,
   withVersion1Wording,
 } from '@kimberlite/kernel';
-import { firstVersion, isInForce } from '@kimberlite/vsr';
-import { type Body, decodeCommands } from '../client/commands.ts';
+import { firstVersion } from '@kimberlite/vsr';
+import { decodeCommands } from '../client/commands.ts';
 import { explainRejection, newestFeature } from '../client/missing-feature.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
 
 // Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that does
 // not know it. Only the reply that the primary sends gives the real reason.
-
-/**
- * Whether the version in force reads a body as admission did, which validates by the newest version. Admission also
- * removes options that version 1 rejects, so under that version only the body can tell.
- */
-export function isAllInForce({ commands, chained }: Body<ClientCommand>, version: number): boolean {
-  if (chained !== undefined && !isInForce('chained-commands', version)) return false;
-  return (
-    version > firstVersion && (isInForce('claimed-keys', version) || commands.every(({ type }) => type !== 'ClaimKey'))
-  );
-}
 
 export function needsUpgrade(body: Uint8Array, versionInForce: number): boolean {
   const commands = decodeCommands(body);

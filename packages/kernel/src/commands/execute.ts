@@ -1,0 +1,87 @@
+import { assert } from '@kimberlite/base';
+import { hasFact } from '../command-definitions.ts';
+import type { ClaimKey, CommandOf, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { query } from '../query/query.ts';
+import { tenantNotFound } from '../rejections/reject.ts';
+import type { Draft } from '../state/draft.ts';
+import { eraseTenantNames } from '../state/erase-outcomes.ts';
+import { applyAlterTable } from './alter-table.ts';
+import { applyCreateIndex, applyDropIndex } from './apply-index.ts';
+import { applyCreateProjection, applyDropProjection } from './apply-projection.ts';
+import {
+  applyCreateTable,
+  applyCreateTenant,
+  applyDeleteTenant,
+  applyDropTable,
+  applySetQuota,
+  applySetRetention,
+} from './apply-schema.ts';
+import { reclaimHistoryTo } from './reclaim.ts';
+import { applyRevokeTokens } from './revoke-tokens.ts';
+import { applyOrSkip } from './skip-schema.ts';
+import { fireTimers } from './timers.ts';
+import { applyAlone, applyTransaction, type Handler } from './transaction.ts';
+
+function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined {
+  const answer = query(draft, command.query);
+  if (!answer.ok) return answer.error;
+  const isPresent = command.query.at === undefined;
+  assert(!isPresent || answer.value.position === draft.position, 'a query in the log answers at its own position');
+  draft.result = answer.value;
+  return undefined;
+}
+
+function applyCheckpoint(draft: Draft): undefined {
+  // For tenants that were deleted under protocol version 1.
+  eraseTenantNames(draft);
+  draft.emit({ type: 'FlushToDisk', op: draft.op, position: draft.position });
+  draft.result = { scheduled: true };
+}
+
+/** The state does not record which checkpoints a quorum has, so the replicas decide which files are superseded. */
+function applyCompact(draft: Draft): undefined {
+  draft.emit({ type: 'DeleteFile', name: 'checkpoint/superseded' });
+  draft.emit({ type: 'DeleteFile', name: 'log/superseded' });
+  draft.result = { scheduled: true };
+}
+
+const applyClaimKey = (draft: Draft, { tenantId }: ClaimKey): KernelError | undefined =>
+  tenantId === 0 || draft.tenant(tenantId) ? undefined : tenantNotFound(tenantId);
+
+type StandaloneType = Exclude<LoggedCommand['type'], TransactionPart['type']>;
+
+/** The handlers of the commands that a transaction may hold are in transaction.ts. */
+const handlers: { readonly [Type in StandaloneType]: Handler<CommandOf<Type>> } = {
+  CreateTenant: (draft, command) => applyOrSkip(draft, command, applyCreateTenant),
+  DeleteTenant: (draft, command) => applyOrSkip(draft, command, applyDeleteTenant),
+  CreateTable: (draft, command) => applyOrSkip(draft, command, applyCreateTable),
+  AlterTable: applyAlterTable,
+  DropTable: (draft, command) => applyOrSkip(draft, command, applyDropTable),
+  CreateIndex: (draft, command) => applyOrSkip(draft, command, applyCreateIndex),
+  DropIndex: (draft, command) => applyOrSkip(draft, command, applyDropIndex),
+  CreateProjection: (draft, command) => applyOrSkip(draft, command, applyCreateProjection),
+  DropProjection: (draft, command) => applyOrSkip(draft, command, applyDropProjection),
+  Transaction: applyTransaction,
+  Query: runQuery,
+  Checkpoint: applyCheckpoint,
+  Compact: applyCompact,
+  SetBudget: (draft, { budgetBytes }) => {
+    draft.budgetBytes = budgetBytes;
+    return undefined;
+  },
+  SetQuota: applySetQuota,
+  SetRetention: applySetRetention,
+  RevokeTokens: applyRevokeTokens,
+  ClaimKey: applyClaimKey,
+  TimerFired: fireTimers,
+  // The background work runs after every command, in apply.ts.
+  ContinueWork: () => undefined,
+  ReclaimHistory: (draft, { limitBytes }) => reclaimHistoryTo(draft, limitBytes),
+};
+
+/** Applies one command, or returns its rejection and changes nothing. */
+export function execute(draft: Draft, command: LoggedCommand): KernelError | undefined {
+  if (hasFact(command, 'inTransaction', true)) return applyAlone(draft, command);
+  return (handlers[command.type] as Handler<typeof command>)(draft, command);
+}
