@@ -84,4 +84,4 @@ export { validateQuery } from './validation/validate-query.ts';
 export { isName } from './validation/validate-value.ts';
 export { isRecord } from './values/canonical-json.ts';
 export type { RowView } from './values/row-view.ts';
-export type * from './values/value.ts';
+export * from './values/value.ts';

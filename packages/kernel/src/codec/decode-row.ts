@@ -19,25 +19,13 @@ const record = new RowRecord();
 /** Whether a stored cell is what its column's type would have made of it. */
 function isCanonicalCell(column: Column, cell: Cell): boolean {
   if (cell === null) return column.nullable;
-  switch (column.type) {
-    case 'int':
-    case 'timestamp':
-      return typeof cell === 'bigint' || Number.isSafeInteger(cell);
-    case 'json': {
-      if (typeof cell !== 'string') return false;
-      try {
-        const value = parseCanonicalJson(cell);
-        return isJsonValue(value) && canonicalJson(value) === cell;
-      } catch {
-        return false;
-      }
-    }
-    case 'text':
-      return typeof cell === 'string';
-    case 'bytes':
-      return cell instanceof Uint8Array;
-    default:
-      return typeof cell !== 'string' && toCell(column.type, cell) === cell;
+  if (column.type !== 'json') return toCell(column.type, cell) === cell;
+  if (typeof cell !== 'string') return false;
+  try {
+    const value = parseCanonicalJson(cell);
+    return isJsonValue(value) && canonicalJson(value) === cell;
+  } catch {
+    return false;
   }
 }
 

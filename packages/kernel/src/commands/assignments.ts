@@ -10,6 +10,7 @@ import { keyPart } from '../values/key.ts';
 import { isInt64, normalInt } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, Row, StoredRow, Value } from '../values/value.ts';
 import { fillSet } from './build-row.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // Turns the `set`, `add`, `min` and `max` of a command into the `set` of an update to one row.
 
@@ -28,8 +29,6 @@ export interface CheckedAssignments {
   readonly operations: readonly Operation[];
 }
 
-const addable: readonly ColumnType[] = ['int', 'float', 'timestamp'];
-
 function checkOperation(
   table: TableState,
   operator: Operator,
@@ -40,9 +39,10 @@ function checkOperation(
   if (place === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
   if (table.inKey[place]) return err(keyColumnAssigned(operator, name));
   const column = table.columns[place] as Column;
-  if (operator === 'add' && !addable.includes(column.type)) return err(notAddable(table, name, column.type));
+  const { addend } = columnRules[column.type];
+  if (operator === 'add' && addend === null) return err(notAddable(table, name, column.type));
   if (column.type === 'json') return err(reject.jsonHasNoOrder(table, name, operator));
-  const isDuration = operator === 'add' && column.type === 'timestamp';
+  const isDuration = operator === 'add' && addend === 'duration';
   const operand = toCell(isDuration ? 'int' : column.type, value);
   if (operand !== undefined) return ok({ operator, place, operand });
   return err(isDuration ? wrongDuration(table, name, kindOf(value)) : reject.wrongValueType(table, column, value));
@@ -68,7 +68,7 @@ export function checkAssignments(table: TableState, command: Assignments): Resul
 function sum(type: ColumnType, a: number | bigint, b: number | bigint): Cell | undefined {
   if (typeof a === 'number' && typeof b === 'number') {
     if (Number.isSafeInteger(a + b)) return a + b;
-    if (type === 'float') return Number.isFinite(a + b) ? a + b : undefined;
+    if (columnRules[type].cell === 'float') return Number.isFinite(a + b) ? a + b : undefined;
   }
   const exact = BigInt(a) + BigInt(b);
   return isInt64(exact) ? normalInt(exact) : undefined;

@@ -11,6 +11,7 @@ import { keyPart } from '../values/key.ts';
 import { type Fields, PackedFields, rowOfFields } from '../values/packed-fields.ts';
 import { packedKeyPart, type RowView } from '../values/row-view.ts';
 import type { Cell, Column, Row, Value } from '../values/value.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // Checks a command's fields against a table, and turns them into a key or a row's value. Packed fields that are already in
 // their columns' stored form are copied as bytes. All others are decoded and take the general path, which alone converts
@@ -23,22 +24,20 @@ const offsets = new Int32Array(columnPlacesMax);
 const cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);
 
 function isStoredForm({ type, nullable }: Column, tag: number): boolean {
-  switch (tag) {
-    case tags.text:
-      return type === 'text';
-    case tags.safeInt:
-      return type === 'int' || type === 'timestamp' || type === 'float';
-    case tags.null:
-      return nullable;
-    case tags.false:
-    case tags.true:
-      return type === 'bool';
-    case tags.largeInt:
-      return type === 'int' || type === 'timestamp';
-    case tags.float:
-      return type === 'float';
-    default:
-      return tag === tags.bytes && type === 'bytes';
+  if (tag === tags.null) return nullable;
+  const { cell, isVerbatim } = columnRules[type];
+  if (!isVerbatim) return false;
+  switch (cell) {
+    case 'text':
+      return tag === tags.text;
+    case 'integer':
+      return tag === tags.safeInt || tag === tags.largeInt;
+    case 'float':
+      return tag === tags.safeInt || tag === tags.float;
+    case 'bool':
+      return tag === tags.false || tag === tags.true;
+    case 'bytes':
+      return tag === tags.bytes;
   }
 }
 

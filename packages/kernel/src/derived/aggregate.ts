@@ -6,6 +6,7 @@ import type { Aggregate, Aggregates } from '../query/query-types.ts';
 import * as reject from '../rejections/reject.ts';
 import { aggregateKinds } from '../validation/validate-aggregates.ts';
 import type { Column, ColumnType } from '../values/value.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // `groupBy` and `aggregates` against a table: what comes out, and of which columns.
 
@@ -53,8 +54,7 @@ function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, Kernel
   const found = findColumn(table, name, kind);
   if (!found.ok) return found;
   const [place, { type }] = found.value;
-  const isNumber = type === 'int' || type === 'float';
-  if (isNumber || (kind !== 'sum' && kind !== 'avg')) return ok({ kind, place, type });
+  if (columnRules[type].isSummable || (kind !== 'sum' && kind !== 'avg')) return ok({ kind, place, type });
   return err(reject.notSummable(table, name, kind));
 }
 

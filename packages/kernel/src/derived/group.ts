@@ -6,6 +6,7 @@ import { groupOverheadBytes, distinctValueOverheadBytes, valuesOverheadBytes } f
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { isInt64, normalInt } from '../values/text-forms.ts';
 import type { Cell, StoredRow } from '../values/value.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // A group of rows and what is reckoned of them. Every result follows from which rows are in it and not from the order in
 // which they came and went, so it is the same on a replica that has seen all of them and on one that read a checkpoint.
@@ -70,7 +71,7 @@ class Values {
 
 /** Null where the type of the result cannot hold it, though its terms were all of that type. */
 export function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): Cell {
-  if (kind === 'sum' && type === 'int') {
+  if (kind === 'sum' && columnRules[type].cell === 'integer') {
     const whole = sum.toInt();
     return isInt64(whole) ? normalInt(whole) : null;
   }

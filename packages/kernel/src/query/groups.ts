@@ -9,6 +9,7 @@ import type { Comparable } from './comparable.ts';
 import type { Effort } from './effort.ts';
 import { KeyTable, withLength } from './key-table.ts';
 import type { Offer, Sink } from './scan.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 /** Work of one step of big-integer arithmetic, and the memory of a sum that needs it. */
 const bigintWork = 64;
@@ -28,8 +29,9 @@ const slotsOf = ({ kind, place }: Fold): number =>
 const result = new PackedWriter();
 
 function packComparable(type: ColumnType, value: Comparable): void {
-  if (typeof value !== 'string') return result.cell(type === 'bool' && value !== null ? value === 1 : value);
-  result.u8(type === 'bytes' ? tags.bytes : tags.text);
+  const { cell } = columnRules[type];
+  if (typeof value !== 'string') return result.cell(cell === 'bool' && value !== null ? value === 1 : value);
+  result.u8(cell === 'bytes' ? tags.bytes : tags.text);
   result.byteString(value);
 }
 
@@ -145,7 +147,11 @@ export class Groups implements Sink {
     const low = this.numbers[slot + 2] as number;
     const remainder = this.remainders.get(slot);
     // One division of exact operands is correctly rounded. Adding 0 turns -0 into 0.
-    if (remainder === undefined && low === 0 && (fold.type === 'float' || Number.isSafeInteger(high))) {
+    if (
+      remainder === undefined &&
+      low === 0 &&
+      (columnRules[fold.type].cell === 'float' || Number.isSafeInteger(high))
+    ) {
       return (fold.kind === 'avg' ? high / count : high) + 0;
     }
     const sum = remainder?.copy() ?? new ExactSum();

@@ -8,6 +8,7 @@ import { Cells } from './cells.ts';
 import { type DecodedTest, foldCase, passesDecoded } from './decoded-test.ts';
 import { valueAtPath } from './json-path.ts';
 import { placesIn, type Predicate, type Test } from './where-operators.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 const unchanged = (text: string): string => text;
 
@@ -103,7 +104,9 @@ export class Matcher {
   private decode(place: number, at: number): JsonValue {
     const { type } = this.columns[place] as Column;
     return (
-      type === 'bytes' ? this.cells.comparable(place) : showCell(type, readCell(this.cells.memory, at))
+      columnRules[type].cell === 'bytes'
+        ? this.cells.comparable(place)
+        : showCell(type, readCell(this.cells.memory, at))
     ) as JsonValue;
   }
 

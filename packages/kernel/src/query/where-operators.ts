@@ -12,6 +12,7 @@ import { type Comparable, comparableOf } from './comparable.ts';
 import { type DecodedTest, foldCase, operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
 import type { Where } from './query-types.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // Compiles `where` against a table: names become places, and values become key parts for the planner and comparable
 // values for the matcher. Both have the order that key.ts defines. A json column has equality only.
@@ -83,7 +84,7 @@ const isFraction = ({ column, version }: Target, value: Value): value is number 
 
 function compilePrefix({ table, place, column }: Target, value: Value): Compiled {
   const cell = cellOf(column, value);
-  if ((column.type !== 'text' && column.type !== 'bytes') || cell === undefined || cell === null) {
+  if (!columnRules[column.type].hasSubstrings || cell === undefined || cell === null) {
     return err(reject.wrongPrefixType(table, column.name, kindOf(value)));
   }
   const operand = keyPrefix(column.nullable, cell as string | Uint8Array);
@@ -121,7 +122,7 @@ function compileComparison(target: Target, operator: Test['operator'], value: Va
 }
 
 function decodedOperand({ column, ignoreCase }: Target, operator: Operator, value: Value): JsonValue | undefined {
-  if (column.type === 'bytes') {
+  if (columnRules[column.type].cell === 'bytes') {
     const cell = toCell('bytes', value);
     return cell === undefined ? undefined : (comparableOf(cell) as string);
   }
@@ -133,7 +134,8 @@ function decodedOperand({ column, ignoreCase }: Target, operator: Operator, valu
 
 function compileDecoded(target: Target, operator: Operator, given: unknown): Compiled {
   const { table, place, column, steps, ignoreCase } = target;
-  if (column.type !== 'text' && column.type !== 'json' && (ignoreCase || column.type !== 'bytes')) {
+  const { hasSubstrings, cell } = columnRules[column.type];
+  if (column.type !== 'json' && (!hasSubstrings || (ignoreCase && cell !== 'text'))) {
     return err(wrongOperator(table, column.name, column.type, ignoreCase ? 'ignoreCase' : operator));
   }
   const operands: JsonValue[] = [];

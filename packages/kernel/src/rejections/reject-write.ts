@@ -2,6 +2,7 @@ import type { ColumnType } from '../values/value.ts';
 import { defineInTable, invalidCommand, stateTransitionFailed, type TableName, typeMismatch } from './reject.ts';
 import { defineRejection } from './stored-rejection.ts';
 import type { KernelError } from '../error.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // Rejections of Increment, `returning`, generated ids and the commands for several rows. None occurs in protocol version 1.
 
@@ -15,11 +16,7 @@ const overflow = (at: TableName, column: string, problem: string): KernelError =
 });
 
 export const sumOverflows = defineInTable('sumOverflows', (at: TableName, column: string, type: ColumnType) =>
-  overflow(
-    at,
-    column,
-    `would exceed the range of a 64-bit ${type === 'float' ? 'float' : 'integer'}; add a smaller amount`,
-  ),
+  overflow(at, column, `would exceed the range of a 64-bit ${columnRules[type].cell}; add a smaller amount`),
 );
 
 export const idsExhausted = defineInTable('idsExhausted', (at: TableName, column: string) =>

@@ -1,11 +1,12 @@
 import { assert } from '@kimberlite/base';
-import { kindOf, typeTakes } from '../values/cell.ts';
+import { kindOf } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
 import { clip, scalarText, showKey } from './shown-values.ts';
 import { defineRejection } from './stored-rejection.ts';
 import type { Column, ColumnType, Row, Value } from '../values/value.ts';
 import { invalidCommand } from './invalid-input.ts';
 import { explainMismatch } from './explain-value.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 // Every rejection and its message. Replicated state holds the kind and arguments (stored-rejection.ts) or, in protocol
 // version 1, a frozen text (version-1-wording.ts). Anything that `apply` can return must therefore be defined with a kind.
@@ -457,7 +458,7 @@ const unconvertible = defineInTable(
     typeMismatch(
       at,
       column,
-      { expected: typeTakes[type], got },
+      { expected: columnRules[type].takes, got },
       `has type ${type}: ${explainMismatch(type, got, text)}`,
     ),
 );

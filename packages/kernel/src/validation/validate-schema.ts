@@ -4,20 +4,19 @@ import { showCell, toCell } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
 import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns } from './validate-value.ts';
-import type { Column, ColumnType } from '../values/value.ts';
-
-const types = ['int', 'float', 'text', 'bool', 'bytes', 'timestamp', 'json'] as const;
-export const isType = (value: unknown): value is ColumnType => types.some((type) => type === value);
+import { type Column, type ColumnType, columnTypes } from '../values/value.ts';
+import { columnRules } from '../values/column-rules.ts';
 
 interface TypeAndNull {
   readonly type: ColumnType;
   readonly nullable: boolean;
 }
 
-function checkType(value: unknown, path: string): Result<TypeAndNull, KernelError> {
-  if (isType(value)) return ok({ type: value, nullable: false });
-  const bare = typeof value === 'string' && value.endsWith('?') ? value.slice(0, -1) : undefined;
-  return isType(bare) ? ok({ type: bare, nullable: true }) : invalid(path, ['columnType', types.join(', '), value]);
+function checkType(value: unknown, path: string, version: number): Result<TypeAndNull, KernelError> {
+  const types = columnTypes.filter((type) => columnRules[type].since <= version);
+  const type = types.find((name) => value === name || value === `${name}?`);
+  if (type === undefined) return invalid(path, ['columnType', types.join(', '), value]);
+  return ok({ type, nullable: value !== type });
 }
 
 function checkColumn(
@@ -25,14 +24,15 @@ function checkColumn(
   value: unknown,
   path: string,
   known: readonly string[],
+  version: number,
 ): Result<Column, KernelError> {
   if (!isRecord(value)) {
-    const type = checkType(value, path);
+    const type = checkType(value, path, version);
     return type.ok ? ok({ name, ...type.value }) : type;
   }
   const members = checkMembers(value, path, known);
   if (!members.ok) return members;
-  const type = checkType(value['type'], `${path}.type`);
+  const type = checkType(value['type'], `${path}.type`, version);
   if (!type.ok) return type;
   const given = value['nullable'];
   if (given !== undefined && typeof given !== 'boolean') return invalid(`${path}.nullable`, ['flag', given]);
@@ -97,7 +97,7 @@ export function checkColumns(
     if (!name.ok) return name;
     if (seen.has(name.value)) return invalid(path, ['duplicateName', name.value]);
     seen.add(name.value);
-    const column = checkColumn(name.value, item, path, known);
+    const column = checkColumn(name.value, item, path, known, version);
     if (!column.ok) return column;
     columns.push(column.value);
   }

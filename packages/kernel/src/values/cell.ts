@@ -1,41 +1,14 @@
-import { assert, unreachable } from '@kimberlite/base';
-import { canonicalJson, isJsonValue, parseCanonicalJson } from './canonical-json.ts';
-import { isInt64, normalInt, parseBase64, parseInt64, parseIsoTimestamp, toBase64 } from './text-forms.ts';
+import { assert } from '@kimberlite/base';
+import { parseCanonicalJson } from './canonical-json.ts';
+import { columnRules } from './column-rules.ts';
+import { toBase64 } from './text-forms.ts';
 import type { Cell, Column, ColumnType, JsonValue, Row, StoredRow, Value } from './value.ts';
 
 // Between values as commands carry them and cells as state holds them. The column's type decides, so this
 // happens where the schema is known: inside apply and query, not in `validate`.
 
 /** The canonical cell of a non-null value, or undefined when the column's type does not take it. Bytes are not copied. */
-export function toCell(type: ColumnType, value: Value): Cell | undefined {
-  switch (type) {
-    case 'int':
-      return toInt(value);
-    case 'timestamp': {
-      if (typeof value === 'string') return parseIsoTimestamp(value) ?? parseInt64(value);
-      return toInt(value);
-    }
-    case 'float':
-      return typeof value === 'number' && Number.isFinite(value) ? value + 0 : undefined;
-    case 'text':
-      return typeof value === 'string' ? value : undefined;
-    case 'bool':
-      return typeof value === 'boolean' ? value : undefined;
-    case 'bytes':
-      if (value instanceof Uint8Array) return value;
-      return typeof value === 'string' ? parseBase64(value) : undefined;
-    case 'json':
-      return isJsonValue(value) ? canonicalJson(value) : undefined;
-    default:
-      return unreachable(type);
-  }
-}
-
-function toInt(value: Value): number | bigint | undefined {
-  if (typeof value === 'number') return Number.isSafeInteger(value) ? value + 0 : undefined;
-  if (typeof value === 'bigint') return isInt64(value) ? normalInt(value) : undefined;
-  return typeof value === 'string' ? parseInt64(value) : undefined;
-}
+export const toCell = (type: ColumnType, value: Value): Cell | undefined => columnRules[type].toCell(value);
 
 /** Converts a stored cell to its public value. */
 export function showCell(type: ColumnType, cell: Cell): Value {
@@ -65,17 +38,6 @@ export function kindOf(value: unknown): string {
   if (value instanceof Uint8Array) return 'bytes';
   return typeof value === 'object' ? 'record' : typeof value;
 }
-
-/** What a column of this type takes, for messages to people. */
-export const typeTakes: Readonly<Record<ColumnType, string>> = {
-  int: 'a 64-bit integer (as a decimal string beyond ±(2^53-1))',
-  float: 'a finite number',
-  text: 'text',
-  bool: 'true or false',
-  bytes: 'bytes (base64 in JSON)',
-  timestamp: 'microseconds since 1970 as an integer, or ISO 8601 text such as 2026-11-23T07:05:09Z',
-  json: 'a JSON value at most 32 levels deep',
-};
 
 /**
  * Converts an outcome, row or answer to JSON: bigints become decimal strings, bytes become base64, and undefined fields

@@ -1,6 +1,7 @@
 import { assert, encodeUtf8 } from '@kimberlite/base';
 import type { Cell, ColumnType } from './value.ts';
 import { byteStringAt, eightBytes } from '../pages/record.ts';
+import { columnRules } from './column-rules.ts';
 
 // The one total order of keys. A key is a byte string (one code unit, 0 to 255, a byte) whose byte order is
 // the order of what it stands for: in primary keys, in indexes, in `orderBy` and in the encoded state alike.
@@ -83,7 +84,7 @@ export function keyPart(type: ColumnType, nullable: boolean, cell: Cell): string
 function valuePart(cell: Exclude<Cell, null>, type: ColumnType): string {
   switch (typeof cell) {
     case 'number':
-      return type === 'float' ? floatKey(cell) : intKey(cell);
+      return columnRules[type].cell === 'float' ? floatKey(cell) : intKey(cell);
     case 'bigint':
       return intKey(cell);
     case 'boolean':

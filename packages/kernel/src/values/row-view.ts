@@ -4,6 +4,7 @@ import { overheads } from '../limits.ts';
 import { byteStringAt, eightBytes, type Memory, valueLengthBytes } from '../pages/record.ts';
 import { keyPart } from './key.ts';
 import type { Cell, Column, StoredRow } from './value.ts';
+import { columnRules } from './column-rules.ts';
 
 // A row's value is its version as i64, then its packed cells. In a row that expires, the version is negated and followed by
 // the expiry time as i64.
@@ -101,7 +102,7 @@ export function packedKeyPart({ type, nullable }: Column, packed: Packed, at: nu
   const { data } = packed;
   const tag = data.getUint8(at);
   let part: string | undefined;
-  if ((tag === tags.safeInt || tag === tags.largeInt) && type !== 'float') {
+  if ((tag === tags.safeInt || tag === tags.largeInt) && columnRules[type].cell !== 'float') {
     part = eightBytes(data.getInt32(at + 1) ^ 0x80000000, data.getInt32(at + 5));
   } else if (tag === tags.text || tag === tags.bytes) {
     const content = byteStringAt(data, at + 5, cellEnd(data, at));

@@ -1,6 +1,14 @@
 import { err, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
-import type { ColumnType, KernelError, Plan, QueryAnswer, Row, Value } from '@kimberlite/kernel';
-import { decodeRowAnswer, typesByByte } from '../compact/row-answer.ts';
+import {
+  type ColumnType,
+  isColumnType,
+  type KernelError,
+  type Plan,
+  type QueryAnswer,
+  type Row,
+  type Value,
+} from '@kimberlite/kernel';
+import { decodeRowAnswer } from '../compact/row-answer.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { isKernelError } from './outcomes.ts';
@@ -13,8 +21,6 @@ import { type WireError, wireError } from '../wire-error.ts';
 export interface TypedAnswer extends QueryAnswer {
   readonly types: Readonly<Record<string, ColumnType>>;
 }
-
-export const isColumnType = (value: unknown): value is ColumnType => typesByByte.some((type) => type === value);
 
 function tooLarge(bytes: number): KernelError {
   const reason = `the result is ${bytes} bytes, over the reply limit of ${replyBytesMax}`;

@@ -1,6 +1,13 @@
 import { isNatural, ok, type Result } from '@kimberlite/base';
-import type { Change, ChangeFilter, ColumnType, Row, Value } from '@kimberlite/kernel';
-import { isColumnType, isList, isTextList } from './answers.ts';
+import {
+  type Change,
+  type ChangeFilter,
+  type ColumnType,
+  isColumnType,
+  type Row,
+  type Value,
+} from '@kimberlite/kernel';
+import { isList, isTextList } from './answers.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 

@@ -1,5 +1,5 @@
 import { ok, type Result } from '@kimberlite/base';
-import type { Cell, ColumnType, Row, Value } from '@kimberlite/kernel';
+import { type Cell, type ColumnType, columnTypes, type Row, type Value } from '@kimberlite/kernel';
 import type { TypedAnswer } from '../client/answers.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
@@ -9,10 +9,7 @@ import { ParseCache } from './parse-cache.ts';
 
 // The answer to a compact Get by primary key:
 //   `compactMarker` · length of the columns u16 · columns · position i64 · timestamp i64 · a cell per column
-// The columns are a list of names, then a type byte for each. There are none if no row was found. A json cell is its text.
-
-/** A type's index is its byte. */
-export const typesByByte: readonly ColumnType[] = ['int', 'float', 'text', 'bool', 'bytes', 'timestamp', 'json'];
+// The columns are a list of names, then each one's index in `columnTypes` as a byte. There are none if no row was found. A json cell is its text.
 
 interface Columns {
   readonly names: readonly string[];
@@ -25,7 +22,7 @@ function parseColumns(encoded: Uint8Array): Columns | null {
   const listed = readNames(reader);
   const types: Record<string, ColumnType> = {};
   for (const name of listed) {
-    const type = typesByByte[reader.u8()];
+    const type = columnTypes[reader.u8()];
     if (type === undefined || !isSelectable(name)) return null;
     types[name] = type;
   }

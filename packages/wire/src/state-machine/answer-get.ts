@@ -2,6 +2,7 @@ import { replyBytesMax } from '@kimberlite/base';
 import {
   type Cell,
   type Column,
+  columnTypes,
   findPackedRow,
   type KernelState,
   type PackedRowRead,
@@ -9,7 +10,6 @@ import {
 } from '@kimberlite/kernel';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
 import type { CompactGet } from '../compact/key-query.ts';
-import { typesByByte } from '../compact/row-answer.ts';
 import { compactMarker } from '../compact/shapes.ts';
 import { SlabWriter } from '../compact/slab-writer.ts';
 
@@ -80,7 +80,7 @@ function writeColumns(table: Table, shown: readonly number[]): void {
     writer.u8(name.length);
     for (let i = 0; i < name.length; i++) writer.u8(name.charCodeAt(i));
   }
-  for (const place of shown) writer.u8(typesByByte.indexOf(columnAt(table, place).type));
+  for (const place of shown) writer.u8(columnTypes.indexOf(columnAt(table, place).type));
 }
 
 /** Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest. */

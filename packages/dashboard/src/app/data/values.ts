@@ -1,5 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Value, Where } from '@kimberlite/client';
+import type { ColumnType } from '@kimberlite/kernel';
 import { toBase64 } from '@kimberlite/wire';
 
 export interface Column {
@@ -38,15 +39,17 @@ const parseJson = (text: string): Value | undefined => {
 
 const parseInteger = (text: string): bigint | undefined => (/^-?\d+$/.test(text) ? BigInt(text) : undefined);
 
+type Parser = (text: string) => Value | undefined;
+
 /** Each returns undefined for text that is not of its type. The kernel itself parses base64 and ISO 8601. */
-const parsers: Readonly<Record<string, (text: string) => Value | undefined>> = {
+const parsers: Readonly<Record<string, Parser>> = {
   int: parseInteger,
   float: (text) => (text !== '' && Number.isFinite(Number(text)) ? Number(text) : undefined),
   bool: (text) => (text === 'true' ? true : text === 'false' ? false : undefined),
   timestamp: (text) => parseInteger(text) ?? text,
   bytes: (text) => text,
   json: parseJson,
-};
+} satisfies Record<Exclude<ColumnType, 'text'>, Parser>;
 
 /** What to type for each type of key column. */
 export const inputHints: Readonly<Record<string, string>> = {
@@ -57,7 +60,7 @@ export const inputHints: Readonly<Record<string, string>> = {
   bytes: 'base64',
   json: 'JSON',
   text: 'text',
-};
+} satisfies Record<ColumnType, string>;
 
 /** The condition that matches one row, from the text of each key column. */
 export function keyCondition(key: readonly Column[], texts: readonly string[]): Result<Where, string> {

@@ -120,7 +120,7 @@ const wording: Readonly<Record<string, (...args: never) => string | Texts>> = {
     expected: 'values that have an order',
   }),
   wrongValueType: (at: TableName, column: string, type: ColumnType, got: string) =>
-    mismatch(at, column, typeTakes[type], got),
+    mismatch(at, column, typeTakes[type] ?? type, got),
   notSummable: (at: TableName, column: string, aggregate: string) =>
     mismatch(at, column, `no ${aggregate}: only int and float are added up`, aggregate),
   wrongPrefixType: (at: TableName, column: string, got: string) =>

@@ -1,11 +1,11 @@
 import { kindOf } from '../values/cell.ts';
-import type { ColumnType } from '../values/value.ts';
 import { clip } from './shown-values.ts';
 import type { ProblemTexts } from './validation-problems.ts';
 
 // Frozen: protocol version 1 hashes these texts when an invalid command reaches the log. See version-1-wording.ts.
 
-export const typeTakes: Readonly<Record<ColumnType, string>> = {
+/** Version 1 has no other column types. */
+export const typeTakes: Readonly<Record<string, string>> = {
   int: 'a 64-bit integer (as a decimal string beyond ±(2^53-1))',
   float: 'a finite number',
   text: 'text',
