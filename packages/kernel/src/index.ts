@@ -55,7 +55,8 @@ export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';
 export { queryMemoryBytesMax } from './query/effort.ts';
 export { answerColumns, query, QueryRun } from './query/query.ts';
-export { queryTooSlow } from './rejections/query-rejections.ts';
+export { queryTooSlow } from './rejections/reject-query.ts';
+export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject-request.ts';
 export type * from './query/query-types.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
@@ -69,7 +70,6 @@ export {
   reclaimableBytes,
   spentIn,
 } from './state/state.ts';
-export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject.ts';
 export {
   isStoredRejection,
   restoreOutcome,

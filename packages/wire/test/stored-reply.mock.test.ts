@@ -12,7 +12,7 @@ import {
 import type { CommandInput, Outcome } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
-import { duplicateKey } from '../../kernel/src/rejections/reject.ts';
+import { duplicateKey } from '../../kernel/src/rejections/reject-row.ts';
 import { before, rejections } from '../../kernel/test/rejections.ts';
 import { createKernelStateMachine, decodeOutcomes, encodeCommands } from '../src/index.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';

@@ -3,7 +3,21 @@ import { clientId, op, sessionNumber, sha256Hasher, timestamp } from '@kimberlit
 import { readInternal, withVersion1Wording } from '@kimberlite/kernel';
 import { expect, test } from 'vitest';
 import { buildProblem } from '../../kernel/src/rejections/build-problem.ts';
-import * as reject from '../../kernel/src/rejections/reject.ts';
+import {
+  positionUnavailable,
+  projectionNotReady,
+  queryTooExpensive,
+  tooFarBack,
+} from '../../kernel/src/rejections/reject-query.ts';
+import {
+  quotaExceeded,
+  tooManyDroppedColumns,
+  tooManyIndexes,
+  tooManyProjections,
+  tooManyTables,
+  tooManyTenants,
+} from '../../kernel/src/rejections/reject-quota.ts';
+import { rowTooLarge } from '../../kernel/src/rejections/reject-row.ts';
 import { createKernelStateMachine, decodeOutcomes, encodeCommands } from '../src/index.ts';
 import { version1Requests } from './version-1-requests.ts';
 
@@ -30,33 +44,30 @@ const tooLarge = 'for table "t" takes 9 bytes and may take 8; split it or keep l
 
 // These need too much data to provoke quickly.
 test.each([
-  ['the cluster has 9 tenants, the most it can; delete one first', reject.tooManyTenants(9)],
-  ['tenant 1 has 9 tables, the most it can; drop one first', reject.tooManyTables(1, 9)],
-  ['table "t" has 9 indexes, the most it can; drop one first', reject.tooManyIndexes('t', 9)],
-  ['table "t" has 9 projections, the most it can; drop one first', reject.tooManyProjections('t', 9)],
-  [
-    'table "t" has had 9 columns, dropped ones included; copy its rows into a new table',
-    reject.tooManyDroppedColumns('t', 9),
-  ],
-  ['projection "p" has not all rows yet; $projections says when', reject.projectionNotReady('p', null)],
-  ['projection "p" failed, drop it: why', reject.projectionNotReady('p', 'why')],
-  [`the schema ${tooLarge}`, reject.rowTooLarge(at, 'schema', 9, 8)],
-  [`the primary key ${tooLarge}`, reject.rowTooLarge(at, 'primaryKey', 9, 8)],
+  ['the cluster has 9 tenants, the most it can; delete one first', tooManyTenants(9)],
+  ['tenant 1 has 9 tables, the most it can; drop one first', tooManyTables(1, 9)],
+  ['table "t" has 9 indexes, the most it can; drop one first', tooManyIndexes('t', 9)],
+  ['table "t" has 9 projections, the most it can; drop one first', tooManyProjections('t', 9)],
+  ['table "t" has had 9 columns, dropped ones included; copy its rows into a new table', tooManyDroppedColumns('t', 9)],
+  ['projection "p" has not all rows yet; $projections says when', projectionNotReady('p', null)],
+  ['projection "p" failed, drop it: why', projectionNotReady('p', 'why')],
+  [`the schema ${tooLarge}`, rowTooLarge(at, 'schema', 9, 8)],
+  [`the primary key ${tooLarge}`, rowTooLarge(at, 'primaryKey', 9, 8)],
   [
     'the tenant of table "t" has made more than 9 changes since then (rowsExaminedMax); ask for a later moment',
-    reject.tooFarBack(at, rows),
+    tooFarBack(at, rows),
   ],
   [
     'the query on table "t" would look at more than 9 rows (rowsExaminedMax); create an index on (a, b), or wait until $indexes shows it as ready',
-    reject.queryTooExpensive(at, rows, ['a', 'b']),
+    queryTooExpensive(at, rows, ['a', 'b']),
   ],
   [
     'the query on table "t" would look at more than 9 characters of text (charactersExaminedMax); narrow it with a condition on the primary key or an indexed column; CreateProjection keeps counts and sums of many rows',
-    reject.queryTooExpensive(at, { ...rows, bound: 'charactersExaminedMax' }, []),
+    queryTooExpensive(at, { ...rows, bound: 'charactersExaminedMax' }, []),
   ],
   [
     'the change log of this tenant goes back to position 5; ask for that or a later one, or keep more with SetRetention',
-    reject.positionUnavailable({ oldest: 5, newest: 9 }),
+    positionUnavailable({ oldest: 5, newest: 9 }),
   ],
 ])('version 1 stores: %s', (message, error) => {
   expect(withVersion1Wording({ ok: false, error, position: 1 })).toMatchObject({ error: { message } });
@@ -73,9 +84,9 @@ test('failed builds keep their released texts', () => {
   const index = { kind: 'index', name: 'i' } as const;
   const use = { usedBytes: 1, limitBytes: 2, neededBytes: 3 };
   const errors = [
-    reject.rowTooLarge(at, index, 9, 8),
-    reject.quotaExceeded({ scope: 'tenant', ...use }),
-    reject.quotaExceeded({ scope: 'cluster', ...use }),
+    rowTooLarge(at, index, 9, 8),
+    quotaExceeded({ scope: 'tenant', ...use }),
+    quotaExceeded({ scope: 'cluster', ...use }),
   ];
   expect(errors.map((error) => buildProblem(index, error))).toEqual([
     `the key in index "i" ${tooLarge}`,

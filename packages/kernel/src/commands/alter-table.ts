@@ -7,21 +7,24 @@ import type { Draft } from '../state/draft.ts';
 import { digestEntity, part, tablePlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { columnPlacesMax, columnsMax, schemaBytesMax } from '../limits.ts';
-import * as reject from '../rejections/reject.ts';
+import type { DerivedName } from '../rejections/reject-common.ts';
+import { tooManyColumns, tooManyDroppedColumns } from '../rejections/reject-quota.ts';
+import { rowTooLarge } from '../rejections/reject-row.ts';
+import { columnAlreadyExists, columnInUse, columnNotFound } from '../rejections/reject-schema.ts';
 import type { TableState } from '../state/state.ts';
 import type { Column } from '../values/value.ts';
 
 type Failure = KernelError | undefined;
 
 /** What still needs the column at this place. */
-function userOf(draft: Draft, table: TableState, place: number): reject.DerivedName | 'primaryKey' | undefined {
+function userOf(draft: Draft, table: TableState, place: number): DerivedName | 'primaryKey' | undefined {
   if (table.inKey[place]) return 'primaryKey';
   const index = table.indexes.map((key) => draft.indexOf(key)).find(({ places }) => places.includes(place));
   return index === undefined ? projectionOf(draft, table, place) : { kind: 'index', name: index.name };
 }
 
 /** A projection that names the column at this place, if there is one. */
-function projectionOf(draft: Draft, table: TableState, place: number): reject.DerivedName | undefined {
+function projectionOf(draft: Draft, table: TableState, place: number): DerivedName | undefined {
   const projection = table.projections.map((key) => draft.projectionOf(key)).find(({ places }) => places.has(place));
   return projection === undefined ? undefined : { kind: 'projection', name: projection.name };
 }
@@ -29,9 +32,9 @@ function projectionOf(draft: Draft, table: TableState, place: number): reject.De
 function dropColumns(draft: Draft, table: TableState, names: readonly string[], columns: Column[]): Failure {
   for (const name of names) {
     const place = table.places.get(name);
-    if (place === undefined) return reject.columnNotFound(table, name, columnNames(table));
+    if (place === undefined) return columnNotFound(table, name, columnNames(table));
     const user = userOf(draft, table, place);
-    if (user !== undefined) return reject.columnInUse(table, name, user);
+    if (user !== undefined) return columnInUse(table, name, user);
     columns[place] = dropped(columns[place] as Column);
   }
   return undefined;
@@ -46,9 +49,9 @@ function renameColumns(
 ): Failure {
   for (const [from, to] of Object.entries(names)) {
     const place = table.places.get(from);
-    if (place === undefined) return reject.columnNotFound(table, from, columnNames(table));
+    if (place === undefined) return columnNotFound(table, from, columnNames(table));
     const user = projectionOf(draft, table, place);
-    if (user !== undefined) return reject.columnInUse(table, from, user);
+    if (user !== undefined) return columnInUse(table, from, user);
     columns[place] = { ...(columns[place] as Column), name: to };
   }
   return undefined;
@@ -59,14 +62,14 @@ function columnsProblem(table: TableState, columns: readonly Column[]): Failure 
   const seen = new Set<string>();
   for (const column of columns) {
     if (isDropped(column)) continue;
-    if (seen.has(column.name)) return reject.columnAlreadyExists(table, column.name);
+    if (seen.has(column.name)) return columnAlreadyExists(table, column.name);
     seen.add(column.name);
   }
   if (seen.size > columnsMax) {
-    return reject.tooManyColumns(table.name, columnsMax);
+    return tooManyColumns(table.name, columnsMax);
   }
   if (columns.length <= columnPlacesMax) return undefined;
-  return reject.tooManyDroppedColumns(table.name, columnPlacesMax);
+  return tooManyDroppedColumns(table.name, columnPlacesMax);
 }
 
 /** Changes the schema alone, in the time that takes: all names are those from before, and rows stay as they are. */
@@ -92,7 +95,7 @@ export function applyAlterTable(draft: Draft, command: AlterTable): Failure {
   const after = new Digest();
   const bytes = digestEntity(after, part.table, table.key, tablePlain(altered));
   const growth = bytes - digestEntity(before, part.table, table.key, tablePlain(table));
-  if (growth > 0 && bytes > schemaBytesMax) return reject.rowTooLarge(table, 'schema', bytes, schemaBytesMax);
+  if (growth > 0 && bytes > schemaBytesMax) return rowTooLarge(table, 'schema', bytes, schemaBytesMax);
   const full = draft.growthProblem(table.tenantId, growth);
   if (full !== undefined) return full;
   draft.tables = draft.tables.set(table.key, altered, draft.edit);

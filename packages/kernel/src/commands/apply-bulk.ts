@@ -5,7 +5,7 @@ import { bulkBytesMax, bulkRowsMax, bulkWork, fairSharesVersion, rowsExaminedMax
 import { Effort } from '../query/effort.ts';
 import { queryWith } from '../query/query.ts';
 import { insertTooLarge } from '../rejections/reject-write.ts';
-import { within } from '../rejections/reject.ts';
+import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';

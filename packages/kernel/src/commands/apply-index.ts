@@ -16,7 +16,14 @@ import type { KernelError } from '../error.ts';
 import { entryProblem, indexPartsKey } from '../derived/index-entry.ts';
 import { namedKey } from '../values/key.ts';
 import { indexesPerTableMax, overheads } from '../limits.ts';
-import * as reject from '../rejections/reject.ts';
+import { tooManyIndexes } from '../rejections/reject-quota.ts';
+import {
+  columnNotFound,
+  indexAlreadyExists,
+  indexNotFound,
+  jsonHasNoOrder,
+  tenantNotFound,
+} from '../rejections/reject-schema.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 import { addEntry, emptyEntries } from '../pages/entry-map.ts';
@@ -30,9 +37,9 @@ function indexPlaces(table: TableState, columns: readonly string[]): readonly nu
   const places: number[] = [];
   for (const name of columns) {
     const place = table.places.get(name);
-    if (place === undefined) return reject.columnNotFound(table, name, columnNames(table));
+    if (place === undefined) return columnNotFound(table, name, columnNames(table));
     if (table.columns[place]?.type === 'json') {
-      return reject.jsonHasNoOrder(table, name, 'index');
+      return jsonHasNoOrder(table, name, 'index');
     }
     places.push(place);
   }
@@ -65,9 +72,9 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   const table = draft.table(tenantId, command.table);
   if (table === undefined) return draft.missingTable(tenantId, command.table);
   const key = namedKey(tenantId, name);
-  if (draft.indexes.has(key)) return reject.indexAlreadyExists(tenantId, name);
+  if (draft.indexes.has(key)) return indexAlreadyExists(tenantId, name);
   if (table.indexes.length >= indexesPerTableMax) {
-    return reject.tooManyIndexes(table.name, indexesPerTableMax);
+    return tooManyIndexes(table.name, indexesPerTableMax);
   }
   const places = indexPlaces(table, command.columns);
   if (!isPlaces(places)) return places;
@@ -130,9 +137,9 @@ export function removeIndex(draft: Draft, index: IndexState): void {
 
 export function applyDropIndex(draft: Draft, command: DropIndex): Failure {
   const { tenantId, index: name } = command;
-  if (draft.tenant(tenantId) === undefined) return reject.tenantNotFound(tenantId);
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const index = draft.indexes.get(namedKey(tenantId, name));
-  if (index === undefined) return reject.indexNotFound(tenantId, name);
+  if (index === undefined) return indexNotFound(tenantId, name);
   const table = draft.table(tenantId, index.table);
   assert(table !== undefined, 'an index has a table');
   removeIndex(draft, index);

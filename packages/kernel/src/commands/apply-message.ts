@@ -4,7 +4,7 @@ import type { Publish, Send } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { messageBytesMax } from '../limits.ts';
 import { messageTooLarge } from '../rejections/reject-delivery.ts';
-import { tenantNotFound } from '../rejections/reject.ts';
+import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { rowSeed } from '../state/entry-digest.ts';

@@ -19,7 +19,9 @@ import { changeGroup, groupGrowth, makeProjection, type ProjectionState } from '
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import { withPinnedPaths } from '../query/json-path.ts';
 import type { Where } from '../query/query-types.ts';
-import * as reject from '../rejections/reject.ts';
+import { tooManyProjections } from '../rejections/reject-quota.ts';
+import { invalidInLog } from '../rejections/reject-request.ts';
+import { projectionNotFound, tableAlreadyExists, tenantNotFound } from '../rejections/reject-schema.ts';
 import type { TableState } from '../state/state.ts';
 import { checkWhere } from '../validation/validate-where.ts';
 import type { StoredRow } from '../values/value.ts';
@@ -49,9 +51,9 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   const table = draft.table(tenantId, command.table);
   if (table === undefined) return draft.missingTable(tenantId, command.table);
   const key = namedKey(tenantId, name);
-  if (draft.tables.has(key) || draft.projections.has(key)) return reject.tableAlreadyExists(tenantId, name);
+  if (draft.tables.has(key) || draft.projections.has(key)) return tableAlreadyExists(tenantId, name);
   if (table.projections.length >= projectionsPerTableMax) {
-    return reject.tooManyProjections(table.name, projectionsPerTableMax);
+    return tooManyProjections(table.name, projectionsPerTableMax);
   }
   const derived = {
     kind: 'projection',
@@ -63,7 +65,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   } as const;
   const pinned = where && draft.version > 1 ? withPinnedPaths(table, where) : where;
   // Reading a checkpoint validates the condition again, and respelling may have taken it past a limit.
-  if (pinned !== undefined && !checkWhere(pinned).ok) return reject.invalidInLog('where');
+  if (pinned !== undefined && !checkWhere(pinned).ok) return invalidInLog('where');
   const made = makeProjection(table, { name, where: asReadBack(pinned), groupBy, aggregates }, derived, draft.version);
   if (!made.ok) return made.error;
   const projection = made.value;
@@ -109,9 +111,9 @@ export function removeProjection(draft: Draft, projection: ProjectionState): voi
 
 export function applyDropProjection(draft: Draft, command: DropProjection): Failure {
   const { tenantId, projection: name } = command;
-  if (draft.tenant(tenantId) === undefined) return reject.tenantNotFound(tenantId);
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const projection = draft.projections.get(namedKey(tenantId, name));
-  if (projection === undefined) return reject.projectionNotFound(tenantId, name);
+  if (projection === undefined) return projectionNotFound(tenantId, name);
   const table = draft.table(tenantId, projection.table);
   assert(table !== undefined, 'a projection has a table');
   removeProjection(draft, projection);

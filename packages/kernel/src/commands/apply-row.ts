@@ -10,7 +10,7 @@ import { addEntry } from '../pages/entry-map.ts';
 import type { Where } from '../query/query-types.ts';
 import { Matcher } from '../query/matcher.ts';
 import { compileWhere, decodesCells } from '../query/where-operators.ts';
-import * as reject from '../rejections/reject.ts';
+import { columnsDiffer, duplicateKey, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { expiryOf, moveExpiry } from '../state/expiry.ts';
@@ -39,7 +39,7 @@ const oldHash = new Digest();
 
 /** Checked before any other rejection names the key, because rejections may be remembered. */
 function keyProblem(table: TableState, key: string): Failure {
-  return key.length > keyBytesMax ? reject.rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
+  return key.length > keyBytesMax ? rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
 }
 
 /** A row's entry in each index of its table; null where a build has not reached the row. Empty if there is no row. */
@@ -106,7 +106,7 @@ function writeRow(draft: Draft, table: TableState, key: string, old: RowView | n
   const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
   if (entries !== noEntries && isError(entries)) return entries;
   const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
-  if (sizeBytes > rowBytesMax) return reject.rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
+  if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
   const tooMany = old === null ? draft.rowsProblem(table.tenantId) : undefined;
   if (tooMany !== undefined) return tooMany;
   const isProjected = table.projections.length > 0;
@@ -179,9 +179,9 @@ export function insertRow(
   const old = table.rows.get(key) ?? null;
   const version = old?.version ?? 0;
   const isUpsert = command.type === 'Upsert';
-  if (!isUpsert && old !== null) return reject.duplicateKey(table, shownKey(table, fields), version);
+  if (!isUpsert && old !== null) return duplicateKey(table, shownKey(table, fields), version);
   if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
-    return reject.preconditionFailed(table, shownKey(table, fields), command.ifVersion, version);
+    return preconditionFailed(table, shownKey(table, fields), command.ifVersion, version);
   }
   // `writeRow` would copy the table, and the id must be noted in that same copy.
   const own = complete === null ? table : draft.ownTable(table);
@@ -246,7 +246,7 @@ export function whereFailure(draft: Draft, table: TableState, key: Fields, row: 
   const isMet = matcher.matches(row);
   if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
   if (isMet) return undefined;
-  return reject.columnsDiffer(table, shownKey(table, key), Object.keys(where), row.version);
+  return columnsDiffer(table, shownKey(table, key), Object.keys(where), row.version);
 }
 
 function incrementRow(draft: Draft, table: TableState, row: Existing, command: Increment, returned: Returned): Failure {
@@ -267,10 +267,10 @@ function applyToExisting(
   const key = checkedKey(table, command.key);
   if (typeof key !== 'string') return key;
   const old = table.rows.get(key);
-  if (old === undefined) return reject.rowNotFound(table, shownKey(table, command.key));
+  if (old === undefined) return rowNotFound(table, shownKey(table, command.key));
   const { ifVersion } = command;
   if (ifVersion !== undefined && ifVersion !== old.version) {
-    return reject.preconditionFailed(table, shownKey(table, command.key), ifVersion, old.version);
+    return preconditionFailed(table, shownKey(table, command.key), ifVersion, old.version);
   }
   switch (command.type) {
     case 'Update':

@@ -13,7 +13,8 @@ import { namedKey, tenantKey } from '../values/key.ts';
 import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
 import { timersTable } from '../state/internal-tables.ts';
 import { makeTable, type TableParts } from '../state/make-table.ts';
-import * as reject from '../rejections/reject.ts';
+import { tooMany, tooManyTables, tooManyTenants } from '../rejections/reject-quota.ts';
+import { tableAlreadyExists, tenantAlreadyExists, tenantNotFound } from '../rejections/reject-schema.ts';
 import { makeTenant, type Rate, type TableState } from '../state/state.ts';
 import { countWindow } from '../state/idempotency.ts';
 import { emptyRows } from '../state/row-record.ts';
@@ -29,9 +30,9 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
   const { tenantId, name } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const found = draft.tenant(tenantId);
-  if (found !== undefined) return reject.tenantAlreadyExists(tenantId, found.name);
+  if (found !== undefined) return tenantAlreadyExists(tenantId, found.name);
   if (draft.tenants.size >= tenantsMax) {
-    return reject.tooManyTenants(tenantsMax);
+    return tooManyTenants(tenantsMax);
   }
   const {
     quotaBytes = null,
@@ -68,7 +69,7 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
   const { tenantId } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const tenant = draft.tenant(tenantId);
-  if (tenant === undefined) return reject.tenantNotFound(tenantId);
+  if (tenant === undefined) return tenantNotFound(tenantId);
   const key = tenantKey(tenantId);
   const doomed: TableState[] = [];
   for (const at = draft.tables.ascend(key); at.key?.startsWith(key) === true; at.next()) doomed.push(at.value);
@@ -99,7 +100,7 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
 export function applySetQuota(draft: Draft, command: SetQuota): Failure {
   const { tenantId, quotaCommandsPerSecond: limit } = command;
   const before = draft.tenant(tenantId);
-  if (before === undefined) return reject.tenantNotFound(tenantId);
+  if (before === undefined) return tenantNotFound(tenantId);
   const { quotaBytes = before.quotaBytes, quotaRows = before.quotaRows, quotaTables = before.quotaTables } = command;
   const { idempotencyWindow = before.idempotencyWindow } = command;
   const rate =
@@ -125,7 +126,7 @@ export function applySetQuota(draft: Draft, command: SetQuota): Failure {
 }
 
 export function applySetRetention(draft: Draft, command: SetRetention): Failure {
-  if (draft.tenant(command.tenantId) === undefined) return reject.tenantNotFound(command.tenantId);
+  if (draft.tenant(command.tenantId) === undefined) return tenantNotFound(command.tenantId);
   setRetention(draft, command.tenantId, command);
   return undefined;
 }
@@ -133,15 +134,15 @@ export function applySetRetention(draft: Draft, command: SetRetention): Failure 
 export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
   const { tenantId, table: name, primaryKey } = command;
   const tenant = draft.tenant(tenantId);
-  if (tenant === undefined) return reject.tenantNotFound(tenantId);
+  if (tenant === undefined) return tenantNotFound(tenantId);
   if (draft.table(tenantId, name) !== undefined || draft.projections.has(namedKey(tenantId, name))) {
-    return reject.tableAlreadyExists(tenantId, name);
+    return tableAlreadyExists(tenantId, name);
   }
   if (tenant.tables >= tablesPerTenantMax) {
-    return reject.tooManyTables(tenantId, tablesPerTenantMax);
+    return tooManyTables(tenantId, tablesPerTenantMax);
   }
   if (tenant.quotaTables !== null && tenant.tables >= tenant.quotaTables) {
-    return reject.tooMany('tables', tenant.tables, tenant.quotaTables);
+    return tooMany('tables', tenant.tables, tenant.quotaTables);
   }
   const id = command.columns.find(({ generated }) => generated === 'id');
   const lastId = id === undefined ? null : (id.lastId ?? 0);

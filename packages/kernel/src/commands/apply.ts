@@ -11,7 +11,7 @@ import { claimsVersion, commandHash, markedHash, recall, remember, windowTenant 
 import { fairSharesVersion, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '../limits.ts';
 import { isCrowdedOut, type Outcome } from '../outcome.ts';
 import { countCommand, rateProblem } from './rate-quota.ts';
-import { duplicateIdempotencyId } from '../rejections/reject.ts';
+import { duplicateIdempotencyId } from '../rejections/reject-request.ts';
 import type { KernelState } from '../state/state.ts';
 import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
 import { tellTimer } from './timers.ts';

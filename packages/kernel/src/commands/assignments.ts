@@ -2,7 +2,8 @@ import { err, ok, type Result } from '@kimberlite/base';
 import type { Assignments } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { keyColumnAssigned, notAddable, sumOverflows, wrongDuration } from '../rejections/reject-write.ts';
-import * as reject from '../rejections/reject.ts';
+import { wrongValueType } from '../rejections/reject-row.ts';
+import { columnNotFound, jsonHasNoOrder } from '../rejections/reject-schema.ts';
 import type { TableState } from '../state/state.ts';
 import { kindOf, toCell } from '../values/cell.ts';
 import { cellAt, columnNames } from '../values/columns.ts';
@@ -36,16 +37,16 @@ function checkOperation(
   value: Value,
 ): Result<Operation, KernelError> {
   const place = table.places.get(name);
-  if (place === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
+  if (place === undefined) return err(columnNotFound(table, name, columnNames(table)));
   if (table.inKey[place]) return err(keyColumnAssigned(operator, name));
   const column = table.columns[place] as Column;
   const { addend } = columnRules[column.type];
   if (operator === 'add' && addend === null) return err(notAddable(table, name, column.type));
-  if (column.type === 'json') return err(reject.jsonHasNoOrder(table, name, operator));
+  if (column.type === 'json') return err(jsonHasNoOrder(table, name, operator));
   const isDuration = operator === 'add' && addend === 'duration';
   const operand = toCell(isDuration ? 'int' : column.type, value);
   if (operand !== undefined) return ok({ operator, place, operand });
-  return err(isDuration ? wrongDuration(table, name, kindOf(value)) : reject.wrongValueType(table, column, value));
+  return err(isDuration ? wrongDuration(table, name, kindOf(value)) : wrongValueType(table, column, value));
 }
 
 /** Finds every mistake that does not depend on a row, so that a command is rejected even if no row matches. */

@@ -2,7 +2,14 @@ import { assert } from '@kimberlite/base';
 import { cellEnd, tags } from '../codec/packed.ts';
 import type { KernelError } from '../error.ts';
 import { columnPlacesMax } from '../limits.ts';
-import * as reject from '../rejections/reject.ts';
+import {
+  keyColumnMissing,
+  keyColumnSet,
+  notKeyColumn,
+  notNullViolation,
+  wrongValueType,
+} from '../rejections/reject-row.ts';
+import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { RowRecord } from '../state/row-record.ts';
 import type { TableState } from '../state/state.ts';
 import { showCell, toCell } from '../values/cell.ts';
@@ -75,9 +82,9 @@ function member(row: Row, name: string): Value | undefined {
 
 function setCell(table: TableState, place: number, value: Value): Failure {
   const column = table.columns[place] as Column;
-  if (value === null && !column.nullable) return reject.notNullViolation(table, column.name);
+  if (value === null && !column.nullable) return notNullViolation(table, column.name);
   const cell = value === null ? null : toCell(column.type, value);
-  if (cell === undefined) return reject.wrongValueType(table, column, value);
+  if (cell === undefined) return wrongValueType(table, column, value);
   cells[place] = cell;
   return undefined;
 }
@@ -85,7 +92,7 @@ function setCell(table: TableState, place: number, value: Value): Failure {
 function unknownColumn(table: TableState, row: Row): KernelError {
   const unknown = Object.keys(row).find((name) => !table.places.has(name));
   assert(unknown !== undefined, 'a row with unmatched fields has an unknown column');
-  return reject.columnNotFound(table, unknown, columnNames(table));
+  return columnNotFound(table, unknown, columnNames(table));
 }
 
 function fillRow(table: TableState, row: Row): Failure {
@@ -95,7 +102,7 @@ function fillRow(table: TableState, row: Row): Failure {
     const { name } = columns[place] as Column;
     const value = member(row, name);
     if (value === undefined) {
-      if (defaults[place] === undefined) return reject.notNullViolation(table, name);
+      if (defaults[place] === undefined) return notNullViolation(table, name);
       cells[place] = undefined;
       continue;
     }
@@ -112,7 +119,7 @@ export function fillSet(table: TableState, set: Row): Failure {
   for (const name of Object.keys(set)) {
     const place = table.places.get(name);
     if (place === undefined) return unknownColumn(table, set);
-    const failure = table.inKey[place] ? reject.keyColumnSet(name) : setCell(table, place, set[name] as Value);
+    const failure = table.inKey[place] ? keyColumnSet(name) : setCell(table, place, set[name] as Value);
     if (failure !== undefined) return failure;
   }
   return undefined;
@@ -124,12 +131,12 @@ function fillKey(table: TableState, key: Row): Failure {
     const place = keyPlaces[i] as number;
     const { name } = table.columns[place] as Column;
     const value = member(key, name);
-    const failure = value === undefined ? reject.keyColumnMissing(name) : setCell(table, place, value);
+    const failure = value === undefined ? keyColumnMissing(name) : setCell(table, place, value);
     if (failure !== undefined) return failure;
   }
   if (Object.keys(key).length === keyPlaces.length) return undefined;
   const other = Object.keys(key).find((name) => !table.inKey[table.places.get(name) ?? -1]) ?? '';
-  return table.places.has(other) ? reject.notKeyColumn(other) : unknownColumn(table, key);
+  return table.places.has(other) ? notKeyColumn(other) : unknownColumn(table, key);
 }
 
 /** The key that the fields name, which must be exactly the primary key's columns. */

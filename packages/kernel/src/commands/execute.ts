@@ -3,7 +3,7 @@ import { hasFact } from '../command-definitions.ts';
 import type { ClaimKey, CommandOf, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { query } from '../query/query.ts';
-import { tenantNotFound } from '../rejections/reject.ts';
+import { tenantNotFound } from '../rejections/reject-schema.ts';
 import type { Draft } from '../state/draft.ts';
 import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import { applyAlterTable } from './alter-table.ts';

@@ -10,7 +10,7 @@ import type { KernelError } from '../error.ts';
 import { windowTenant } from '../state/idempotency.ts';
 import { tenantKey } from '../values/key.ts';
 import { clientRateReserve, quotaMarkShare, rateTellSeconds } from '../limits.ts';
-import { rateExceeded } from '../rejections/reject.ts';
+import { rateExceeded } from '../rejections/reject-quota.ts';
 import type { Rate } from '../state/state.ts';
 
 // How many commands a tenant may be given in a second. Seconds are those of the ops' timestamps, and what was counted is

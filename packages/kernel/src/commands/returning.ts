@@ -4,7 +4,7 @@ import type { Returning } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { outcomeReserveBytes, returnedBytesMax } from '../limits.ts';
 import { returnedBy } from '../outcome.ts';
-import { columnNotFound } from '../rejections/reject.ts';
+import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { Draft } from '../state/draft.ts';
 import type { OutcomeView } from '../state/outcome-record.ts';
 import type { TableState } from '../state/state.ts';

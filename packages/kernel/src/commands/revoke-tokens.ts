@@ -2,7 +2,7 @@ import { assert } from '@kimberlite/base';
 import type { RevokeTokens } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { revocationsKept, revocationsMax, revocationsPrunedPerCommand } from '../limits.ts';
-import { tooManyRevocations } from '../rejections/reject.ts';
+import { tooManyRevocations } from '../rejections/reject-quota.ts';
 import type { Draft } from '../state/draft.ts';
 import { firstPrunable, putRevocation, removeRevocation, revocationKey } from '../state/revocations.ts';
 

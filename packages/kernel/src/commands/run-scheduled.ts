@@ -3,7 +3,7 @@ import { unpack } from '../codec/packed.ts';
 import type { Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { doneTimerKeptMs, failedTimerKeptMs, fairSharesVersion, timerBackoffUsMax, timerWork } from '../limits.ts';
-import { invalidInLog } from '../rejections/reject.ts';
+import { invalidInLog } from '../rejections/reject-request.ts';
 import type { Draft } from '../state/draft.ts';
 import { timersTable } from '../state/internal-tables.ts';
 import { checkTransaction } from '../validation/validate-transaction.ts';

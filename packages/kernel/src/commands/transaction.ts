@@ -10,7 +10,8 @@ import type { KernelError } from '../error.ts';
 import { transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { Fields } from '../values/packed-fields.ts';
-import * as reject from '../rejections/reject.ts';
+import { preconditionFailed } from '../rejections/reject-row.ts';
+import { within } from '../rejections/stored-rejection.ts';
 
 // All or nothing: the commands run on a fork of the draft, which is taken over when all of them went through and dropped
 // at the first rejection. So whatever a command may change is undone without anybody having to know of it here.
@@ -26,7 +27,7 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
   const actual = row?.version ?? 0;
   const expected = exists === false ? 0 : (version ?? null);
   if (expected === null ? actual === 0 : actual !== expected) {
-    return reject.preconditionFailed(table, shownKey(table, condition.key), expected, actual);
+    return preconditionFailed(table, shownKey(table, condition.key), expected, actual);
   }
   if (where === undefined) return undefined;
   assert(row !== undefined, 'validation rejects where combined with exists: false');
@@ -82,7 +83,7 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
   );
   for (let i = 0; i < conditions.length; i++) {
     const problem = objection(draft, tenantId, conditions[i] as Precondition);
-    if (problem !== undefined) return reject.within(`if[${i}]`, problem);
+    if (problem !== undefined) return within(`if[${i}]`, problem);
   }
   // A rejected write to one row has changed nothing, so it needs no fork if it is alone.
   const fork = commands.length === 1 && !commands.some((part) => handlerOf(part).needsFork) ? draft : draft.fork();
@@ -93,7 +94,7 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
     const problem = handlerOf(each).apply(fork, each);
     if (problem !== undefined) {
       if (fork !== draft) draft.drop(fork);
-      return reject.within(`commands[${i}]`, problem);
+      return within(`commands[${i}]`, problem);
     }
     results.push(fork.result ?? null);
     fork.result = undefined;

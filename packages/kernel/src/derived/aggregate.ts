@@ -3,7 +3,8 @@ import { columnNames } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
 import type { Readable } from '../query/where-operators.ts';
 import type { Aggregate, Aggregates } from '../query/query-types.ts';
-import * as reject from '../rejections/reject.ts';
+import { notSummable } from '../rejections/reject-query.ts';
+import { columnNotFound, jsonHasNoOrder } from '../rejections/reject-schema.ts';
 import { aggregateKinds } from '../validation/validate-aggregates.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 import { columnRules } from '../values/column-rules.ts';
@@ -43,9 +44,9 @@ export function partsOf(aggregate: Aggregate): readonly [AggregateKind, string |
 function findColumn(table: Readable, name: string, use: string): Result<readonly [number, Column], KernelError> {
   const place = table.places.get(name);
   const column = place === undefined ? undefined : table.columns[place];
-  if (place === undefined || column === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
+  if (place === undefined || column === undefined) return err(columnNotFound(table, name, columnNames(table)));
   if (column.type !== 'json' || use === 'count') return ok([place, column]);
-  return err(reject.jsonHasNoOrder(table, name, use));
+  return err(jsonHasNoOrder(table, name, use));
 }
 
 function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, KernelError> {
@@ -55,7 +56,7 @@ function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, Kernel
   if (!found.ok) return found;
   const [place, { type }] = found.value;
   if (columnRules[type].isSummable || (kind !== 'sum' && kind !== 'avg')) return ok({ kind, place, type });
-  return err(reject.notSummable(table, name, kind));
+  return err(notSummable(table, name, kind));
 }
 
 const isCount = ({ kind }: Fold): boolean => kind === 'count' || kind === 'countDistinct';

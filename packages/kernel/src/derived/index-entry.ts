@@ -4,7 +4,7 @@ import { cellAt, type Layout } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
 import { keyPart } from '../values/key.ts';
 import { keyBytesMax } from '../limits.ts';
-import * as reject from '../rejections/reject.ts';
+import { rowTooLarge, uniqueViolation } from '../rejections/reject-row.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import type { Column, StoredRow, Value } from '../values/value.ts';
 import { packedKeyPart, RowView } from '../values/row-view.ts';
@@ -46,7 +46,7 @@ export function entryProblem(
   row: StoredRow,
 ): KernelError | undefined {
   if (parts.length > keyBytesMax) {
-    return reject.rowTooLarge(table, { kind: 'index', name: index.name }, parts.length, keyBytesMax);
+    return rowTooLarge(table, { kind: 'index', name: index.name }, parts.length, keyBytesMax);
   }
   if (!index.unique || index.places.some((place) => cellAt(table, row, place, 0) === null)) return undefined;
   const at = index.entries.ascend(parts);
@@ -56,5 +56,5 @@ export function entryProblem(
     const { name, type } = table.columns[place] as Column;
     shown[name] = showCell(type, cellAt(table, row, place));
   }
-  return reject.uniqueViolation(table, index.name, shown);
+  return uniqueViolation(table, index.name, shown);
 }

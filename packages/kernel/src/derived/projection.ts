@@ -13,7 +13,7 @@ import { type Plain, Prepacked } from '../codec/packed.ts';
 import { Matcher } from '../query/matcher.ts';
 import { compileWhere, placesIn, type Predicate } from '../query/where-operators.ts';
 import type { Aggregates, Where } from '../query/query-types.ts';
-import * as reject from '../rejections/reject.ts';
+import { rowTooLarge } from '../rejections/reject-row.ts';
 import type { TableState } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 
@@ -121,7 +121,7 @@ export function groupGrowth(projection: ProjectionState, table: TableState, row:
   const key = indexPartsKey(table, grouping.by, row);
   const cells = cellsAt(table, row, grouping.places);
   const longest = Math.max(key.length, longestKey(grouping, cells));
-  if (longest > keyBytesMax) return reject.rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
+  if (longest > keyBytesMax) return rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
   const found = view.rows.get(key);
   if (found instanceof Group) return found.growth(cells);
   const group = Group.around(grouping, cells, 0, null);

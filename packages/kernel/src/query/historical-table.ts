@@ -8,9 +8,15 @@ import { refusesLostPositions, resumeAfterLost } from '../restore/lost-positions
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
 import { changesAboveKey, cursorKey } from './paged-history.ts';
 import { findTable, type QueryState } from './prepare-query.ts';
-import { queryTooLarge } from '../rejections/query-rejections.ts';
+import {
+  positionLost,
+  positionUnavailable,
+  projectionHasNoPast,
+  queryTooLarge,
+  tableCreatedLater,
+  tooFarBack,
+} from '../rejections/reject-query.ts';
 import type { Moment, Query } from './query-types.ts';
-import * as reject from '../rejections/reject.ts';
 import { findTenant, type QueryTable, type TableState } from '../state/state.ts';
 import type { ChangeView } from '../changes/change-chunk.ts';
 import { hide, Overlay } from '../pages/overlay.ts';
@@ -108,12 +114,12 @@ export function* historicalTable(
   effort: Effort,
 ): Steps<Result<HistoricalTable, KernelError>> {
   if ('timestamp' in at && at.timestamp > Math.max(latestUs, state.timestamp)) {
-    return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
+    return err(positionUnavailable({ oldest: null, newest: state.position }));
   }
   const found = findTable(state, asked);
   if (!found.ok) return found;
   const table = state.tables.get(found.value.key);
-  if (table === undefined) return err(reject.projectionHasNoPast());
+  if (table === undefined) return err(projectionHasNoPast());
   return yield* undoChanges(state, table, at, cursorKey(state, table, asked, effort), effort);
 }
 
@@ -128,15 +134,14 @@ function* undoChanges(
   const created = findTenant(state, table.tenantId)?.created;
   assert(created !== undefined, 'the tenant of a table exists');
   if ('position' in at && at.position > state.position) {
-    return err(reject.positionUnavailable({ oldest: null, newest: state.position }));
+    return err(positionUnavailable({ oldest: null, newest: state.position }));
   }
   const log = state.changes.get(tenantKey(table.tenantId));
   if ('position' in at && at.position !== table.created && refusesLostPositions(state.version)) {
     const resume = resumeAfterLost(state, log, at.position);
-    if (resume !== null)
-      return err(reject.positionLost(at.position, Math.max(resume, log?.floor ?? 0), state.position));
+    if (resume !== null) return err(positionLost(at.position, Math.max(resume, log?.floor ?? 0), state.position));
   }
-  const notFound = err(reject.tableCreatedLater(table.tenantId, table.name, table.created));
+  const notFound = err(tableCreatedLater(table.tenantId, table.name, table.created));
   if ('position' in at && at.position < table.created) return notFound;
   const rows = new PastRows(table);
   let last: WriteToLog | undefined;
@@ -153,7 +158,7 @@ function* undoChanges(
     if (change.position < table.created) return notFound;
     effort.examined += 1;
     if (effort.examined > effort.rowsMax) {
-      return err(reject.tooFarBack(table, { bound: 'rowsExaminedMax', limit: rowsExaminedMax }));
+      return err(tooFarBack(table, { bound: 'rowsExaminedMax', limit: rowsExaminedMax }));
     }
     if (change.table === table.name) effort.memoryBytes += rows.undo(change);
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
@@ -161,7 +166,7 @@ function* undoChanges(
     if (effort.isDue) yield;
   }
   if (log !== undefined && !reaches(log, at, last, created)) {
-    return err(reject.positionUnavailable({ oldest: log.floor, newest: state.position }));
+    return err(positionUnavailable({ oldest: log.floor, newest: state.position }));
   }
   // The newest change of then: between it and the moment that is asked for nothing changed.
   const newest = last !== undefined && !isLater(last, at) ? last : undefined;

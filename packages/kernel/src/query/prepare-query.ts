@@ -8,7 +8,13 @@ import type { Access, Order } from './routes.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
 import { withGroupOfAll } from '../derived/projection.ts';
 import type { Query, SessionInfo, Where } from './query-types.ts';
-import * as reject from '../rejections/reject.ts';
+import {
+  cursorOfOtherQuery,
+  cursorOfOtherQueryOrCluster,
+  projectionNotReady,
+  sessionsElsewhere,
+} from '../rejections/reject-query.ts';
+import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
 import { revocationsTable, sessionsTable, systemTable } from './system-tables.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
@@ -55,19 +61,19 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   const { tenantId, table: name } = query;
   const system = isSystemTable(name) ? name : null;
   if (system === '$sessions') {
-    return state.sessions === undefined ? err(reject.sessionsElsewhere()) : ok(sessionsTable(state.sessions));
+    return state.sessions === undefined ? err(sessionsElsewhere()) : ok(sessionsTable(state.sessions));
   }
   if (system === '$revocations') return ok(revocationsTable(state.revocations));
   const anyTenant = tenantId === 0 && name === '$tenants';
-  if (!anyTenant && findTenant(state, tenantId) === undefined) return err(reject.tenantNotFound(tenantId));
+  if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
   const table = state.tables.get(key);
   if (table !== undefined) return ok(table);
   const projection = state.projections.get(key);
-  if (projection === undefined) return err(reject.tableNotFound(tenantId, name));
+  if (projection === undefined) return err(tableNotFound(tenantId, name));
   const { filled, problem, view, grouping } = projection;
-  return filled === null ? ok(withGroupOfAll(view, grouping)) : err(reject.projectionNotReady(name, problem));
+  return filled === null ? ok(withGroupOfAll(view, grouping)) : err(projectionNotReady(name, problem));
 }
 
 export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !== undefined || aggregates !== undefined;
@@ -77,9 +83,9 @@ function prepareOrder(table: QueryTable, query: Query): Result<readonly Order[],
   for (const by of query.orderBy ?? []) {
     const name = typeof by === 'string' ? by : by.column;
     const place = table.places.get(name);
-    if (place === undefined) return err(reject.columnNotFound(table, name, columnNames(table)));
+    if (place === undefined) return err(columnNotFound(table, name, columnNames(table)));
     if (table.columns[place]?.type === 'json') {
-      return err(reject.jsonHasNoOrder(table, name, 'orderBy'));
+      return err(jsonHasNoOrder(table, name, 'orderBy'));
     }
     order.push({ place, descending: typeof by !== 'string' && by.direction === 'desc' });
   }
@@ -102,7 +108,7 @@ function prepareShown(table: QueryTable, query: Query): Result<readonly number[]
     }
     const place = besideCells.get(name) ?? table.places.get(name);
     if (place === undefined) {
-      return err(reject.columnNotFound(table, name, [...columnNames(table), ...besideCells.keys()]));
+      return err(columnNotFound(table, name, [...columnNames(table), ...besideCells.keys()]));
     }
     shown.push(place);
   }
@@ -148,7 +154,7 @@ export function prepare(
     after ??= decode(present, query.cursor);
   }
   if (query.cursor !== undefined && after === undefined) {
-    return err(state.restored === null ? reject.cursorOfOtherQuery() : reject.cursorOfOtherQueryOrCluster());
+    return err(state.restored === null ? cursorOfOtherQuery() : cursorOfOtherQueryOrCluster());
   }
   return ok({
     query,

@@ -2,7 +2,7 @@ import { assert, err, ok, type Result } from '@kimberlite/base';
 import { compileGrouping, type Grouping } from '../derived/aggregate.ts';
 import { groupTable } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
-import { queryTooLarge } from '../rejections/query-rejections.ts';
+import { queryTooLarge } from '../rejections/reject-query.ts';
 import type { QueryTable } from '../state/state.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 import type { Column, StoredRow } from '../values/value.ts';

@@ -1,8 +1,7 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
-import { queryTooLarge } from '../rejections/query-rejections.ts';
-import * as reject from '../rejections/reject.ts';
+import { type QueryBound, queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts';
 import type { QueryTable } from '../state/state.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
 import { comparisonsIn } from './matcher.ts';
@@ -133,14 +132,14 @@ function* choose<S extends Sink>(candidates: readonly Candidate<S>[], effort: Ef
 const bytesPerRow = charactersExaminedMax / rowsExaminedMax;
 
 function tooExpensive({ table, accesses }: Source, wanted: Search<Sink>, { attempt }: Candidate<Sink>): KernelError {
-  const bound: reject.QueryBound =
+  const bound: QueryBound =
     (attempt?.scan.examined ?? 0) > rowsExaminedMax
       ? { bound: 'rowsExaminedMax', limit: rowsExaminedMax }
       : { bound: 'charactersExaminedMax', limit: charactersExaminedMax };
   // Each is the same list of columns, or empty if that access already has them.
   const lists = accesses.map((access) => suggestIndex({ access }, wanted.predicate, table.columns, wanted.askedOrder));
   const suggested = least(lists, ({ length }) => length) ?? [];
-  return reject.queryTooExpensive(table, bound, suggested);
+  return queryTooExpensive(table, bound, suggested);
 }
 
 /** Offers the matching rows to a sink. Errors: QueryTooExpensive. */

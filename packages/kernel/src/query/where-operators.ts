@@ -1,7 +1,8 @@
 import { err, ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
-import * as reject from '../rejections/reject.ts';
-import { wrongOperator } from '../rejections/query-rejections.ts';
+import { wrongJsonOperator, wrongOperator, wrongPrefixType } from '../rejections/reject-query.ts';
+import { wrongValueType } from '../rejections/reject-row.ts';
+import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { Operator } from '../validation/validate-where.ts';
 import { isJsonValue, isRecord } from '../values/canonical-json.ts';
 import { kindOf, toCell } from '../values/cell.ts';
@@ -85,7 +86,7 @@ const isFraction = ({ column, version }: Target, value: Value): value is number 
 function compilePrefix({ table, place, column }: Target, value: Value): Compiled {
   const cell = cellOf(column, value);
   if (!columnRules[column.type].hasSubstrings || cell === undefined || cell === null) {
-    return err(reject.wrongPrefixType(table, column.name, kindOf(value)));
+    return err(wrongPrefixType(table, column.name, kindOf(value)));
   }
   const operand = keyPrefix(column.nullable, cell as string | Uint8Array);
   return ok({ kind: 'test', place, operator: 'prefix', operand, value: comparableOf(cell) });
@@ -97,7 +98,7 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
   for (const value of given) {
     if (isFraction(target, value)) continue;
     const cell = cellOf(column, value);
-    if (cell === undefined) return err(reject.wrongValueType(table, column, value));
+    if (cell === undefined) return err(wrongValueType(table, column, value));
     const operand = operandOf(column, cell);
     // Null matches nothing in a column that is never null, but its empty operand would be the range of all keys.
     if (operand !== '' || column.type === 'json') values.set(operand, comparableOf(cell));
@@ -108,7 +109,7 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
 function compileComparison(target: Target, operator: Test['operator'], value: Value): Compiled {
   const { table, place, column } = target;
   if (column.type === 'json' && operator !== 'eq' && operator !== 'ne') {
-    return err(reject.wrongJsonOperator(table, column.name, operator));
+    return err(wrongJsonOperator(table, column.name, operator));
   }
   if (isFraction(target, value)) {
     if (operator === 'lt' || operator === 'lte') return compileComparison(target, 'lte', Math.floor(value));
@@ -117,7 +118,7 @@ function compileComparison(target: Target, operator: Test['operator'], value: Va
     return ok(operator === 'eq' ? none : not(none));
   }
   const cell = cellOf(column, value);
-  if (cell === undefined) return err(reject.wrongValueType(table, column, value));
+  if (cell === undefined) return err(wrongValueType(table, column, value));
   return ok({ kind: 'test', place, operator, operand: operandOf(column, cell), value: comparableOf(cell) });
 }
 
@@ -142,8 +143,8 @@ function compileDecoded(target: Target, operator: Operator, given: unknown): Com
   for (const value of (operator === 'in' ? given : [given]) as readonly Value[]) {
     const operand = decodedOperand(target, operator, value);
     if (operand !== undefined) operands.push(operand);
-    else if (operator === 'prefix') return err(reject.wrongPrefixType(table, column.name, kindOf(value)));
-    else return err(reject.wrongValueType(table, { ...column, nullable: false }, value));
+    else if (operator === 'prefix') return err(wrongPrefixType(table, column.name, kindOf(value)));
+    else return err(wrongValueType(table, { ...column, nullable: false }, value));
   }
   const positive = operator === 'in' || operator === 'ne' ? 'eq' : operator;
   const test: DecodedTest = {
@@ -169,7 +170,7 @@ function compileOperator(target: Target, operator: Operator, value: unknown): Co
 function compileColumn(table: Readable, name: string, given: unknown, version: number): readonly Compiled[] {
   const own = table.places.get(name);
   const path = own !== undefined ? { place: own, steps: [] } : version > 1 ? parsePath(table, name) : undefined;
-  if (path === undefined) return [err(reject.columnNotFound(table, name, columnNames(table)))];
+  if (path === undefined) return [err(columnNotFound(table, name, columnNames(table)))];
   const { place, steps } = path;
   // Validation lets no object through but one of operators.
   const { ignoreCase, ...operators } = isRecord(given) ? given : { eq: given, ignoreCase: false };

@@ -3,7 +3,7 @@ import { clip } from './shown-values.ts';
 import { defineRejection } from './stored-rejection.ts';
 import { type Problem, problemText, problemTexts } from './validation-problems.ts';
 
-// The rejections that validation returns. The SDK validates too; a browser bundle has these without all of reject.ts.
+// The rejections that validation returns. They have their own file because the SDK loads them, but not the others.
 
 export const invalidTenantId = defineRejection('invalidTenantId', (tenantId: number | null) => ({
   code: 'InvalidTenantId',

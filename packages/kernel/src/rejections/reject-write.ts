@@ -1,5 +1,6 @@
 import type { ColumnType } from '../values/value.ts';
-import { defineInTable, invalidCommand, stateTransitionFailed, type TableName, typeMismatch } from './reject.ts';
+import { invalidCommand } from './invalid-input.ts';
+import { defineInTable, stateTransitionFailed, type TableName, typeMismatch } from './reject-common.ts';
 import { defineRejection } from './stored-rejection.ts';
 import type { KernelError } from '../error.ts';
 import { columnRules } from '../values/column-rules.ts';

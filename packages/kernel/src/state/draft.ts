@@ -11,7 +11,8 @@ import { type Accounting, opChangeBytesMax } from '../limits.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../collections/ordered-map.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { ProjectionState } from '../derived/projection.ts';
-import { isProjection, quotaExceeded, tableNotFound, tenantNotFound, tooMany } from '../rejections/reject.ts';
+import { quotaExceeded, tooMany } from '../rejections/reject-quota.ts';
+import { isProjection, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import {
   effectiveBudgetBytes,
   type IndexState,

@@ -1,6 +1,6 @@
 import type { KernelError, KernelErrorCode } from '../error.ts';
 import { type CommandResult, isQueryAnswer, type Outcome, returnedBy } from '../outcome.ts';
-import { erasedAnswer, erasedRejection } from '../rejections/reject.ts';
+import { erasedAnswer, erasedRejection } from '../rejections/reject-request.ts';
 import { restoreOutcome, storedForm, storeOutcome } from '../rejections/stored-rejection.ts';
 import { tenantKey } from '../values/key.ts';
 import { Digest } from './digest.ts';

@@ -1,13 +1,15 @@
 import type { Outcome } from '../outcome.ts';
 import type { ColumnType, Row } from '../values/value.ts';
-import type { DerivedName, QueryBound, QuotaUse, TableName } from './reject.ts';
+import type { DerivedName, TableName } from './reject-common.ts';
+import type { QueryBound } from './reject-query.ts';
+import type { QuotaUse } from './reject-quota.ts';
 import { clip, showKey } from './shown-values.ts';
 import { storedForm } from './stored-rejection.ts';
 import { type Problem, problemText } from './validation-problems.ts';
 import { typeTakes, version1Problems } from './version-1-validation.ts';
 
 // Frozen: protocol version 1 hashes these texts in the session table and the idempotency windows. Changing one makes a
-// replica diverge from released nodes and from its own checkpoints. The current wording is in reject.ts.
+// replica diverge from released nodes and from its own checkpoints. The current wording is in the rejections folder.
 
 interface Texts {
   readonly message: string;
@@ -31,7 +33,7 @@ const unanswered = (reason: string, fix: string): Texts => ({
   reason,
 });
 
-/** By kind, with the arguments of reject.ts. Kinds that version 1 cannot produce are absent. */
+/** By kind, with the arguments of its definition. Kinds that version 1 cannot produce are absent. */
 const wording: Readonly<Record<string, (...args: never) => string | Texts>> = {
   tenantNotFound: (tenantId: number) =>
     `there is no tenant ${tenantId}; create it with CreateTenant or check the tenantId`,

@@ -8,7 +8,7 @@ import type { KeyRange } from '../key-ranges.ts';
 import { choosePath, type Path, suggestIndex } from './plan.ts';
 import type { Matcher } from './matcher.ts';
 import { accessesOf, type Prepared, type QueryState } from '../prepare-query.ts';
-import * as reject from '../../rejections/reject.ts';
+import { type QueryBound, queryTooExpensive } from '../../rejections/reject-query.ts';
 import type { StoredRow } from '../../values/value.ts';
 
 // Going along the path of a query, within the bounds of what one may cost.
@@ -76,13 +76,13 @@ export interface Effort {
 }
 
 /** The bound that an effort has gone beyond, if any. */
-export function exceeded({ examined, matcher, sorted }: Effort): reject.QueryBound | undefined {
+export function exceeded({ examined, matcher, sorted }: Effort): QueryBound | undefined {
   if (examined > rowsExaminedMax) return { bound: 'rowsExaminedMax', limit: rowsExaminedMax };
   return matcher.work + sorted > charactersExaminedMax
     ? { bound: 'charactersExaminedMax', limit: charactersExaminedMax }
     : undefined;
 }
 
-export function tooExpensive({ table, path, predicate, order }: Planned, bound: reject.QueryBound): KernelError {
-  return reject.queryTooExpensive(table, bound, suggestIndex(path, predicate, table.columns, order));
+export function tooExpensive({ table, path, predicate, order }: Planned, bound: QueryBound): KernelError {
+  return queryTooExpensive(table, bound, suggestIndex(path, predicate, table.columns, order));
 }
