@@ -12,7 +12,7 @@ export { OrderedMap } from './collections/ordered-map.ts';
 export { Digest, hashSlackBytes } from './state/digest.ts';
 export { changesOf } from './changes/change-log.ts';
 export { beginRestore, finishRestore } from './restore/restore.ts';
-export { refounded } from './restore/restore-version-1.ts';
+export { refounded } from './version-1/restore.ts';
 export { showCell, showRow, toJson } from './values/cell.ts';
 export { toBase64 } from './values/text-forms.ts';
 export type * from './command.ts';
@@ -78,7 +78,7 @@ export {
   storeOutcome,
   withoutKey,
 } from './rejections/stored-rejection.ts';
-export { withVersion1Wording } from './rejections/version-1-wording.ts';
+export { withVersion1Wording } from './version-1/wording.ts';
 export { validate, validateInVersion } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
 export { isName } from './validation/validate-value.ts';

@@ -17,10 +17,10 @@ import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../reject
 import { tellTimer } from './timers.ts';
 import { commandWeight } from './command-weight.ts';
 import { returnAgain } from './returning.ts';
-import { withVersion1Wording } from '../rejections/version-1-wording.ts';
+import { withVersion1Wording } from '../version-1/wording.ts';
 import { utf8Key } from '../values/key.ts';
 import { reclaim } from './reclaim.ts';
-import { upgradeAccounting } from './upgrade-accounting.ts';
+import { upgradeAccounting } from '../version-1/upgrade-accounting.ts';
 import { beginTenant } from './write-limits.ts';
 import { execute } from './execute.ts';
 

@@ -17,7 +17,7 @@ import type { Plan, Query, QueryAnswer } from './query-types.ts';
 import type { Route } from './routes.ts';
 import { describeRoute, search, type Source } from './search.ts';
 import { afterOf, heapWork, Selection, totalOrder } from './selection.ts';
-import { version1Query } from './version-1/query.ts';
+import { version1Query } from '../version-1/query/query.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;

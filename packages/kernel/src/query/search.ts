@@ -8,7 +8,7 @@ import { comparisonsIn } from './matcher.ts';
 import type { Plan } from './query-types.ts';
 import { type Access, type Order, type Route, routesFor, type Wanted } from './routes.ts';
 import { entriesPerWork, Scan, type Sink } from './scan.ts';
-import { suggestIndex } from './version-1/plan.ts';
+import { suggestIndex } from '../version-1/query/plan.ts';
 
 // Chooses a route and follows it. There are no statistics about values, so the planner counts the keys in each route's
 // ranges, up to a budget that grows in rounds. Meanwhile the best route that is in the wanted order runs on a part of that

@@ -1,5 +1,5 @@
 import { type ChangeLog, changesOf } from '../changes/change-log.ts';
-import { foundingPosition } from './restore-version-1.ts';
+import { foundingPosition } from '../version-1/restore.ts';
 import type { KernelState } from '../state/state.ts';
 
 /**

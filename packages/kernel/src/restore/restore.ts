@@ -1,6 +1,6 @@
 import { assert, isHex128, isNatural } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
-import { positionsOfOneCluster, refounded } from './restore-version-1.ts';
+import { positionsOfOneCluster, refounded } from '../version-1/restore.ts';
 import type { KernelState } from '../state/state.ts';
 
 // Restoring, since protocol version 2. A backup does not know which positions were issued after it, by its own cluster or by

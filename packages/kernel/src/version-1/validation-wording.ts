@@ -1,8 +1,8 @@
 import { kindOf } from '../values/cell.ts';
-import { clip } from './shown-values.ts';
-import type { ProblemTexts } from './validation-problems.ts';
+import { clip } from '../rejections/shown-values.ts';
+import type { ProblemTexts } from '../rejections/validation-problems.ts';
 
-// Frozen: protocol version 1 hashes these texts when an invalid command reaches the log. See version-1-wording.ts.
+// Frozen: protocol version 1 hashes these texts when an invalid command reaches the log. See wording.ts.
 
 /** Version 1 has no other column types. */
 export const typeTakes: Readonly<Record<string, string>> = {

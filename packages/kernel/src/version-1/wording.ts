@@ -1,12 +1,12 @@
 import type { Outcome } from '../outcome.ts';
 import type { ColumnType, Row } from '../values/value.ts';
-import type { DerivedName, TableName } from './reject-common.ts';
-import type { QueryBound } from './reject-query.ts';
-import type { QuotaUse } from './reject-quota.ts';
-import { clip, showKey } from './shown-values.ts';
-import { storedForm } from './stored-rejection.ts';
-import { type Problem, problemText } from './validation-problems.ts';
-import { typeTakes, version1Problems } from './version-1-validation.ts';
+import type { DerivedName, TableName } from '../rejections/reject-common.ts';
+import type { QueryBound } from '../rejections/reject-query.ts';
+import type { QuotaUse } from '../rejections/reject-quota.ts';
+import { clip, showKey } from '../rejections/shown-values.ts';
+import { storedForm } from '../rejections/stored-rejection.ts';
+import { type Problem, problemText } from '../rejections/validation-problems.ts';
+import { typeTakes, version1Problems } from './validation-wording.ts';
 
 // Frozen: protocol version 1 hashes these texts in the session table and the idempotency windows. Changing one makes a
 // replica diverge from released nodes and from its own checkpoints. The current wording is in the rejections folder.

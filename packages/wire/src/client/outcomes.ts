@@ -6,7 +6,6 @@ import {
   type Outcome,
   replyTooLarge,
   type StoredOutcome,
-  withVersion1Wording,
 } from '@kimberlite/kernel';
 import { outcomesOfRun } from '../compact/outcome-run.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
@@ -49,14 +48,7 @@ export function encodeOutcomes(outcomes: readonly Outcome[], isTooMuch = false):
   return encodeOrCut(outcomes, isTooMuch, cutOutcome);
 }
 
-/** Like `encodeOutcomes`, with the frozen messages that protocol version 1 stores. */
-export function encodeVersion1Outcomes(outcomes: readonly Outcome[], isTooMuch: boolean): Uint8Array {
-  return encodeOrCut(outcomes.map(withVersion1Wording), isTooMuch, (outcome) =>
-    withVersion1Wording(cutOutcome(outcome)),
-  );
-}
-
-function encodeOrCut(outcomes: readonly Outcome[], isTooMuch: boolean, cut: typeof cutOutcome): Uint8Array {
+export function encodeOrCut(outcomes: readonly Outcome[], isTooMuch: boolean, cut: typeof cutOutcome): Uint8Array {
   const whole = isTooMuch ? null : pack(outcomes.map(packedOutcome));
   if (whole !== null && whole.length <= replyBytesMax) return copied(whole);
   const reduced = pack(outcomes.map((outcome) => packedOutcome(cut(outcome))));

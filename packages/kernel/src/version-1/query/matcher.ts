@@ -2,7 +2,7 @@ import { assert, unreachable } from '@kimberlite/base';
 import { cellAt, type Layout } from '../../values/columns.ts';
 import { keyPart } from '../../values/key.ts';
 import type { Cell, Column, StoredRow } from '../../values/value.ts';
-import type { Predicate, Test } from '../where-operators.ts';
+import type { Predicate, Test } from '../../query/where-operators.ts';
 
 /** The comparable form of a row's cell. */
 function comparable(column: Column, cell: Cell): string {

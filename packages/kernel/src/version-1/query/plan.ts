@@ -1,10 +1,10 @@
 import { assert } from '@kimberlite/base';
 import { afterPrefix, nullPart } from '../../values/key.ts';
 import { keyBytesMax, keyColumnsMax } from '../../limits.ts';
-import type { OneOf, Predicate, Test } from '../where-operators.ts';
-import type { KeyRange } from '../key-ranges.ts';
-import type { Access, Order } from '../routes.ts';
-import type { Plan } from '../query-types.ts';
+import type { OneOf, Predicate, Test } from '../../query/where-operators.ts';
+import type { KeyRange } from '../../query/key-ranges.ts';
+import type { Access, Order } from '../../query/routes.ts';
+import type { Plan } from '../../query/query-types.ts';
 import type { Column } from '../../values/value.ts';
 
 // Which keys of which map a query has to look at. Rows found are always tested against the whole `where`

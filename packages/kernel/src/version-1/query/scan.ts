@@ -1,13 +1,13 @@
 import { assert } from '@kimberlite/base';
-import type { Place } from '../cursor.ts';
+import type { Place } from '../../query/cursor.ts';
 import type { KernelError } from '../../error.ts';
 import { afterPrefix } from '../../values/key.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../../limits.ts';
 import type { SortedMap } from '../../collections/sorted-map.ts';
-import type { KeyRange } from '../key-ranges.ts';
+import type { KeyRange } from '../../query/key-ranges.ts';
 import { choosePath, type Path, suggestIndex } from './plan.ts';
 import type { Matcher } from './matcher.ts';
-import { accessesOf, type Prepared, type QueryState } from '../prepare-query.ts';
+import { accessesOf, type Prepared, type QueryState } from '../../query/prepare-query.ts';
 import { type QueryBound, queryTooExpensive } from '../../rejections/reject-query.ts';
 import type { StoredRow } from '../../values/value.ts';
 
