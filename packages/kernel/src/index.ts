@@ -14,6 +14,7 @@ export { changesOf } from './changes/change-log.ts';
 export { beginRestore, finishRestore } from './restore/restore.ts';
 export { refounded } from './version-1/restore.ts';
 export { showCell, showRow, toJson } from './values/cell.ts';
+export { columnRules } from './values/column-rules.ts';
 export { toBase64 } from './values/text-forms.ts';
 export type * from './command.ts';
 export {
@@ -22,7 +23,7 @@ export {
   commandDefinitions,
   commandTypes,
   type CommandWith,
-  hasFact,
+  isUnchangedSince,
 } from './command-definitions.ts';
 export type * from './effect.ts';
 export type * from './error.ts';

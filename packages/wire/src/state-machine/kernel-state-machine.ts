@@ -3,7 +3,6 @@ import {
   type Checksum,
   type DecodeText,
   ok,
-  protocolVersion,
   replyBytesMax,
   type Result,
   type SessionNumber,
@@ -72,7 +71,7 @@ import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
-import { explainedReply, needsUpgrade } from './premature-commands.ts';
+import { explainedReply, isAllInForce, needsUpgrade } from './premature-commands.ts';
 import { requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
@@ -232,8 +231,8 @@ function apply(
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
-  // Admission validates by the newest version. During an upgrade, the body is read again by the version in force.
-  const isUsable = admitted !== undefined && version >= protocolVersion;
+  const isUsable =
+    admitted !== undefined && isAllInForce(admitted, version) && isCompactRequest === isCompact(request.body);
   const logged: Result<Logged, WireError> = isUsable
     ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
     : readLogged(request, version, isCompactRequest);

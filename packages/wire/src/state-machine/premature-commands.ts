@@ -1,19 +1,32 @@
-import type { Result } from '@kimberlite/base';
+import { protocolVersion, type Result } from '@kimberlite/base';
 import {
   type ClientCommand,
+  columnRules,
+  isUnchangedSince,
   type KernelError,
   type Outcome,
   validate,
   validateInVersion,
   withVersion1Wording,
 } from '@kimberlite/kernel';
-import { firstVersion } from '@kimberlite/vsr';
-import { decodeCommands } from '../client/commands.ts';
+import { firstVersion, isInForce } from '@kimberlite/vsr';
+import { type Body, decodeCommands } from '../client/commands.ts';
 import { explainRejection, newestFeature } from '../client/missing-feature.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
 
 // Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that does
 // not know it. Only the reply that the primary sends gives the real reason.
+
+/**
+ * Whether the version in force reads a body as admission did, which validates by the newest version. Admission also
+ * removes options that version 1 rejects, so under that version the body must always be read again.
+ */
+export function isAllInForce({ commands, chained }: Body<ClientCommand>, version: number): boolean {
+  if (version >= protocolVersion) return true;
+  if (version === firstVersion || (chained !== undefined && !isInForce('chained-commands', version))) return false;
+  const hasAllColumnTypes = Object.values(columnRules).every(({ since }) => since <= version);
+  return hasAllColumnTypes && commands.every((command) => isUnchangedSince(version, command));
+}
 
 export function needsUpgrade(body: Uint8Array, versionInForce: number): boolean {
   const commands = decodeCommands(body);
