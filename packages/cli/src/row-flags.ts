@@ -1,6 +1,5 @@
 import {
   checkName,
-  columnTypes,
   dateOrders,
   encodingName,
   epochUnits,
@@ -10,7 +9,7 @@ import {
   type RowFlags,
   timeZoneNamed,
 } from '@kimberlite/import-export';
-import type { ColumnType } from '@kimberlite/kernel';
+import { type ColumnType, columnTypes } from '@kimberlite/kernel';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { wholeNumber } from './context.ts';

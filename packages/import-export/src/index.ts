@@ -13,6 +13,5 @@ export { checkName } from './rows/column-names.ts';
 export type { Pairs, RowFlags } from './rows/flags.ts';
 export { importRows, type RowsResult } from './rows/import-rows.ts';
 export type { ImportSummary } from './rows/summary.ts';
-export { columnTypes } from './rows/target.ts';
 export { timeZoneNamed } from './values/time-zone.ts';
 export { dateOrders, epochUnits, timestampText } from './values/timestamps.ts';

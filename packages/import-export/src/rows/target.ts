@@ -1,4 +1,3 @@
-import type { ColumnType } from '@kimberlite/kernel';
 import {
   ask,
   fail,
@@ -18,8 +17,6 @@ export interface Target {
   /** Null if the table does not exist yet. */
   readonly schema: TableSchema | null;
 }
-
-export const columnTypes: readonly ColumnType[] = ['int', 'float', 'text', 'bool', 'bytes', 'timestamp', 'json'];
 
 async function tenantOfTable(reader: Reader, table: string): Promise<number> {
   const { rows } = await listTables(reader, undefined);
