@@ -1,8 +1,8 @@
 import type { Outcome } from './outcome.ts';
 import type { Column, StoredRow } from './values/value.ts';
 
-// Effects are data. The kernel says what is to be done; the node does it. Which node, and whether again when
-// the log is replayed (pitfall 40), is written beside each.
+// Effects are data: the kernel returns them and the node performs them. Each type states which nodes perform it, and
+// whether they do so again when the log is replayed.
 
 /**
  * An entry in the tenant's change log. Runs on every replica and on replay; idempotent by position. Beyond

@@ -60,7 +60,7 @@ export type KernelError =
       readonly retryAfterMs: number;
     })
   | (Rejection<'QuotaExceeded'> & {
-      /** The commands committed just before used up a shared limit. The command was not run; send it again at once. */
+      /** Earlier commands used up a shared limit. This command was not run; send it again at once. */
       readonly scope: 'batch';
     })
   | (Rejection<'QueryTooExpensive'> &

@@ -16,7 +16,7 @@ export const columnsMax = 128;
 export const columnPlacesMax = 256;
 /** Maximum bytes of a schema after AlterTable, including defaults. A schema is one record of an encoded state. */
 export const schemaBytesMax = requestBodyBytesMax;
-/** Indexes of one table; each is written with every row. */
+/** Indexes of one table; each is updated by every write. */
 export const indexesPerTableMax = 16;
 /** Rows indexed by one CreateIndex or ContinueWork. Takes a few milliseconds, and completes small tables at once. */
 export const workRowsMax = 1_024;
@@ -27,7 +27,7 @@ export const workRowsPerOp = 16_384;
  * milliseconds.
  */
 export const workRowsPerCommand = 4;
-/** Projections of one table; each is brought up to date with every row. */
+/** Projections of one table; each is updated by every write. */
 export const projectionsPerTableMax = 16;
 /** Aggregates of one projection or query. */
 export const aggregatesMax = 32;
@@ -53,7 +53,7 @@ export const charactersExaminedMax = 8_388_608;
 export const queryReplyBytesMax = 1_048_576;
 /** Maximum rows of one InsertMany, UpdateWhere or DeleteWhere. */
 export const bulkRowsMax = queryLimitMax;
-/** Maximum bytes of the old and new rows of one such command, give or take a row. */
+/** Maximum bytes of the old and new rows of one such command. The last row may exceed it. */
 export const bulkBytesMax = 16_777_216;
 /**
  * Work after which an op, or a transaction, starts no further such command. The unit is the time to examine one row. Bounds
@@ -84,7 +84,10 @@ export const timerWork = { timer: 96, part: 32, byte: 1 / 16 } as const;
 /** Work, and bytes of changes, after which an op starts no further timer. They bound how long it blocks the event loop. */
 export const timersWorkMax = 20_000;
 export const timersChangeBytesMax = 2_097_152;
-/** The protocol version from which tenants take turns at due work, and one cannot use up an op's limits for another. */
+/**
+ * The protocol version from which due work is shared round-robin, and a tenant cannot use up an op's limits for
+ * another.
+ */
 export const fairSharesVersion = 3;
 /**
  * From that version, the work of searches beyond the rows that they examine, after which an op starts no further such command.
@@ -96,13 +99,13 @@ export const dueWork = { turn: 64, expiry: 32 } as const;
 /** Maximum tenants that get a turn in one op. Each has an equal share of `timersWorkMax`. */
 export const turnsPerOpMax = 128;
 /**
- * Work per microsecond of rest, counted from the start of a full turn. `crowded` applies to timers that have exceeded the op's
- * limit while other tenants have timers or expiries too, and leaves most of the time to those.
+ * Work that earns one microsecond of pause, counted from the start of a full turn. `crowded` applies to timers that
+ * exceeded the op's limit while other tenants have timers or expiries too, and leaves most of the time to those.
  */
 export const workPerRestUs = { usual: 5, crowded: 1 } as const;
-/** The longest such rest, in microseconds. */
+/** The longest such pause, in microseconds. */
 export const restUsMax = 400_000;
-/** What a turn may spend on tables that wait behind their tenant's backlog: in all, and on one table. */
+/** Work that a turn may spend on tables that wait behind their tenant's backlog: in total, and per table. */
 export const overtakingWork = { turn: 4_096, table: 512 } as const;
 /** The part of a rate quota that overdue timers leave to clients, and for how long into each second. */
 export const clientRateReserve = { share: 0.25, forUs: 750_000 } as const;
@@ -177,7 +180,7 @@ export const catchUpRecordsMin = 1_024;
 /** Entries, and bytes, that the memory audit checks per slice: about half a millisecond. */
 export const auditSliceEntries = 512;
 export const auditSliceBytes = 65_536;
-/** Bytes that one byte of a request may become in packed form: a small int takes one there and nine here. */
+/** Bytes that one byte of a request may become in packed form: a small int grows from one byte to nine. */
 const packedGrowthMax = 9;
 /** Maximum bytes of one record of an encoded state. Bounds the decoder's buffer. */
 export const recordBytesMax = 16_777_216;
@@ -213,7 +216,7 @@ export const changesReadBytesMax = 262_144;
 /** Maximum retention in seconds: 100 years, which is still exact in microseconds. */
 export const retainSecondsMax = 3_155_760_000;
 
-/** Depth of anything nested that a command carries, its own levels included. */
+/** Maximum nesting depth of a command, including its own levels. */
 export const commandDepthMax = nestingMax + 8;
 
 assert(queryReplyBytesMax + rowBytesMax <= replyBytesMax, 'the largest answer fits into a reply');

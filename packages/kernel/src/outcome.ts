@@ -5,7 +5,7 @@ import type { Row } from './values/value.ts';
 /** A write to one row with `returning`, or one that generated an id, which returns the primary key. */
 export interface RowResult {
   readonly row: Row;
-  /** Only of an Upsert. */
+  /** Set by Upsert only. */
   readonly inserted?: boolean;
 }
 
@@ -17,14 +17,14 @@ export interface CountResult {
   readonly more?: boolean;
 }
 
-/** The same with `returning`, or if InsertMany generated ids. The rows are in the order in which they were written. */
+/** A CountResult with rows: for `returning`, or if InsertMany generated ids. The rows are in the order of writing. */
 export interface RowsResult extends CountResult {
   readonly rows: readonly Row[];
 }
 
 /** The data that a successful command returns. */
 export type CommandResult =
-  /** Transaction: the result of each of its commands, null where one gives none. */
+  /** Transaction: the result of each command, or null for one that returns no data. */
   | { readonly results: readonly (CommandResult | null)[] }
   | QueryAnswer
   /** Upsert: true if the row was inserted, false if it was replaced. */
@@ -44,7 +44,7 @@ export type CommandResult =
   | { readonly dueAt: number; readonly skipped: boolean }
   /** Cancel: whether the timer was pending. */
   | { readonly cancelled: boolean }
-  /** Checkpoint, Compact: accepted; the state machine schedules, the node does it. */
+  /** Checkpoint and Compact: the request was accepted, and each node will perform it. */
   | { readonly scheduled: true };
 
 /**

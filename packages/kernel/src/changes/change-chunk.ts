@@ -97,7 +97,7 @@ function resizeChunk(chunk: ChangeChunk, sizeBytes: number): void {
   chunk.written = { length: chunk.length };
 }
 
-/** Gives up the unused end of a block that takes no more changes. */
+/** Releases the unused end of a block that takes no more changes. */
 export function fitChunk(chunk: ChangeChunk): void {
   const { length } = chunk;
   if (chunk.block.bytes.length > length + (length >> 3)) resizeChunk(chunk, length);

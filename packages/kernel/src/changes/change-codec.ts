@@ -46,7 +46,7 @@ function writeRow(writer: PackedWriter, row: RowView | null): void {
 /** Encodes the changes of one log, in order. */
 export class ChangeWriter {
   private readonly numbers = new Map<string, number>();
-  /** The same by identity, which saves building the name again. */
+  /** The shapes' numbers by object identity, which saves building the name again. */
   private readonly known = new Map<readonly Column[], { readonly table: string; readonly number: number }>();
   private position = 0;
   private place = 0;

@@ -30,7 +30,7 @@ export interface ChangeFilter {
   readonly where?: Where;
   /** Selects the messages of this topic instead of changes. Requires that `table` is null. */
   readonly topic?: string;
-  /** The same for the direct messages to this inbox. */
+  /** Selects the direct messages to this inbox instead of changes. Requires that `table` is null. */
   readonly inbox?: string;
 }
 
@@ -180,7 +180,8 @@ export class ChangeReading {
     const slice = 'type' in place ? place : sliceChanges(state, this.tenantId, place);
     if (slice.type === 'gone') return slice;
     const changes = slice.changes.filter((change) => this.wants(change)).map(showChange);
-    // Matching changes come first. A replica that lags behind the reader has an older table, so it reports no misfit.
+    // Return matching changes first. A replica that lags behind the reader has an older schema, so it must not report
+    // that the filter is invalid.
     const message = changes.length === 0 && slice.next.through === state.position ? this.misfit(state) : null;
     return message === null ? { type: 'changes', changes, next: slice.next } : { type: 'unfit', message };
   }

@@ -112,7 +112,9 @@ function mayStillBeRead(draft: Draft, log: ChangeLog, ageUs: number): boolean {
   return ageUs < recentUs || (ageUs < rewriteUs && log.version2Bytes <= changeBytesPerTenantDefault + rewriteBytes);
 }
 
-/** Under version 1, all logs share `changeBytesMax`, and a tenant that writes above its share makes the space. */
+/**
+ * Under version 1, all logs share `changeBytesMax`, and an excess is trimmed from a writer that is above its share.
+ */
 function applyRetention(draft: Draft, log: ChangeLog): void {
   const { accounting, timestamp } = draft;
   const { retainBytes, retainSeconds } = log;

@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 
-// The nodes of an ordered map: a B+tree with string keys, ordered by `<` (the kernel's keys are byte strings, one code
-// unit a byte, so this is byte order). A node is changed in place by its owner, and copied by everybody else.
+// The nodes of an ordered map: a B+tree with string keys, ordered by `<`. The kernel's keys have one code unit per
+// byte, so this is byte order. Only a node's owner changes it in place; other maps copy it first.
 
 /** Identity of the one map that may change a node in place. */
 export interface Owner {
@@ -10,15 +10,15 @@ export interface Owner {
 
 export const newOwner = (): Owner => ({ owner: true });
 
-/** Entries of a leaf, children of a branch. 48 keeps a copied node within a few cache lines. */
+/** Maximum entries of a leaf or children of a branch. 48 keeps a copied node within a few cache lines. */
 export const nodeMax = 48;
 export const nodeMin = 12;
-/** Levels of a tree: far more than 2^53 entries need at the least fill. */
+/** Maximum levels of a tree: far more than 2^53 entries need, even at minimum fill. */
 export const depthMax = 32;
 
 export interface Leaf<V> {
   owner: Owner;
-  /** Who may change `keys` and `heads` in place. Copies of a node share them until an entry comes or goes. */
+  /** The owner of `keys` and `heads`. Copies of a node share both arrays until an entry is added or removed. */
   keysOwner: Owner;
   readonly leaf: true;
   keys: string[];
@@ -42,9 +42,9 @@ export type Node<V> = Leaf<V> | Branch<V>;
 const two32 = 0x1_0000_0000;
 
 /**
- * The first eight bytes of a key as a number that never orders two keys the other way round, so that a search reads
- * one array of numbers instead of a string for each key it looks at (a cache miss each). Of the key of an int within
- * 2^53 it is the int itself; of longer or denser keys it is the same for some, which are then compared as strings.
+ * The first eight bytes of a key as a number that never reverses key order. A search compares these numbers, which
+ * avoids a cache miss per string. The head of an int key within 2^53 is the int itself. Keys with equal heads are
+ * compared as strings.
  */
 export function headOf(key: string): number {
   let high = 0;
@@ -67,7 +67,7 @@ export function lowerBound({ keys, heads }: Node<unknown>, head: number, key: st
     const middle = (low + high) >>> 1;
     const other = heads[middle] as number;
     if (other === head) {
-      // Nearly always the key itself, and that is seen sooner than which of two is the lesser.
+      // Equal heads nearly always mean equal keys, and testing equality is faster than ordering.
       const same = keys[middle] as string;
       if (same === key) return middle;
       if (same < key) low = middle + 1;
@@ -78,7 +78,7 @@ export function lowerBound({ keys, heads }: Node<unknown>, head: number, key: st
   return low;
 }
 
-/** Whether `key` is the one in place `at`. Most that are not there differ in the head, which is at hand. */
+/** Whether `key` is at index `at`. Compares the heads first, which rules out most absent keys cheaply. */
 export const isAt = ({ keys, heads }: Node<unknown>, at: number, head: number, key: string): boolean =>
   at < heads.length && heads[at] === head && keys[at] === key;
 
@@ -95,7 +95,7 @@ export function childIndex({ keys, heads }: Branch<unknown>, head: number, key: 
   return low - 1;
 }
 
-/** The node as `owner` may change its values or children. */
+/** The node, or a copy of it, whose values or children `owner` may change. */
 export function editable<V>(node: Node<V>, owner: Owner): Node<V> {
   if (node.owner === owner) return node;
   const { keysOwner, keys, heads } = node;
@@ -104,7 +104,7 @@ export function editable<V>(node: Node<V>, owner: Owner): Node<V> {
     : { owner, keysOwner, leaf: false, keys, heads, children: node.children.slice() };
 }
 
-/** Makes the keys of an editable node the owner's own, before entries come or go. */
+/** Copies an editable node's keys if they are shared. Call it before adding or removing entries. */
 export function ownKeys(node: Node<unknown>, owner: Owner): void {
   if (node.keysOwner === owner) return;
   node.keys = node.keys.slice();
@@ -112,7 +112,7 @@ export function ownKeys(node: Node<unknown>, owner: Owner): void {
   node.keysOwner = owner;
 }
 
-/** Puts a child behind child `i` of an editable branch that has room for it. */
+/** Inserts a child after child `i` of an editable branch that is not full. */
 function insertChild<V>(parent: Branch<V>, i: number, key: string, child: Node<V>, owner: Owner): void {
   assert(parent.keys.length < nodeMax, 'a branch was split before it is full');
   ownKeys(parent, owner);
@@ -132,7 +132,7 @@ function splitAt<V>(node: Node<V>, at: number, owner: Owner): Node<V> {
   return { owner, keysOwner: owner, leaf: false, keys, heads, children: node.children.splice(at) };
 }
 
-/** Splits the full, editable child `i` of an editable branch. An append at the right edge leaves the left half full. */
+/** Splits the full, editable child `i` of an editable branch. An append at the right edge keeps the left leaf full. */
 export function splitChild<V>(parent: Branch<V>, i: number, key: string, owner: Owner): void {
   const child = parent.children[i] as Node<V>;
   const last = child.keys[child.keys.length - 1] as string;
@@ -141,7 +141,7 @@ export function splitChild<V>(parent: Branch<V>, i: number, key: string, owner: 
   insertChild(parent, i, append ? key : (right.keys[0] as string), right, owner);
 }
 
-/** Appends the entries of the right neighbour, which `separator` parts from the editable `left`. */
+/** Appends the entries of `right` to its editable neighbour `left`. `separator` is the parent's key between them. */
 function append<V>(left: Node<V>, right: Node<V>, separator: string, owner: Owner): void {
   ownKeys(left, owner);
   for (let k = 0; k < right.keys.length; k++) {
@@ -156,8 +156,8 @@ function append<V>(left: Node<V>, right: Node<V>, separator: string, owner: Owne
   } else assert(false, 'neighbours are of one level');
 }
 
-/** Gives the thin child `i` of an editable branch entries of a neighbour, or makes the two one. */
-export function feedChild<V>(parent: Branch<V>, i: number, owner: Owner): void {
+/** Merges the underfull child `i` of an editable branch with a neighbour, or shares their entries evenly. */
+export function rebalanceChild<V>(parent: Branch<V>, i: number, owner: Owner): void {
   const at = i > 0 ? i - 1 : i;
   const left = editable(parent.children[at] as Node<V>, owner);
   append(left, parent.children[at + 1] as Node<V>, parent.keys[at + 1] as string, owner);
@@ -175,7 +175,7 @@ export function feedChild<V>(parent: Branch<V>, i: number, owner: Owner): void {
   parent.children[at + 1] = half;
 }
 
-/** The leaf with `value` in place `at`: the same one where it may be changed. */
+/** Sets the value at index `at`. Returns a copy unless `owner` owns the leaf. */
 export function withValue<V>(leaf: Leaf<V>, at: number, value: V, owner: Owner): Leaf<V> {
   const own = editable(leaf, owner);
   assert(own.leaf, 'a copy of a leaf is a leaf');
@@ -183,7 +183,7 @@ export function withValue<V>(leaf: Leaf<V>, at: number, value: V, owner: Owner):
   return own;
 }
 
-/** The leaf with an entry more before place `at`: the same one where it may be changed. */
+/** Inserts an entry at index `at`. Returns a copy unless `owner` owns the leaf and its keys. */
 export function withEntry<V>(leaf: Leaf<V>, at: number, key: string, value: V, owner: Owner): Leaf<V> {
   assert(leaf.keys.length < nodeMax, 'a leaf was split before it is full');
   const head = headOf(key);
@@ -201,7 +201,7 @@ export function withEntry<V>(leaf: Leaf<V>, at: number, key: string, value: V, o
   };
 }
 
-/** Shifts by hand, which is several times faster than `splice`: that also makes a list of what it took out. */
+/** A loop is several times faster than `splice`, which also allocates an array of the removed items. */
 function insertEntry<V>({ keys, heads, values }: Leaf<V>, at: number, key: string, head: number, value: V): void {
   keys.push(key);
   heads.push(head);
@@ -216,7 +216,7 @@ function insertEntry<V>({ keys, heads, values }: Leaf<V>, at: number, key: strin
   values[at] = value;
 }
 
-/** Takes the entry with this key out of place `at` of an editable leaf. */
+/** Removes the entry with this key from index `at` of an editable leaf. */
 export function removeEntry<V>(leaf: Leaf<V>, at: number, key: string, owner: Owner): void {
   assert(leaf.keys[at] === key, 'the key found before is found again');
   ownKeys(leaf, owner);

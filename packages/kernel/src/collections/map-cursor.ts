@@ -1,22 +1,22 @@
 import { assert } from '@kimberlite/base';
 import { type Branch, childIndex, depthMax, headOf, type Leaf, lowerBound, type Node } from './b-tree.ts';
 
-/** What a cursor is on. */
-interface Walked<V> {
+/** The map that a cursor reads. */
+interface CursorSource<V> {
   tree(): Node<V>;
-  /** Counts up whenever a cursor may no longer be where it was. */
+  /** Increases whenever a cursor's position may have become invalid. */
   readonly moves: number;
 }
 
 /**
- * A place in a map. `key` is undefined past the end. Used as
- * `for (const at = map.ascend(low); at.key !== undefined && at.key < high; at.next())`. It stays valid whatever becomes of
- * the map: it goes on behind its key in what the map holds by then, which for a version that was handed out is the same.
+ * A position in a map. `key` is undefined past the end. Used as `for (const at = map.ascend(low); at.key !== undefined
+ * && at.key < high; at.next())`. It stays valid if the map changes: it continues after its key in the map's current
+ * entries.
  */
 export class MapCursor<V> {
   key: string | undefined;
   private held: V | undefined;
-  private readonly map: Walked<V>;
+  private readonly map: CursorSource<V>;
   private moves = 0;
   private branches: Branch<V>[] = [];
   private places: number[] = [];
@@ -24,7 +24,7 @@ export class MapCursor<V> {
   private place = 0;
   private readonly up: boolean;
 
-  constructor(map: Walked<V>, bound: string | undefined, up: boolean) {
+  constructor(map: CursorSource<V>, bound: string | undefined, up: boolean) {
     this.map = map;
     this.up = up;
     this.seek(bound);
@@ -39,7 +39,7 @@ export class MapCursor<V> {
   next(): void {
     assert(this.key !== undefined, 'a cursor past the end does not move');
     if (this.moves !== this.map.moves) {
-      // No key lies between this one and it with a character behind.
+      // Appending a zero byte gives the next possible key.
       this.seek(this.up ? `${this.key}\u0000` : this.key);
       return;
     }
@@ -47,7 +47,7 @@ export class MapCursor<V> {
     this.settle();
   }
 
-  /** Going up, to the first key at least `bound`; going down, to the last below it (undefined: the last of all). */
+  /** Ascending, seeks the first key at or above `bound`. Descending, the last key below it. Undefined: no bound. */
   private seek(bound: string | undefined): void {
     const head = bound === undefined ? 0 : headOf(bound);
     let node = this.map.tree();
@@ -67,9 +67,9 @@ export class MapCursor<V> {
     this.settle();
   }
 
-  /** Reads the entry at the place, which may be in a neighbouring leaf. */
+  /** Reads the entry at the current position, which may be in a neighbouring leaf. */
   private settle(): void {
-    if ((this.place < 0 || this.place >= this.node.keys.length) && !this.turnLeaf()) {
+    if ((this.place < 0 || this.place >= this.node.keys.length) && !this.nextLeaf()) {
       this.key = undefined;
       this.held = undefined;
       return;
@@ -79,8 +79,8 @@ export class MapCursor<V> {
     assert(this.key !== undefined, 'only the root may be an empty leaf');
   }
 
-  /** Moves on to the neighbouring leaf. False: there is none. */
-  private turnLeaf(): boolean {
+  /** Moves to the neighbouring leaf. Returns false if there is none. */
+  private nextLeaf(): boolean {
     const step = this.up ? 1 : -1;
     let level = this.branches.length - 1;
     while (level >= 0) {

@@ -4,7 +4,7 @@ import {
   childIndex,
   depthMax,
   editable,
-  feedChild,
+  rebalanceChild,
   headOf,
   isAt,
   lowerBound,
@@ -20,16 +20,17 @@ import {
 } from './b-tree.ts';
 import { MapCursor } from './map-cursor.ts';
 
-// A persistent ordered map. Every version stays what it was, and yet the newest one is changed at hardly more than the
-// price of a mutable tree: it takes the tree over from the version before, which keeps what was changed since and makes a
-// tree of its own only when somebody looks at it (Baker's trick for arrays: "Shallow Binding in Lisp 1.5", 1978). States
-// move on from batch to batch, and next to none of the old ones is ever looked at.
+// A persistent ordered map whose newest version is almost as cheap to change as a mutable tree. The newest version
+// takes over its predecessor's tree. The predecessor keeps an undo list, and rebuilds its own tree only if it is read,
+// which is rare (Baker, "Shallow Binding in Lisp 1.5", 1978).
 
-/** Identity of one batch of changes, which changes the maps it has made in place. Not to be used again once one is handed out. */
+/**
+ * The token of one batch, which changes the maps that it created in place. Do not reuse it once one of them is shared.
+ */
 export interface Edit {
-  /** Whoever goes on from maps of another branch leaves them their trees: they are kept to be read (see `branch`). */
+  /** An edit does not take over the trees of another branch's maps, so those stay cheap to read (see `branchOf`). */
   readonly branch: number;
-  /** Versions that gave its maps their trees, and are told what those change. */
+  /** The versions whose trees this edit took over. Its changes are recorded in their undo lists. */
   readonly before: Version[];
   /** Makes byte maps copy the pages they change, instead of logging every record that they replace. */
   copiesPages: boolean;
@@ -45,45 +46,45 @@ interface Version {
 export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages: false });
 
 /**
- * Its maps are handed out, and change no more. What was there before their last change is from now on for the old versions
- * alone to keep: a table that is emptied and then left alone would hold its last rows for ever.
+ * Ends an edit whose maps are kept. From now on only the old versions refer to the undo lists. Otherwise a table that
+ * is emptied and never written again would keep its last rows alive.
  */
 export function endEdit({ before }: Edit): void {
   for (const version of before) version.settle?.();
   before.length = 0;
 }
 
-/** Its maps are dropped: those before them take their trees back, or would keep what was tried until somebody looks. */
+/** Discards an edit's maps. Their predecessors take their trees back now, so that the discarded changes are freed. */
 export function dropEdit({ before }: Edit): void {
   for (const version of before) version.reinstate();
   before.length = 0;
 }
 
-/** What a version has that newer ones have not, newest last: keys and their values, undefined where there was none. */
+/** The values that a newer version replaced, newest last. Undefined means that the key was absent. */
 interface Undo<V> {
   readonly keys: string[];
   readonly values: (V | undefined)[];
 }
 
-/** Changes for which a version without a tree keeps what was there, however few entries the map has. */
+/** Changes that may be recorded for undoing before a version keeps its tree, however small the map is. */
 const undoneMin = 1_024;
 
 /** A persistent ordered map from byte strings to values. */
 export class OrderedMap<V> {
-  /** Null: a newer version took it. Then there are `newer` and `undo`. */
+  /** Null if a newer version took the tree. `newer` and `undo` are then set. */
   private root: Node<V> | null;
   private count: number;
   private readonly edit: Edit | null;
   private readonly branch: number;
-  /** Of the nodes that no other map has. Null: all may be in others, and whoever changes them next begins anew. */
+  /** Marks the nodes that no other map shares. Null if all may be shared; the next change then creates a new owner. */
   private owner: Owner | null = null;
   private newer: OrderedMap<V> | null = null;
   private undo: Undo<V> | null = null;
-  /** The `undo` of the version this one goes on from, as long as that needs it. */
+  /** The predecessor's `undo`, while changes must be recorded in it. */
   private former: Undo<V> | null = null;
   /** Changes since the last version that kept its tree. */
   private undone = 0;
-  /** Counts up whenever a cursor may no longer be where it was. */
+  /** Increases whenever a cursor's position may have become invalid. */
   moves = 0;
 
   private constructor(root: Node<V>, count: number, edit: Edit | null, branch = 0) {
@@ -102,7 +103,7 @@ export class OrderedMap<V> {
     return this.count;
   }
 
-  /** Its tree, for those who only look. */
+  /** The tree, for reading only. */
   tree(): Node<V> {
     return this.root ?? this.recall();
   }
@@ -156,22 +157,19 @@ export class OrderedMap<V> {
     return map;
   }
 
-  /**
-   * The same map for somebody who tries something out, or looks at what was: this one keeps its tree, and stays the one
-   * that is cheap to go on from.
-   */
+  /** A copy for tentative changes. This map keeps its tree, so it stays cheap to read and to change. */
   apart(edit: Edit): OrderedMap<V> {
     const map = new OrderedMap(this.tree(), this.count, edit);
     this.owner = null;
     return map;
   }
 
-  /** A cursor on the first key at least `from` (`''`: the first of all). */
+  /** A cursor on the first key at or above `from`. */
   ascend(from = ''): MapCursor<V> {
     return new MapCursor(this, from, true);
   }
 
-  /** A cursor on the last key below `before` (`undefined`: the last of all), going down. */
+  /** A descending cursor on the last key below `before`, or on the last key if `before` is undefined. */
   descend(before?: string): MapCursor<V> {
     return new MapCursor(this, before, false);
   }
@@ -180,7 +178,7 @@ export class OrderedMap<V> {
     this.tree();
   }
 
-  /** The next version keeps no longer what it changes: it is done, or this one has a tree of its own. */
+  /** Stops recording the next version's changes, because it is complete or this version has its own tree again. */
   settle(): void {
     if (this.newer !== null) this.newer.former = null;
   }
@@ -195,8 +193,8 @@ export class OrderedMap<V> {
 
   private next(edit: Edit | null): OrderedMap<V> {
     const root = this.tree();
-    // One leaf is copied sooner than a change is undone. And a version that somebody keeps without looking at it must
-    // not make everything there ever was stay in memory: now and then one keeps its tree, and all before it end there.
+    // Copying a single leaf is cheaper than undoing a change. A version also keeps its tree after many changes, which
+    // ends the chain of undo lists: otherwise one retained old version would keep every later value alive.
     const isKept = edit !== null && edit.branch !== this.branch;
     if (root.leaf || isKept || this.undone > Math.max(undoneMin, this.count)) {
       this.owner = null;
@@ -215,7 +213,7 @@ export class OrderedMap<V> {
     return next;
   }
 
-  /** Makes this version's tree again: that of the next newer version that has one, without what was changed since. */
+  /** Rebuilds this version's tree by undoing changes in that of the nearest newer version that has one. */
   private recall(): Node<V> {
     const between: OrderedMap<V>[] = [this];
     let { newer: newest } = this;
@@ -246,7 +244,7 @@ export class OrderedMap<V> {
     }
   }
 
-  /** Keeps what was there for the version before. */
+  /** Records the replaced value for the predecessor. */
   private note(key: string, value: V | undefined): void {
     this.moves += 1;
     if (this.former === null) return;
@@ -258,8 +256,8 @@ export class OrderedMap<V> {
   private put(key: string, value: V): void {
     const owner = this.owner as Owner;
     const head = headOf(key);
-    let node = this.roomyRoot(key, owner);
-    // The place of the node that is looked at: in its parent, or the map's root.
+    let node = this.nonFullRoot(key, owner);
+    // The current node's parent, or null at the root.
     let parent: Branch<V> | null = null;
     let place = 0;
     for (let depth = 0; depth < depthMax; depth++) {
@@ -282,15 +280,15 @@ export class OrderedMap<V> {
         child = node.children[place] as Node<V>;
       }
       parent = node;
-      // A leaf is copied together with what is done to it.
+      // `withValue` and `withEntry` copy a leaf while they change it.
       node = child.leaf ? child : editable(child, owner);
       parent.children[place] = node;
     }
     assert(false, 'the tree exceeds the maximum depth');
   }
 
-  /** The root with room for one more entry; a branch may be changed. */
-  private roomyRoot(key: string, owner: Owner): Node<V> {
+  /** The root, split first if it is full. If it is a branch, it is editable. */
+  private nonFullRoot(key: string, owner: Owner): Node<V> {
     const root = this.root as Node<V>;
     if (root.leaf && root.keys.length < nodeMax) return root;
     const own = editable(root, owner);
@@ -302,7 +300,7 @@ export class OrderedMap<V> {
     return grown;
   }
 
-  /** Takes away an entry that is there. */
+  /** Removes an entry, which must exist. */
   private remove(key: string, value: V): void {
     this.note(key, value);
     const owner = this.owner as Owner;
@@ -319,7 +317,7 @@ export class OrderedMap<V> {
       }
       let i = childIndex(node, head, key);
       if ((node.children[i] as Node<V>).keys.length <= nodeMin && node.children.length > 1) {
-        feedChild(node, i, owner);
+        rebalanceChild(node, i, owner);
         i = childIndex(node, head, key);
       }
       const child = editable(node.children[i] as Node<V>, owner);

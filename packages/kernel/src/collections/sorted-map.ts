@@ -10,7 +10,7 @@ export interface Cursor<V> {
 export interface SortedMap<V> {
   readonly size: number;
   get(key: string): V | undefined;
-  /** A cursor on the first key at or above `from`. A caller that stops at `until` can save work by saying so. */
+  /** A cursor on the first key at or above `from`. Passing `until`, where the caller will stop, can save work. */
   ascend(from?: string, until?: string): Cursor<V>;
   /** A cursor on the last key below `before`, going down. */
   descend(before?: string, until?: string): Cursor<V>;

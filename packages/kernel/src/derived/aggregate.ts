@@ -9,11 +9,11 @@ import { aggregateKinds } from '../validation/validate-aggregates.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 import { columnRules } from '../values/column-rules.ts';
 
-// `groupBy` and `aggregates` against a table: what comes out, and of which columns.
+// Resolves `groupBy` and `aggregates` against a table's columns.
 
 export type AggregateKind = 'count' | 'sum' | 'avg' | 'min' | 'max' | 'countDistinct';
 
-/** One aggregate of a table: what of which column. */
+/** One aggregate, resolved against a table. */
 export interface Fold {
   readonly kind: AggregateKind;
   /** Place of its column; -1 for a count of rows. */
@@ -21,18 +21,18 @@ export interface Fold {
   readonly type: ColumnType;
 }
 
-/** `groupBy` and `aggregates` against a table. */
+/** `groupBy` and `aggregates`, resolved against a table. */
 export interface Grouping {
   /** Places of the columns that rows of one group have in common. */
   readonly by: readonly number[];
   readonly folds: readonly Fold[];
   /** Places of all columns that it reads, ascending. */
   readonly places: readonly number[];
-  /** Columns of the rows that come out: those of `by`, then one an aggregate. */
+  /** The result's columns: those of `by`, then one per aggregate. */
   readonly columns: readonly Column[];
 }
 
-/** What is asked for and, but for `count`, of which column. */
+/** The aggregate's kind and its column. A count of rows has no column. */
 export function partsOf(aggregate: Aggregate): readonly [AggregateKind, string | undefined] {
   if (aggregate === 'count') return ['count', undefined];
   const members: Readonly<Partial<Record<AggregateKind, string>>> = aggregate;

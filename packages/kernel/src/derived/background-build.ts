@@ -9,46 +9,46 @@ import { workRowsMax, workRowsPerOp } from '../limits.ts';
 import { spentIn, type TableState } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 
-// What is made of the rows of a table and kept up with each write. On a table with many rows it is filled in slices: it
-// is there at once, has every row that is written from then on, and takes the others in the order of their keys. Which
-// rows it has follows from its record and theirs, so this is all that has to be known to go on after a restart.
+// Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
+// in slices: they include every row written after their creation, and add the older rows in key order. `created` and
+// `filled` therefore determine which rows they include, and are enough to resume a build after a restart.
 
 export interface Derived {
   readonly kind: 'index' | 'projection';
   readonly key: string;
   readonly tenantId: number;
-  /** Name of the table whose rows it is made of. */
+  /** Name of the source table. */
   readonly table: string;
-  /** Position of the command that made it. */
+  /** Position of the command that created it. */
   readonly created: number;
-  /** Has the rows up to this key, and all that were written after it was created; null: all there are. */
+  /** The last key that the build has reached, or null once it is complete. */
   filled: string | null;
-  /** What was wrong with a row that it could not take. It has none any more then, until it is dropped. */
+  /** Why the build failed, or null. After a failure it stays empty until it is dropped. */
   problem: string | null;
 }
 
 export const newlyDerived = { filled: '', problem: null } as const;
 
-/** Whether it has the row with this key and version. */
+/** Whether the index or projection includes the row with this key and version. */
 export const includes = ({ created, filled, problem }: Derived, key: string, version: number): boolean =>
   filled === null || (problem === null && (version > created || key <= filled));
 
 export const isUnfinished = ({ filled, problem }: Derived): boolean => filled !== null && problem === null;
 
-/** The progress as it is encoded: nothing, once all rows are in. */
+/** The encoded progress of a build. Both fields are omitted once it is complete. */
 export const progressPlain = ({ filled, problem }: Derived) => ({
   filled: filled ?? undefined,
   problem: problem ?? undefined,
 });
 
-/** What is left to do of it; nothing, where that is not said. */
+/** The inverse of `progressPlain`. */
 export function readProgress(value: unknown): { readonly filled?: string; readonly problem?: string } {
   if (!isRecord(value) || typeof value['filled'] !== 'string') return {};
   const { filled, problem } = value;
   return typeof problem === 'string' ? { filled, problem } : { filled };
 }
 
-/** Gives it at most so many of the rows it has not yet, the least keys first. Ends early with the reason if it cannot have one. */
+/** Adds up to `rowsMax` of the remaining rows in key order. Stops at a row that is rejected, and returns the error. */
 export function fill(
   table: TableState,
   derived: Derived,
@@ -56,7 +56,7 @@ export function fill(
   take: (key: string, row: StoredRow) => KernelError | undefined,
 ): KernelError | undefined {
   const { filled, created } = derived;
-  // No key lies between one and the same with a character behind.
+  // Appending a zero byte gives the next possible key.
   const at = table.rows.ascend(filled === '' ? '' : `${filled}\u0000`);
   for (let rows = 0; at.key !== undefined; rows++, at.next()) {
     if (rows === rowsMax) return undefined;
@@ -69,7 +69,7 @@ export function fill(
   return undefined;
 }
 
-/** Rows of the table that something new may take at once. The others, if there are more, come in slices. */
+/** Reserves the rows that a new index or projection processes immediately. The rest is built in slices. */
 export function rowsAtOnce(draft: Draft, table: TableState): number {
   const spent = spentIn(draft, draft.op);
   const rows = Math.min(table.rows.size, workRowsMax, workRowsPerOp - spent.filled);
@@ -78,10 +78,10 @@ export function rowsAtOnce(draft: Draft, table: TableState): number {
   return rows;
 }
 
-/** What is still to be filled. Key: `intKey(created)`, so that it is done in the order in which it began. */
+/** A build in progress. Key: `intKey(created)`, so that builds run in order of creation. */
 export type Unfinished = Pick<Derived, 'kind' | 'key'>;
 
-/** Keeps it among the unfinished work for as long as there is some. */
+/** Lists a build in `draft.work` while it is unfinished, and removes it afterwards. */
 export function noteProgress(draft: Pick<Draft, 'work' | 'edit'>, derived: Derived): void {
   const { kind, key } = derived;
   const at = intKey(derived.created);
@@ -90,14 +90,14 @@ export function noteProgress(draft: Pick<Draft, 'work' | 'edit'>, derived: Deriv
     : draft.work.delete(at, draft.edit);
 }
 
-/** It goes, finished or not. */
+/** Removes the build of an index or projection that is being dropped. */
 export function forgetWork(draft: Draft, derived: Derived): void {
   if (isUnfinished(derived)) draft.work = draft.work.delete(intKey(derived.created), draft.edit);
 }
 
-/** How something derived is filled. */
+/** The steps of a build that differ between indexes and projections. */
 export interface BuildSteps {
-  /** Hashes its record into `out`. Gives the bytes it counts for, with what is in it. */
+  /** Hashes its record into `out`. Returns the bytes that it counts for, including its content. */
   readonly digest: (out: Digest) => number;
   readonly take: (key: string, row: StoredRow) => KernelError | undefined;
   readonly empty: () => void;
@@ -105,7 +105,7 @@ export interface BuildSteps {
 
 const entity = new Digest();
 
-/** Goes on with it, within the budget. Where it cannot have a row it fails: lets go of all, and stays to say so. */
+/** Builds the next slice. If a row is rejected or exceeds the budget, empties the structure and records the problem. */
 export function continueBuild(
   draft: Draft,
   derived: Derived & { readonly name: string },

@@ -1,21 +1,21 @@
 import { assert } from '@kimberlite/base';
 
-// Sums that do not depend on the order of their terms, and from which a term can be taken away again: queries and
-// projections add the same numbers in different orders and must agree to the last bit. Every finite double is a whole
-// number of 2^-1074, so a sum is kept as a whole number of some power of two and rounded once, when it is read.
+// Exact sums, which are independent of the order of their terms and support subtraction. Queries and projections add
+// the same numbers in different orders and must agree to the last bit. Every finite double is an integer multiple of
+// 2^-1074, so a sum is kept as an integer times a power of two, and rounded once when it is read.
 
-/** Exponent of the least bit of a double. */
+/** Exponent of the smallest positive double. */
 const exponentMin = -1074;
-/** Bits of the whole number that a double is a power of two times. */
+/** Bits in a double's significand. */
 const precision = 53;
 
 const bits = new DataView(new ArrayBuffer(8));
 
-/** Zero bits at the low end of a number that is not 0, in two's complement as well. */
+/** The trailing zero bits of a non-zero number, which may be negative. */
 function trailingZeros(value: bigint): number {
   assert(value !== 0n, 'zero has no lowest bit');
   let zeros = 0;
-  // A sum has at most a few thousand bits, of which each turn passes 32.
+  // Terminates quickly: a sum has at most a few thousand bits, and each iteration skips 32.
   for (let rest = value; ; rest >>= 32n, zeros += 32) {
     const low = Number(BigInt.asIntN(32, rest));
     if (low !== 0) return zeros + 31 - Math.clz32(low & -low);
@@ -28,7 +28,7 @@ const bitLength = (value: bigint): number => value.toString(2).length;
 function nearest(numerator: bigint, denominator: bigint): number {
   assert(numerator > 0n && denominator > 0n, 'the numerator and denominator are positive');
   let exponent = bitLength(numerator) - bitLength(denominator) - precision;
-  // The lengths give the quotient's within one bit: it has 53 bits at this exponent or 54.
+  // The bit lengths give the quotient's length to within one: at this exponent it has 53 or 54 bits.
   const wide = exponent >= 0 ? numerator : numerator << BigInt(-exponent);
   if (wide / (exponent >= 0 ? denominator << BigInt(exponent) : denominator) >= 1n << BigInt(precision)) exponent++;
   exponent = Math.max(exponent, exponentMin);
@@ -38,12 +38,12 @@ function nearest(numerator: bigint, denominator: bigint): number {
   let quotient = upper / lower;
   const twice = (upper - quotient * lower) * 2n;
   if (twice > lower || (twice === lower && (quotient & 1n) === 1n)) quotient += 1n;
-  // The quotient's top bit, where it has all 53, adds the one that the exponent field of a normal number needs.
+  // In a normal number the quotient has all 53 bits, and its top bit adds the missing 1 to the exponent field.
   bits.setBigUint64(0, (BigInt(exponent - exponentMin) << BigInt(precision - 1)) + quotient);
   return bits.getFloat64(0);
 }
 
-/** A sum in its one form: `units * 2 ** exponent`, `units` odd unless the exponent is 0, which is its most. */
+/** A sum in canonical form: `units * 2 ** exponent`. The exponent is at most 0, and `units` is odd unless it is 0. */
 export interface SumParts {
   readonly units: bigint;
   readonly exponent: number;
@@ -70,15 +70,15 @@ function partsOf(value: number): SumParts {
   return { units: value < 0 ? -size : size, exponent: Math.max(field, 1) - 1 + exponentMin };
 }
 
-/** What the processor loses when it adds `b` to `a` and gets `sum`: exact (Knuth's TwoSum), NaN near overflow. */
+/** The exact rounding error of `sum = a + b` (Knuth's TwoSum). NaN near overflow. */
 export function lostIn(sum: number, a: number, b: number): number {
   const back = sum - a;
   return a - (sum - back) + (b - back);
 }
 
 /**
- * Exact sum of ints or of finite floats. Nearly every term costs a few additions of the processor, whose rounding errors
- * are summed too; what even those cannot hold goes into a large integer.
+ * An exact sum of ints or finite floats. Most terms cost a few floating-point additions, whose rounding errors are
+ * summed too. Any remaining error goes into a bigint.
  */
 export class ExactSum {
   private kept: SumParts;
@@ -107,12 +107,12 @@ export class ExactSum {
     } else this.kept = join(this.kept, partsOf(value));
   }
 
-  /** Takes away a value that was added before. */
+  /** Subtracts a value that was added before. */
   subtract(value: number | bigint): void {
     this.add(-value);
   }
 
-  /** Equal sums have equal parts, whatever they were added up from. */
+  /** Equal sums have equal parts, whatever their terms were. */
   parts(): SumParts {
     return join(join(this.kept, partsOf(this.high)), partsOf(this.low));
   }
@@ -135,7 +135,7 @@ export class ExactSum {
     const { units, exponent } = this.parts();
     if (units === 0n) return 0;
     const size = nearest(units < 0n ? -units : units, BigInt(count) << BigInt(-exponent));
-    // Half the least double, as a mean, is 0, and 0 has no sign.
+    // A negative mean can round to zero, which must not become -0.
     return units < 0n ? 0 - size : size;
   }
 }

@@ -8,8 +8,8 @@ import { isInt64, normalInt } from '../values/text-forms.ts';
 import type { Cell, StoredRow } from '../values/value.ts';
 import { columnRules } from '../values/column-rules.ts';
 
-// A group of rows and what is reckoned of them. Every result follows from which rows are in it and not from the order in
-// which they came and went, so it is the same on a replica that has seen all of them and on one that read a checkpoint.
+// A group of rows and its aggregates. Results depend only on the group's current rows, not on the order of writes, so a
+// replica that applied every write agrees with one that loaded a checkpoint.
 
 type Given = Exclude<Cell, null>;
 
@@ -19,7 +19,7 @@ interface Counted {
   readonly count: number;
 }
 
-/** The values of one column, nulls left out. The least and the greatest have to survive that they are taken away. */
+/** Aggregates the non-null values of one column. The minimum and maximum must stay correct when a value is removed. */
 class Values {
   private readonly fold: Fold;
   private readonly edit: Edit | null;
@@ -35,7 +35,7 @@ class Values {
     this.ordered = from?.ordered ?? OrderedMap.empty();
   }
 
-  /** One row more or fewer has this value. Gives the bytes that came or, negative, went. */
+  /** Adds or removes one occurrence of a value. Returns the change in bytes. */
   change(cell: Given, by: 1 | -1): number {
     this.count += by;
     if (this.fold.kind === 'count') return 0;
@@ -69,7 +69,7 @@ class Values {
   }
 }
 
-/** Null where the type of the result cannot hold it, though its terms were all of that type. */
+/** Null if the result overflows its type. */
 export function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): Cell {
   if (kind === 'sum' && columnRules[type].cell === 'integer') {
     const whole = sum.toInt();
@@ -79,12 +79,12 @@ export function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): C
   return Number.isFinite(rounded) ? rounded : null;
 }
 
-/** Rows that have the values of `by` in common. It reads like a row of its own: those values, then the aggregates. */
+/** The rows with equal values in the `by` columns. It reads as one row: those values, then the aggregates. */
 export class Group implements StoredRow {
   readonly edit: Edit | null;
-  /** Of what it belongs to: that of a row in it would be gone with the row. */
+  /** The version of the group's source. It cannot be a member row's version, because that row may be removed. */
   readonly version: number;
-  /** Rows in it. */
+  /** The number of rows. */
   size: number;
   private readonly grouping: Grouping;
   private readonly common: readonly Cell[];
@@ -100,18 +100,18 @@ export class Group implements StoredRow {
     this.values = grouping.folds.map((fold, i) => new Values(fold, edit, from?.values[i]));
   }
 
-  /** The group of a row, without it. */
+  /** Creates the empty group that this row belongs to. */
   static around(grouping: Grouping, row: readonly Cell[], version: number, edit: Edit | null): Group {
     const common = grouping.by.map((place) => row[place] as Cell);
     return new Group(grouping, common, version, edit);
   }
 
-  /** The group as the holder of `edit` may change it. */
+  /** The group, or a copy of it, that `edit` may change. */
   own(edit: Edit): Group {
     return this.edit === edit ? this : new Group(this.grouping, this.common, this.version, edit, this);
   }
 
-  /** A row with these cells comes or goes. Gives the bytes that came or, negative, went with it. */
+  /** Adds or removes a row with these cells. Returns the change in bytes. */
   change(row: readonly Cell[], by: 1 | -1): number {
     this.size += by;
     this.shown = null;
@@ -133,7 +133,7 @@ export class Group implements StoredRow {
     return bytes;
   }
 
-  /** Made when somebody looks: most groups change many times before. */
+  /** Computed on demand, because most groups change many times between reads. */
   get cells(): readonly Cell[] {
     const { grouping, values, common, size } = this;
     this.shown ??= [
@@ -144,11 +144,11 @@ export class Group implements StoredRow {
   }
 }
 
-/** Bytes that a group counts for without its least and greatest values. */
+/** Bytes that a group counts for, without the values kept for `min` and `max`. */
 export const emptyGroupBytes = (grouping: Grouping, key: string): number =>
   key.length + groupOverheadBytes + grouping.folds.length * valuesOverheadBytes;
 
-/** Characters of the longest key that a row would need in its group; it may be no longer than any other. */
+/** Length of the longest key that the row would add to its group. The usual key limit applies to it. */
 export function longestKey({ folds }: Grouping, row: readonly Cell[]): number {
   let longest = 0;
   for (const { kind, place, type } of folds) {

@@ -37,7 +37,7 @@ export function indexEntryKey(table: TableState, index: IndexState, key: string,
   return indexPartsKey(table, index.places, row) + key;
 }
 
-/** Why an index cannot have a row, whose indexed columns have the key `parts`: they are too long, or another row has them. */
+/** Why a row whose indexed columns encode to `parts` cannot be indexed: the key is too long, or violates uniqueness. */
 export function entryProblem(
   table: TableState,
   index: IndexState,

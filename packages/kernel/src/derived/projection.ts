@@ -17,12 +17,12 @@ import { rowTooLarge } from '../rejections/reject-row.ts';
 import type { TableState } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 
-// Projections: groups of a table's rows that are kept up with every write. Only the definition is encoded; the groups
-// are made of the rows, again while a state is read.
+// A projection is a set of groups that is updated with every write to its table. Only the definition is encoded;
+// decoding a state rebuilds the groups from the rows.
 
 export type GroupTable = TableState<OrderedMap<StoredRow>>;
 
-/** What a projection is, as its command says it. */
+/** A projection's definition, as given in its command. */
 export interface ProjectionParts {
   readonly name: string;
   readonly where: Where | undefined;
@@ -34,8 +34,8 @@ export interface ProjectionParts {
 export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'> {
   edit: Edit | null;
   /**
-   * As it is encoded: an empty record takes a few bytes there and more than fifty as an object, and each command that takes the
-   * projection further hashes it anew.
+   * Kept packed: an empty record takes a few bytes packed but over fifty as an object, and every step of the build
+   * hashes it again.
    */
   readonly where: Prepacked | undefined;
   readonly grouping: Grouping;
@@ -48,7 +48,7 @@ export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'>
   groupBytes: number;
 }
 
-/** Groups, of which there are none yet, as a table that queries see. */
+/** An empty set of groups, as a table that queries can read. */
 export const groupTable = (
   { by, columns }: Grouping,
   named: Pick<TableState, 'tenantId' | 'name' | 'created'>,
@@ -57,13 +57,13 @@ export const groupTable = (
   return makeTable({ tenantId, name, columns, keyPlaces: by.map((_, i) => i), created }, OrderedMap.empty<StoredRow>());
 };
 
-/** All rows together are a group also where there are none: their count is 0. */
+/** Without `groupBy` there is always one group, even for an empty table. Its count is then 0. */
 export function withGroupOfAll(groups: GroupTable, grouping: Grouping): GroupTable {
   if (grouping.by.length > 0 || groups.rows.size > 0) return groups;
   return { ...groups, rows: groups.rows.set('', Group.around(grouping, [], groups.created, null)) };
 }
 
-/** A projection without groups, or why the table cannot have it. */
+/** Creates a projection without groups. Fails if the definition does not fit the table. */
 export function makeProjection(
   table: TableState,
   parts: ProjectionParts,
@@ -78,7 +78,7 @@ export function makeProjection(
   return ok({
     ...parts,
     ...derived,
-    // Conditions are plain data by their definition; only their interfaces do not say so to the compiler.
+    // Conditions are plain data, although their interfaces do not declare it.
     where: parts.where && new Prepacked(parts.where as Plain),
     edit: null,
     grouping: grouping.value,
@@ -92,7 +92,7 @@ export function makeProjection(
 const isShown = ({ where, predicate }: ProjectionState, table: TableState, row: StoredRow): boolean =>
   where === undefined || new Matcher(predicate, table).matches(row);
 
-/** Puts a row into its group, or takes it out. The projection is the edit's own. */
+/** Adds a row to its group, or removes it. The edit must own the projection. */
 export function changeGroup(
   projection: ProjectionState,
   table: TableState,
@@ -114,7 +114,7 @@ export function changeGroup(
   view.rows = group.size === 0 ? view.rows.delete(key, edit) : view.rows.set(key, group, edit);
 }
 
-/** Bytes that a row would add to a projection, or why it cannot be in it. Takes it out of no other group. */
+/** Bytes that a row would add to a projection, or why it is rejected. Ignores what its previous version would free. */
 export function groupGrowth(projection: ProjectionState, table: TableState, row: StoredRow): number | KernelError {
   if (!isShown(projection, table, row)) return 0;
   const { grouping, view, name } = projection;
@@ -128,7 +128,7 @@ export function groupGrowth(projection: ProjectionState, table: TableState, row:
   return emptyGroupBytes(grouping, key) + group.growth(cells);
 }
 
-/** Bytes that the projections of a table need for a row that is to be written, or why one cannot have it. */
+/** Bytes that writing a row would add to the table's projections, or why one of them rejects it. */
 export function projectionsGrowth(draft: Draft, table: TableState, key: string, row: StoredRow): number | KernelError {
   let bytes = 0;
   for (const name of table.projections) {
@@ -140,7 +140,9 @@ export function projectionsGrowth(draft: Draft, table: TableState, key: string, 
   return bytes;
 }
 
-/** After a write: the row moves from its old group to its new one; null: it was not there, or is gone. */
+/**
+ * Moves a written row from its old group to its new one. The old row is null for an insert, the new one for a delete.
+ */
 export function moveInProjections(
   draft: Draft,
   table: TableState,

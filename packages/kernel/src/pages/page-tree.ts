@@ -12,7 +12,7 @@ const pageRecordsMax = 256;
 
 const fits = (liveBytes: number, count: number): boolean =>
   count < 2 || (liveBytes <= pageBytesMax && count <= pageRecordsMax);
-const isThin = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
+const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
 
 function sharedLength(a: string, b: string): number {
   let length = 0;
@@ -112,7 +112,7 @@ export class PageTree implements RecordSource {
     this.lastKey = null;
     this.liveBytes += growthBytes;
     if (!fits(page.liveBytes, page.count)) this.split(page);
-    else if (growthBytes < 0 && !(isThin(page) && this.mergeWithNeighbour(page))) page.shrink();
+    else if (growthBytes < 0 && !(isUnderfull(page) && this.mergeWithNeighbour(page))) page.shrink();
   }
 
   private after(page: Page): Page | undefined {

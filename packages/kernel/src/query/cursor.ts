@@ -8,11 +8,10 @@ import type { Query } from './query-types.ts';
 import type { Restored } from '../restore/restore.ts';
 import { parseBase64, toBase64 } from '../values/text-forms.ts';
 
-// A cursor names the last row of an answer by its place in the asked order, not by its place in some index:
-// it stays good when indexes come and go between two pages. It carries a hash of what was asked, so that it
-// cannot silently be used for something else.
+// A cursor identifies the last row of a page by its sort values, not by a position in an index, so it stays valid if
+// indexes are created or dropped between pages. It includes a hash of the query, so that other queries reject it.
 
-/** Where an answer ended. */
+/** The sort values and key of a page's last row. */
 export interface Place {
   /** Comparable forms of the `orderBy` columns. */
   readonly order: readonly string[];
@@ -26,19 +25,19 @@ interface Scope {
   readonly restored: Restored | null;
 }
 
-/** Identifies what a cursor belongs to: everything but page size, columns shown and explanation. */
+/** Hashes the query that a cursor belongs to, without `limit`, `select` and `explain`. */
 function shapeOf({ query, restored }: Scope): string {
   const { tenantId, table, where, groupBy, aggregates, orderBy, at } = query;
   const out = new Digest();
   scratch.reset();
-  // A query is plain data by its definition; only its interfaces do not say so to the compiler.
+  // A query is plain data, although its interfaces do not declare it.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, orderBy, at } as unknown as Plain);
   if (restored !== null) scratch.plain(restored.cluster);
   scratch.hash(out, zeroDigest);
   return out.hex();
 }
 
-/** By hand, which is many times as fast as `from` with a function: a part may be as long as a row. */
+/** A loop is many times faster than `Uint8Array.from` with a callback, and a part may be as long as a row. */
 function byteString(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
@@ -71,7 +70,7 @@ function byteStrings(value: Plain | undefined, count: number): readonly string[]
   return texts;
 }
 
-/** The place a cursor names; undefined when it is none, or belongs to another query. */
+/** Undefined if the cursor is malformed or belongs to another query. */
 export function decodeCursor(scope: Scope, text: string, orderCount: number, keyCount: number): Place | undefined {
   const bytes = parseBase64(text);
   const plain = bytes === undefined ? undefined : unpack(bytes);

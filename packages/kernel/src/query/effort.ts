@@ -68,7 +68,7 @@ export class Effort {
 
   /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
   prepare(map: object): boolean {
-    // The log reads the present. What earlier states cost differs between replicas.
+    // A query in the log reads the current state. The cost of reading earlier states differs between replicas.
     if (this.isInLog || !(map instanceof RecordMap)) return true;
     const { writes } = map.backlog;
     const isReady = writes <= undoneWritesMax || map.catchUp(undoneWritesMax);

@@ -27,13 +27,13 @@ import type { RowView } from '../values/row-view.ts';
 import { scratch } from '../codec/packed.ts';
 import { isAbsentAt, isHashedAt, valueAt } from '../pages/record.ts';
 
-// Time travel: a table as it was is the table as it is with its newest changes undone, as the tenant's change log has
-// them. So it reaches back as far as that is kept, costs the present nothing, and is the same on every replica.
+// A table's past is its current rows with the newest changes undone, using the tenant's change log. It reaches back as
+// far as the log is retained, adds no cost to writes, and is the same on every replica.
 
 export interface HistoricalTable {
-  /** It has today's columns, and today's indexes only if its rows have not changed since. */
+  /** It has the current columns, and the current indexes only if its rows have not changed since. */
   readonly table: QueryTable;
-  /** Behind which position it was like that, and when the change before that was made; 0: before all that are kept. */
+  /** The position that the table reflects, and the time of the last change up to it (0 if none is retained). */
   readonly position: number;
   readonly timestamp: number;
 }
@@ -99,7 +99,7 @@ class PastRows extends RecordMap<RowView> {
 const isLater = (change: WriteToLog, at: Moment): boolean =>
   'position' in at ? change.position > at.position : change.timestamp > at.timestamp;
 
-/** Whether every change since then is still in the log. */
+/** Whether every change after `at` is still in the log. */
 function reaches(log: ChangeLog, at: Moment, oldest: WriteToLog | undefined, created: number): boolean {
   if ('position' in at) return at.position >= log.floor;
   return log.floor === created || (oldest !== undefined && oldest.timestamp <= at.timestamp);
@@ -154,7 +154,7 @@ function* undoChanges(
     }
     last = change;
     if (!isLater(change, at)) break;
-    // It came after that moment, and the table after it. If another had this name before, its rows went with it.
+    // The table was created after the requested moment. The rows of an earlier table of this name are gone.
     if (change.position < table.created) return notFound;
     effort.examined += 1;
     if (effort.examined > effort.rowsMax) {
@@ -168,11 +168,11 @@ function* undoChanges(
   if (log !== undefined && !reaches(log, at, last, created)) {
     return err(positionUnavailable({ oldest: log.floor, newest: state.position }));
   }
-  // The newest change of then: between it and the moment that is asked for nothing changed.
+  // The last change at or before the requested moment.
   const newest = last !== undefined && !isLater(last, at) ? last : undefined;
   return ok({
     table: rows.isChanged ? { ...table, edit: null, rows, indexes: [] } : table,
-    // Never before the table: whoever goes on from an answer asks for its position.
+    // Never below the table's creation, because a client continues from the position of an answer.
     position: 'position' in at ? at.position : Math.max(newest?.position ?? 0, table.created),
     timestamp: newest?.timestamp ?? 0,
   });

@@ -19,7 +19,7 @@ import { findTenant, type KernelState, type QueryTable } from '../state/state.ts
 import { revocationsTable, sessionsTable, systemTable } from './system-tables.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 
-// A query brought together with its table: names become places.
+// Resolves the names in a query to places in its table.
 
 /** The part of a state that a query reads. */
 export interface QueryState
@@ -45,7 +45,7 @@ export interface QueryState
   readonly compared?: (characters: number) => void;
 }
 
-/** A query against the table it is about. */
+/** A query, resolved against its table. */
 export interface Prepared {
   readonly query: Query;
   readonly table: QueryTable;
@@ -53,7 +53,7 @@ export interface Prepared {
   readonly order: readonly Order[];
   readonly after: Place | undefined;
   readonly limit: number;
-  /** Places to show; below 0 what a row has beside its cells. */
+  /** Places of the selected columns. Negative numbers stand for `$version` and `$expiresAt`. */
   readonly shown: readonly number[];
 }
 
@@ -132,7 +132,7 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
   return accesses;
 }
 
-/** What `query` asks of a table; `where` instead of its own. */
+/** Resolves a query against a table, with `where` in place of the query's own condition. */
 export function prepare(
   state: QueryState,
   table: QueryTable,

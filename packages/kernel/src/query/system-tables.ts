@@ -18,10 +18,10 @@ import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value
 import { idempotencyAgeMaxUs } from '../limits.ts';
 import { oldestOutcome } from '../state/idempotency-window.ts';
 
-// `$tenants`, `$tables` and the like: built when asked for, as tables of their own, so that they are
-// queried like any other. Their sizes are bounded (tenantsMax, tablesPerTenantMax, indexesPerTableMax, base's sessionsMax).
+// System tables such as `$tenants` and `$tables` are built on demand and then queried like any other table. Their sizes
+// are bounded by tenantsMax, tablesPerTenantMax, indexesPerTableMax and base's sessionsMax.
 
-/** What the kernel's own state says. */
+/** The system tables that are built from the kernel's catalogue. */
 type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations'>;
 export type Catalogue = Pick<
   KernelState,
@@ -193,15 +193,15 @@ function indexCells(table: TableState, index: IndexState): Cell[] {
   ];
 }
 
-/** The row of a table that was looked at last, and its cells. */
+/** The most recently read row of a table, and its cells. */
 interface Latest {
   row: SystemRow | undefined;
   cells: readonly Cell[];
 }
 
 /**
- * A row whose cells are made when somebody looks: a table's schema may be a megabyte, and several as text, and those of all tables
- * together are more than the heap has room for.
+ * A row whose cells are built on demand. One table's schema may take several megabytes as text, so the schemas of all
+ * tables together may not fit in the heap.
  */
 class SystemRow implements StoredRow {
   readonly version: number;
@@ -224,7 +224,7 @@ class SystemRow implements StoredRow {
   }
 }
 
-/** A row to be: the cells of its key, its version, and all of its cells. */
+/** Describes a system row: its key's cells, its version, and a function that builds all its cells. */
 type RowToBe = readonly [key: readonly Cell[], version: number, make: () => readonly Cell[]];
 
 function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generator<RowToBe> {
@@ -268,7 +268,7 @@ function visibleTimers({ tables }: Catalogue, tenantId: number): QueryTable {
   return stored === undefined ? empty : { ...stored, edit: null, places: empty.places };
 }
 
-/** One of the system tables as a table; tenant 0 stands for all tenants, in `$tenants` only. */
+/** Builds a system table. In `$tenants` only, tenant 0 selects all tenants. */
 export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): QueryTable {
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
   if (name === timersTable) return visibleTimers(state, tenantId);

@@ -18,7 +18,7 @@ import { columnRules } from '../values/column-rules.ts';
 // Compiles `where` against a table: names become places, and values become key parts for the planner and comparable
 // values for the matcher. Both have the order that key.ts defines. A json column has equality only.
 
-/** What a query reads from: a table, or what looks like one. */
+/** The schema that a condition is compiled against. */
 export interface Readable {
   readonly tenantId: number;
   readonly name: string;
@@ -172,7 +172,7 @@ function compileColumn(table: Readable, name: string, given: unknown, version: n
   const path = own !== undefined ? { place: own, steps: [] } : version > 1 ? parsePath(table, name) : undefined;
   if (path === undefined) return [err(columnNotFound(table, name, columnNames(table)))];
   const { place, steps } = path;
-  // Validation lets no object through but one of operators.
+  // Validation accepts an object here only if it consists of operators.
   const { ignoreCase, ...operators } = isRecord(given) ? given : { eq: given, ignoreCase: false };
   const column = table.columns[place] as Column;
   const target: Target = { table, place, column, steps, ignoreCase: ignoreCase === true, version };

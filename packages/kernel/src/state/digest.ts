@@ -1,12 +1,14 @@
 import { assert } from '@kimberlite/base';
 import type { Lanes } from '../values/value.ts';
 
-// The state hash is a sum modulo 2^128 of one 128-bit hash per (part, key, value), so adding or removing an
-// entry costs that entry alone and the order of changes does not matter. The hash of an entry is
-// MurmurHash3 x86_128 (Appleby, public domain) with four seeds: it only has to find accidents and bugs, since
-// replicas trust each other; prepares are protected by SHA-256.
+// The state hash is a sum modulo 2^128 of one 128-bit hash per (part, key, value), so adding or removing an entry
+// hashes only that entry, and the order of changes does not matter. Entries are hashed with MurmurHash3 x86_128
+// (Appleby, public domain) with four seeds. It only has to detect corruption and bugs, because replicas trust each
+// other. Prepares are protected by SHA-256.
 
-/** The digits of a hash as code units: text put together digit by digit is a tree of pieces, many times its own size. */
+/**
+ * The digits of a hash as code units. Concatenating them one by one would build a rope many times the string's size.
+ */
 const hexUnits = new Array<number>(32).fill(0);
 
 /** A sum of hashes. Mutable; copy before sharing. */
@@ -110,7 +112,7 @@ function readPartly(data: DataView, at: number, left: number): number {
   return left >= 4 ? value : value & ((1 << (left * 8)) - 1);
 }
 
-/** Readable bytes there have to be behind what is hashed; what they are does not matter. */
+/** Bytes that must be readable after a hashed range. Their content does not affect the hash. */
 export const hashSlackBytes = 15;
 
 /** Hashes the bytes from `from` to `to` into `out`, seeded with `seed`. Bytes of the last block that are missing count as 0. */
@@ -122,11 +124,11 @@ function hashInto(out: Digest, seed: Lanes, data: DataView, from: number, to: nu
   let h4 = seed.d;
   for (let i = from; i < to; i += 16) {
     const left = to - i;
-    const isWhole = left >= 16;
-    const k1 = isWhole ? data.getInt32(i, true) : readPartly(data, i, left);
-    const k2 = isWhole ? data.getInt32(i + 4, true) : readPartly(data, i + 4, left - 4);
-    const k3 = isWhole ? data.getInt32(i + 8, true) : readPartly(data, i + 8, left - 8);
-    const k4 = isWhole ? data.getInt32(i + 12, true) : readPartly(data, i + 12, left - 12);
+    const isFullBlock = left >= 16;
+    const k1 = isFullBlock ? data.getInt32(i, true) : readPartly(data, i, left);
+    const k2 = isFullBlock ? data.getInt32(i + 4, true) : readPartly(data, i + 4, left - 4);
+    const k3 = isFullBlock ? data.getInt32(i + 8, true) : readPartly(data, i + 8, left - 8);
+    const k4 = isFullBlock ? data.getInt32(i + 12, true) : readPartly(data, i + 12, left - 12);
     h1 ^= Math.imul(rotl(Math.imul(k1, c1), 15), c2);
     h1 = (Math.imul((rotl(h1, 19) + h2) | 0, 5) + 0x561ccd1b) | 0;
     h2 ^= Math.imul(rotl(Math.imul(k2, c2), 16), c3);

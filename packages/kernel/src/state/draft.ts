@@ -26,9 +26,9 @@ import {
 } from './state.ts';
 
 /**
- * The state a batch is building. Commands check first and change afterwards, so a rejected one leaves no trace.
- * Records and tree nodes are copied once a batch, the first time they are to change (their `edit` is not this
- * draft's), and changed in place from then on: nobody else has seen them yet.
+ * The state that a batch is building. Commands check before they change anything, so a rejected one leaves no trace. A
+ * record or tree node is copied on its first change in the batch, when its `edit` is not yet this draft's. The copy is
+ * private to the draft, so later changes are made in place.
  */
 export class Draft {
   readonly edit: Edit;
@@ -47,7 +47,7 @@ export class Draft {
   indexes: OrderedMap<IndexState>;
   timers: OrderedMap<string>;
   turns: OrderedMap<number>;
-  /** The command being applied has changed which row of some table expires first. */
+  /** Whether the current command has changed which row of some table expires first. */
   timerMoved: boolean;
   projections: OrderedMap<ProjectionState>;
   idempotency: OrderedMap<IdempotencyWindow>;
@@ -62,11 +62,11 @@ export class Draft {
   spent: Spent;
   /** `changeBytes` of `spent`, kept apart because every write adds to it. */
   private opChangeBytes = 0;
-  /** Session that asked for the command being applied. */
+  /** The session that sent the current command. */
   session: number;
-  /** What the command being applied gives back; undefined: nothing but that it happened. */
+  /** The current command's result, or undefined if it returns no data. */
   result: CommandResult | undefined;
-  /** The table and tenant touched last: batches mostly stay with one. */
+  /** The most recently used table and tenant. Most batches use only one. */
   private lastTable: TableState | undefined;
   private lastTenant: TenantState | undefined;
   /** The change log that was written last. */
@@ -158,7 +158,7 @@ export class Draft {
     return first === undefined ? more : [first, ...more];
   }
 
-  /** The effects of the command just applied, closed by the notification of its client. */
+  /** Removes and returns the effects of the command just applied, with the notification of its client last. */
   takeEffects(notification: Effect): readonly Effect[] {
     const { firstEffect: first, moreEffects: more } = this;
     if (first === undefined) return [notification];
@@ -232,8 +232,8 @@ export class Draft {
   }
 
   /**
-   * A draft that goes on from here. Both have tokens of their own, so it changes nothing that this one made: it is either
-   * taken over with `become`, or ended with `drop`, and then nothing of it remains.
+   * Starts a tentative draft from this one. It has its own edit token, so it does not change this draft's records. Keep
+   * it with `become`, or discard it with `drop`.
    */
   fork(): Draft {
     assert(!this.emitted, 'a draft is forked before it emits effects');
@@ -243,21 +243,21 @@ export class Draft {
     return fork;
   }
 
-  /** Takes over a fork, its effects and its result. The fork must not be used afterwards. */
+  /** Adopts a fork's state, effects and result. The fork must not be used afterwards. */
   become(fork: Draft): void {
     assert(fork.position === this.position, 'a fork is of the same command');
     endEdit(this.edit);
     Object.assign(this, fork);
   }
 
-  /** Ends a fork that is not taken over. The work that it did still counts. */
+  /** Discards a fork. The work that it did still counts. */
   drop(fork: Draft): void {
     dropEdit(fork.edit);
     this.spent = fork.spent;
     this.setOpChangeBytes(fork.opChangeBytes);
   }
 
-  /** The table as this draft may change it. */
+  /** The table, copied first unless this draft owns it. */
   ownTable(table: TableState): TableState {
     if (table.edit === this.edit) return table;
     const own = copyTable(table, this.edit);
@@ -283,7 +283,7 @@ export class Draft {
     return own;
   }
 
-  /** The projection as this draft may change it, and its groups with it. */
+  /** The projection and its table of groups, copied first unless this draft owns them. */
   ownProjection(projection: ProjectionState): ProjectionState {
     if (projection.edit === this.edit) return projection;
     const own: ProjectionState = { ...projection, edit: this.edit, view: { ...projection.view } };
@@ -300,13 +300,13 @@ export class Draft {
     return own;
   }
 
-  /** After a table or tenant went away. */
+  /** Clears the cached lookups. Call it after removing a table or tenant. */
   forget(): void {
     this.lastTable = undefined;
     this.lastTenant = undefined;
   }
 
-  /** The index with this key, which a table names. */
+  /** The index with this key, which must exist. */
   indexOf(key: string): IndexState {
     const index = this.indexes.get(key);
     assert(index !== undefined, 'an index named by its table exists');
@@ -314,14 +314,14 @@ export class Draft {
     return index;
   }
 
-  /** The projection with this key, which a table names. */
+  /** The projection with this key, which must exist. */
   projectionOf(key: string): ProjectionState {
     const projection = this.projections.get(key);
     assert(projection !== undefined, 'a projection named by its table exists');
     return projection;
   }
 
-  /** Why `bytes` more do not fit, for the cluster or for the tenant they belong to (0: none). */
+  /** The rejection if `bytes` more would exceed the budget or the tenant's quota. Tenant 0 checks only the budget. */
   growthProblem(tenantId: number, bytes: number): KernelError | undefined {
     if (bytes <= 0) return undefined;
     // Version 1 never reclaims history, so its excess takes the space of rows.
@@ -343,14 +343,14 @@ export class Draft {
     return quotaExceeded({ scope: 'tenant', usedBytes, neededBytes: bytes, limitBytes: quotaBytes });
   }
 
-  /** Why there is no such table to write to. */
+  /** The rejection for a write to a table that does not exist. */
   missingTable(tenantId: number, table: string): KernelError {
     if (this.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
     const projection = this.projections.get(namedKey(tenantId, table));
     return projection === undefined ? tableNotFound(tenantId, table) : isProjection(table, projection.table);
   }
 
-  /** Why the tenant can have no further row. */
+  /** The rejection if one more row would exceed the tenant's quota. */
   rowsProblem(tenantId: number): KernelError | undefined {
     const tenant = this.tenant(tenantId);
     assert(tenant !== undefined, 'the owning tenant exists');
@@ -358,7 +358,7 @@ export class Draft {
     return quotaRows === null || rows < quotaRows ? undefined : tooMany('rows', rows, quotaRows);
   }
 
-  /** Counts bytes, and rows, that came (or, negative, went) with something of a tenant (0: of none). */
+  /** Adds bytes and rows, which may be negative, to the totals and to the tenant. Tenant 0 changes only the totals. */
   count(tenantId: number, bytes: number, rows = 0): void {
     assert(Number.isSafeInteger(bytes), 'bytes are counted exactly');
     this.usedBytes += bytes;

@@ -8,10 +8,10 @@ import { entityOverheadBytes } from '../limits.ts';
 import { PackedWriter, type Plain, scratch } from '../codec/packed.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { restoredPlain } from '../restore/restore.ts';
-import type { IndexState, KernelState, Rate, TableState, TenantState, ToldOutcome } from './state.ts';
+import type { IndexState, KernelState, Rate, TableState, TenantState, RememberedOutcome } from './state.ts';
 import type { Column, Lanes } from '../values/value.ts';
 
-// What state consists of, entry by entry: the same (part, key, value) is encoded, hashed and counted.
+// Defines the entries of the state. The same (part, key, value) is encoded, hashed and counted.
 
 /** Parts of the encoded state, in order. */
 export const part = {
@@ -92,11 +92,11 @@ export const projectionPlain = (projection: ProjectionState): Plain => ({
   ...progressPlain(projection),
 });
 
-export const outcomePlain = (remembered: Omit<ToldOutcome, 'position'>): Plain => ({
+export const outcomePlain = (remembered: Omit<RememberedOutcome, 'position'>): Plain => ({
   idempotencyId: remembered.idempotencyId,
   timestamp: remembered.timestamp,
   commandHash: remembered.commandHash,
-  // An outcome is plain data by its definition; only its interfaces do not say so to the compiler.
+  // An outcome is plain data, although its interfaces do not declare it.
   outcome: remembered.outcome as unknown as Plain,
 });
 
@@ -108,17 +108,17 @@ export const changeLogPlain = (log: ChangeLog): Plain => ({
   ...(log.trimmed !== null && { trimmed: trimmedPlain(log.trimmed) }),
 });
 
-/** Columns as a change brings them along. */
+/** The columns as they are stored with a change. */
 export const columnsPlain = (columns: readonly Column[]): Plain => columns.map(columnPlain);
 
 export interface ColumnsHash extends Lanes {
-  /** Of their packed form. */
+  /** The size of the packed columns. */
   readonly bytes: number;
 }
 
 const hashesOfColumns = new WeakMap<readonly Column[], ColumnsHash>();
 
-/** The hash of a table's columns, made once: they never change, and every change of a row names them. */
+/** The hash of a table's columns. It is cached, because the list is immutable and every row change needs it. */
 export function columnsHash(columns: readonly Column[]): ColumnsHash {
   const known = hashesOfColumns.get(columns);
   if (known !== undefined) return known;
@@ -134,7 +134,7 @@ export function columnsHash(columns: readonly Column[]): ColumnsHash {
 
 const seeds: readonly Digest[] = Object.values(part).map((number) => new Digest(number + 1, 0x6b65726e, 0x656c, 1));
 
-/** Hashes one entry that is not a row into `out`. Gives the bytes it counts for. */
+/** Hashes an entry other than a row into `out`. Returns the bytes that it counts for. */
 export function digestEntity(out: Digest, which: Part, key: string, value: Plain): number {
   assert(which !== part.row, 'rows are hashed with the seed of their table');
   scratch.reset().byteString(key);

@@ -6,17 +6,18 @@ import type { Draft } from './draft.ts';
 import { timersTable } from './internal-tables.ts';
 import { findTenant, type KernelState, type TableState } from './state.ts';
 
-// The order of due work, on three levels: a table's rows by expiry, a tenant's tables by their first row, and the tenants by
-// the time of their next turn. All of it follows from the rows and the tenants' pauses, and none of it is encoded. Without
-// pauses, as before protocol version 3, the first row of the first table of the first tenant is the earliest of all.
+// Orders due work on three levels: a table's rows by expiry, a tenant's tables by their first row, and the tenants by
+// their next turn, which is their slot in a round robin. The order is derived from the rows and the tenants' pauses,
+// and is not encoded. Without pauses, as before protocol version 3, the first row of the first table of the first
+// tenant is the earliest of all.
 
-/** A row's place among those of its table. */
+/** Orders a table's rows by expiry. */
 export const expiryKey = (expiresAt: number, rowKey: string): string => intKey(expiresAt) + rowKey;
 
 /** Bytes of a time or a tenant id in a key. */
 const intBytes = 8;
 
-/** The table's place among those with rows that expire; undefined: it has none. */
+/** Orders the tables by tenant and first expiry. Undefined if none of the table's rows expires. */
 export function timerKey(table: TableState): string | undefined {
   const first = table.expiries.ascend().key;
   return first === undefined ? undefined : tenantKey(table.tenantId) + first.slice(0, intBytes) + table.name;
@@ -30,7 +31,7 @@ export interface DueTable {
   readonly dueAt: number;
 }
 
-/** The table that is next in a tenant's turn. Paused timers let the other tables pass. */
+/** The table that a tenant's turn handles next. While its timers are paused, other tables go first. */
 export function firstTable(state: Tables, tenantId: number): DueTable | undefined {
   const prefix = tenantKey(tenantId);
   const at = state.timers.ascend(prefix);
@@ -53,7 +54,7 @@ export function overdueTables(state: Tables, tenantId: number, timestamp: number
   return keys;
 }
 
-/** The tenant's place among those with rows that expire; undefined: it has none. */
+/** Orders the tenants by their next turn. Undefined if none of the tenant's rows expires. */
 export function turnKey(state: Tables, tenantId: number): string | undefined {
   const first = firstTable(state, tenantId);
   if (first === undefined) return undefined;
@@ -75,11 +76,11 @@ export function dueTenants({ turns }: Pick<KernelState, 'turns'>, timestamp: num
   return tenantIds;
 }
 
-/** When a row that is written now is to expire; `before` is what it had. */
+/** The expiry of a row that is being written. `before` is its previous expiry. */
 export function expiryOf(draft: Draft, { expiresAt, ttlMs }: Expiring, before?: number): number | undefined {
   if (ttlMs !== undefined) return draft.timestamp + ttlMs * 1000;
   if (typeof expiresAt !== 'number') return expiresAt === undefined ? before : undefined;
-  // A time that is over already means now: nothing is late before it was written.
+  // A time in the past means now, so that a row is never overdue from before it was written.
   return Math.max(expiresAt, draft.timestamp);
 }
 
@@ -90,7 +91,7 @@ interface Timers extends Tables {
   turns: OrderedMap<number>;
 }
 
-/** Gives a tenant its new place after its tables or its pause have changed. `before` is its `turnKey` until then. */
+/** Reorders a tenant after its tables or its pause have changed. `before` is its previous `turnKey`. */
 export function moveTurn(into: Timers, tenantId: number, before: string | undefined): void {
   const after = turnKey(into, tenantId);
   if (before === after) return;
@@ -105,7 +106,7 @@ function moveTable(into: Timers, table: TableState, before: string | undefined, 
   moveTurn(into, table.tenantId, turn);
 }
 
-/** Gives a row of an own table another time; undefined: it has none. True: the first of the table is another now. */
+/** Changes a row's expiry (undefined: none) in a table that the edit owns. Returns true if its `timerKey` changed. */
 export function moveExpiry(
   into: Timers,
   table: TableState,
@@ -124,7 +125,7 @@ export function moveExpiry(
   return true;
 }
 
-/** The table goes, and its timer with it. */
+/** Removes a dropped table from the order of due work. */
 export function forgetTimer(draft: Draft, table: TableState): void {
   const key = timerKey(table);
   if (key === undefined) return;

@@ -23,8 +23,8 @@ import {
 import { buildOutcome, type OutcomeView } from './outcome-record.ts';
 import type { KernelState, TenantState } from './state.ts';
 
-// A window per tenant, so that nobody evicts another's outcomes. The kernel page says LRU; but a hit must
-// not change state, so the order is by first use, which is by position.
+// Each tenant has its own window, so that it cannot evict another's outcomes. Eviction is by first use, which is
+// position order. It cannot be LRU, because a retry must not change the state.
 
 /** The tenant whose window remembers the command. It is 0 for the cluster's window, and if no window does. */
 export const windowTenant = (command: LoggedCommand): number =>
@@ -34,7 +34,7 @@ export const windowTenant = (command: LoggedCommand): number =>
 export function commandHash(command: ClientCommand): Digest {
   assert(command.type !== 'Query', 'a query takes no idempotency id');
   const hash = new Digest();
-  // A command is plain data by definition, although its interfaces do not say so.
+  // A command is plain data, although its interfaces do not declare it.
   scratch.reset().record(command as unknown as PlainRecord, 0, 'idempotencyId');
   scratch.hash(hash, zeroDigest);
   return hash;

@@ -8,7 +8,7 @@ import type { TableState } from './state.ts';
 import type { Cell, Column } from '../values/value.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 
-/** What a row gets that leaves the column out; undefined: it may not. */
+/** The cell for a row that omits the column, or undefined if the column is required. */
 function defaultCell(column: Column): Cell | undefined {
   const { default: given } = column;
   if (given === undefined) return column.nullable ? null : undefined;
@@ -19,8 +19,8 @@ function defaultCell(column: Column): Cell | undefined {
 }
 
 /**
- * The column as a table keeps it. A default of JSON may take a dozen times its part of the budget as objects: it is made of its
- * text, which is there anyway, whenever somebody asks for it.
+ * The column as a table stores it. A JSON default is parsed from its text on each access, because as objects it may
+ * take a dozen times the bytes that it counts for.
  */
 function keptColumn(column: Column, cell: Cell | undefined): Column {
   const { name, type, nullable } = column;
@@ -35,7 +35,7 @@ function keptColumn(column: Column, cell: Cell | undefined): Column {
   };
 }
 
-/** What a table is read and written by, from its columns. */
+/** Derives from the columns the lookups that reads and writes use. */
 export function columnLayout(
   columns: readonly Column[],
   keyPlaces: readonly number[],

@@ -37,7 +37,7 @@ export type AuditStep =
   | { readonly type: 'whole' }
   | { readonly type: 'damaged'; readonly where: string };
 
-/** Ends with what is damaged, or null. Yields where a slice is full. */
+/** Returns a description of the damage, or null. Yields when a slice is full. */
 type Audit = Generator<undefined, string | null>;
 
 /** Checks a changing state for memory corruption, in repeated incremental passes. */
@@ -50,7 +50,7 @@ export class Auditor {
     this.state = state;
     this.round ??= auditAll(() => this.current());
     const step = advance(this.round);
-    // Until the next slice much is written, and none of it is to be kept for a state that is not looked at again.
+    // Do not keep this state alive between slices: it would retain everything that later writes replace.
     this.state = undefined;
     if (step.done !== true) return { type: 'more' };
     this.round = null;
@@ -72,12 +72,12 @@ function advance(round: Audit): IteratorResult<undefined, string | null> {
   }
 }
 
-/** What may still go into this slice. */
+/** The remaining allowance of the current slice. */
 class Slice {
   private entries = 0;
   private bytes = 0;
 
-  /** True: it is full. */
+  /** Counts one entry. Returns true if the slice is full. */
   count(bytes: number): boolean {
     this.entries += 1;
     this.bytes += bytes;
@@ -110,7 +110,7 @@ function* auditAll(current: () => KernelState): Audit {
 const one = new Digest();
 const stored = new Digest();
 
-/** Tenants, tables and indexes without what is in them, and the sums and counts of everything. */
+/** Checks tenants, tables and indexes without their contents, and all sums and counts. */
 function* auditEntities(current: () => KernelState, slice: Slice): Audit {
   const state = current();
   const sum = new Digest();
@@ -173,7 +173,7 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
   return null;
 }
 
-/** What a table is looked up by, which is derived from its schema. */
+/** Checks the lookups that are derived from a table's schema. */
 function tableProblem(state: KernelState, key: string, table: TableState): string | null {
   const { columns, places, keyPlaces, inKey, seed } = table;
   const timer = timerKey(table);
@@ -216,8 +216,8 @@ function checkRows(state: KernelState, key: string, from: string, slice: Slice):
   if (schemaProblem !== null) return { problem: schemaProblem };
   const indexes = table.indexes.map((name) => state.indexes.get(name));
   for (const index of indexes) {
-    const isWhole = index?.filled !== null || index.entries.size === table.rows.size;
-    if (index === undefined || !isWhole) return { problem: `index ${index?.name ?? '?'} of table ${table.name}` };
+    const isComplete = index?.filled !== null || index.entries.size === table.rows.size;
+    if (index === undefined || !isComplete) return { problem: `index ${index?.name ?? '?'} of table ${table.name}` };
   }
   for (const at = table.rows.ascend(from); at.key !== undefined; at.next()) {
     const row = at.value;
@@ -264,7 +264,7 @@ function rowProblem(
 /** Audits each entry of a map in turn. */
 function* auditEach(current: () => OrderedMap<unknown>, audit: (key: string) => Audit): Audit {
   const keyFrom = (from: string): string | undefined => current().ascend(from).key;
-  // No key lies between one and the same with a character appended.
+  // Appending a zero byte gives the next possible key.
   for (let key = keyFrom(''); key !== undefined; key = keyFrom(`${key}\u0000`)) {
     const problem = yield* audit(key);
     if (problem !== null) return problem;
@@ -290,7 +290,7 @@ function auditWindow(current: () => KernelState, key: string, slice: Slice): Aud
   });
 }
 
-/** Each chunk must lead from the link before it to its own. Like a window's, the audit stops where it began. */
+/** Checks that each chunk's changes hash from the previous link to its own. Stops at the position where it began. */
 function* auditChangeLog(current: () => KernelState, key: string, slice: Slice): Audit {
   const last = current().position;
   for (let from = 0; from <= last; ) {

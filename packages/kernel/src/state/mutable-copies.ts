@@ -4,8 +4,8 @@ import type { Edit } from '../collections/ordered-map.ts';
 import type { IndexState, TableState, TenantState } from './state.ts';
 import { copyChunk } from '../changes/change-chunk.ts';
 
-// The copies that a batch changes in place. They are made member by member: what a spread makes has another hidden class
-// than what a literal makes, and with a few of them about, an engine looks up each member by name (7 % of a write).
+// The copies that a batch changes in place. They name each field, because a spread produces a different hidden class
+// than a literal. With several classes V8 looks up each field by name, which costs 7% of a write.
 
 export const copyTenant = (tenant: TenantState, edit: Edit): TenantState => ({
   edit,

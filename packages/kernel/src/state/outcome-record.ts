@@ -9,7 +9,7 @@ import { intKey, intOfKey, tenantKey } from '../values/key.ts';
 import type { Lanes } from '../values/value.ts';
 import { Digest } from './digest.ts';
 import { digestEntity, outcomePlain, outcomeSeed, part } from './entry-digest.ts';
-import type { ToldOutcome } from './state.ts';
+import type { RememberedOutcome } from './state.ts';
 
 // A remembered outcome is a hashed record whose key is its position. The value is
 //   u8 form · i64 timestamp · command hash · u8 length + idempotency id · content
@@ -32,7 +32,7 @@ const positionBytes = 8;
 const version1FieldsBytes = 132;
 
 /** Reads a remembered outcome in place. It is valid until its window next changes. */
-export class OutcomeView implements ToldOutcome {
+export class OutcomeView implements RememberedOutcome {
   readonly memory: Memory;
   readonly at: number;
   /** The value's range. The record's hash follows it. */
@@ -154,7 +154,7 @@ export function buildOutcome(tenantId: number, parts: NewOutcome, isVersion1: bo
   writer.u8(idKey.length);
   writer.codeUnits(idKey);
   if (success !== null) writer.i64(success.op);
-  // Outcomes are plain data by definition, although their interfaces do not say so.
+  // Outcomes are plain data, although their interfaces do not declare it.
   writer.plain((success === null ? outcome : (success.result ?? null)) as unknown as Plain);
   return seal(tenantId, begun);
 }

@@ -14,23 +14,23 @@ import type { SortedMap } from '../collections/sorted-map.ts';
 import type { EntryMap } from '../pages/entry-map.ts';
 import type { RowMap } from './row-record.ts';
 
-// State is a record of persistent maps. A value handed out is never changed again. Records with an `edit`
-// may be changed in place by the batch whose token they carry, and by nobody else.
+// The state is a record of persistent maps, and never changes once it is returned. Only the batch whose token is in a
+// record's `edit` may change that record in place.
 
-/** How many commands a tenant may be given in a second, and has been. */
+/** A tenant's quota of commands per second, and its use. */
 export interface Rate {
   readonly commandsPerSecond: number;
-  /** The second of the last one that was counted, since 1970 by op timestamps. */
+  /** The second of the last counted command, in log time since 1970. */
   readonly second: number;
-  /** Counted in that second. */
+  /** Commands counted in that second. */
   readonly commands: number;
-  /** The second in which somebody was told last that it was nearly used; 0: never. */
+  /** The second of the last alert that the quota is nearly used, or 0. */
   readonly toldSecond: number;
 }
 
 /** The times before which a tenant's due work waits, in microseconds since 1970. From protocol version 3. */
 export interface Pause {
-  /** For timers and expiries, after a full turn. It puts the tenant behind those that have waited meanwhile. */
+  /** For timers and expiries, after a full turn. Tenants that have waited meanwhile then go first. */
   readonly allUntil: number;
   /** For timers, after a costly one or when they have used up the rate quota. */
   readonly timersUntil: number;
@@ -48,7 +48,7 @@ export interface TenantState {
   idempotencyWindow: number | null;
   rate: Rate | null;
   pause: Pause | null;
-  /** Position of the command that made it. */
+  /** Position of the command that created it. */
   readonly created: number;
   /** Derived: number of its tables. */
   tables: number;
@@ -64,11 +64,11 @@ export interface TableState<Rows = RowMap> {
   readonly key: string;
   readonly tenantId: number;
   readonly name: string;
-  /** In the order of a row's cells; what was dropped has kept its place (see `columns.ts`). */
+  /** In the order of a row's cells. A dropped column keeps its place (see `columns.ts`). */
   readonly columns: readonly Column[];
   /** Name to place in `columns`. */
   readonly places: ReadonlyMap<string, number>;
-  /** Cells a row gets that leaves a column out: the default, null, or undefined where one must be given. */
+  /** By place, the cell for a row that omits the column: its default, null, or undefined if it is required. */
   readonly defaults: readonly (Cell | undefined)[];
   /** Places of the primary key's columns, in key order. */
   readonly keyPlaces: readonly number[];
@@ -90,7 +90,7 @@ export interface TableState<Rows = RowMap> {
   rowBytes: number;
   /** Seeds the hash of each row: the digest of (part, table key). */
   readonly seed: Digest;
-  /** Sum of the hashes of its rows, so that dropping the table costs no walk. */
+  /** Sum of the hashes of its rows, so that dropping the table needs no scan. */
   readonly digest: Digest;
 }
 
@@ -109,12 +109,12 @@ export interface IndexState extends Derived {
   entryBytes: number;
 }
 
-/** What there is to say of one remembered outcome. */
-export interface ToldOutcome {
+/** An outcome in an idempotency window. */
+export interface RememberedOutcome {
   readonly idempotencyId: string;
   /** Position of the command, by which the window is ordered: order of first use. */
   readonly position: number;
-  /** Timestamp of its op, in microseconds, by which it ages. */
+  /** Timestamp of its op, in microseconds. Its age is measured from this. */
   readonly timestamp: number;
   /** Hash of the command's canonical form, 32 hex digits. */
   readonly commandHash: string;
@@ -144,13 +144,13 @@ export interface WritesSpent {
   readonly commandSurcharge: number;
 }
 
-/** What the commands of one op have taken so far: all that is in an op is applied in one turn. */
+/** The work that one op's commands have done so far. It is limited because an op is applied without yielding. */
 export interface Spent {
   readonly op: number;
-  /** Rows that its queries looked at, and bytes of their answers. */
+  /** Rows that its queries examined, and bytes of their answers. */
   readonly examined: number;
   readonly answerBytes: number;
-  /** Rows that new indexes and projections took at once. */
+  /** Rows that new indexes and projections processed immediately. */
   readonly filled: number;
   /** Idempotency ids evicted to free budget. */
   readonly reclaimed: number;
