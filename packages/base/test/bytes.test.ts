@@ -23,7 +23,7 @@ const anyText = fc.string({ unit: 'binary', maxLength: 60 });
 const units = fc.array(fc.integer({ min: 0, max: 0xffff }), { maxLength: 20 });
 
 describe('checksums', () => {
-  it('sha256 equals the platform at every padding length and on random bytes', () => {
+  it('sha256 matches the platform implementation at every padding length and on random bytes', () => {
     for (let length = 0; length < 200; length++) {
       const data = new Uint8Array(length).fill(length);
       expect(toHex(sha256(data))).toBe(createHash('sha256').update(data).digest('hex'));
@@ -31,7 +31,7 @@ describe('checksums', () => {
     fc.assert(fc.property(bytes, (data) => toHex(sha256(data)) === createHash('sha256').update(data).digest('hex')));
   });
 
-  it('crc32 equals the platform, also continued from a seed', () => {
+  it('crc32 matches the platform implementation, also when continued from a seed', () => {
     fc.assert(fc.property(bytes, bytes, (a, b) => crc32(b, crc32(a)) === platformCrc32(b, platformCrc32(a))));
   });
 });
@@ -80,7 +80,7 @@ describe('text', () => {
     expect(isWellFormed('\ud800')).toBe(false);
   });
 
-  it('compareText orders as the UTF-8 bytes do, where < does not', () => {
+  it('compareText orders by UTF-8 bytes, unlike the < operator', () => {
     const texts = ['\ue000', '\u{10000}'];
     expect(texts.toSorted()).toEqual(['\u{10000}', '\ue000']);
     expect(texts.toSorted(compareText)).toEqual(['\ue000', '\u{10000}']);
@@ -107,14 +107,14 @@ describe('fixed fields', () => {
     );
   });
 
-  it('writing past the end is a broken invariant', () => {
+  it('writing past the end fails an assertion', () => {
     const writer = new FixedWriter(3).u16(1);
     expect(() => writer.u16(2)).toThrow(/fit/);
     expect(() => new FixedWriter(7).u64(1)).toThrow(/fit/);
     expect(() => new FixedWriter(15).hex128('0'.repeat(32))).toThrow(/fit/);
   });
 
-  it('the hex digits of 16 bytes are those of toHex, anywhere', () => {
+  it('hexOf128 matches toHex at any offset', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 40 }), fc.nat(), (data, n) => {
         const at = n % (data.length - 15);
@@ -123,7 +123,7 @@ describe('fixed fields', () => {
     );
   });
 
-  it('a number beyond 2^53 - 1 is a failure and no exception', () => {
+  it('reading a number above 2^53 - 1 fails without throwing', () => {
     const reader = new FixedReader(new Uint8Array(8).fill(0xff));
     expect(reader.u64()).toBe(0);
     expect(reader.failed).toBe(true);

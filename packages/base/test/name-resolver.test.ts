@@ -34,7 +34,7 @@ test('callers share a slow lookup, which is reported and then reused', () => {
   expect([lookups.length, results]).toEqual([0, ['a', 'a', 'a']]);
 });
 
-test('a fast answer is always fresh, and the previous one stands in for a slow one', () => {
+test('a fast lookup returns a fresh answer, and a slow one falls back to the previous answer', () => {
   const { results, ask, answer } = setUp();
   for (const [address, tookMs] of [
     ['a', 1],

@@ -20,7 +20,7 @@ const body = Uint8Array.from({ length: 40 }, (_, i) => i);
 const prepare = makePrepare({ cluster, op: 1, view: 3, parent: root.id, timestamp: 17, body }, sha256Hasher);
 
 describe('prepare', () => {
-  it('decodes to what was made, header alone and whole', () => {
+  it('round trips in full and as a header alone', () => {
     const whole = decodePrepare(prepare.bytes, sha256Hasher);
     expect(whole).toEqual({ ok: true, value: prepare });
     expect(prepareBody(prepare)).toEqual(body);
@@ -29,7 +29,7 @@ describe('prepare', () => {
     expect(decodePrepareHeader(header, sha256Hasher)).toEqual({ ok: true, value: prepare.header });
   });
 
-  it('every flipped bit is found, but for zeros the header does not use', () => {
+  it('detects every flipped bit', () => {
     for (let bit = 0; bit < prepare.bytes.length * 8; bit++) {
       const damaged = prepare.bytes.slice();
       damaged[bit >> 3] = (damaged[bit >> 3] as number) ^ (1 << (bit & 7));
@@ -37,7 +37,7 @@ describe('prepare', () => {
     }
   });
 
-  it('ids differ by cluster, view, parent, timestamp and body (pitfall 10)', () => {
+  it('ids differ by cluster, view, parent, timestamp and body', () => {
     const fields = { cluster, op: 1, view: 3, parent: root.id, timestamp: 17, body };
     const ids = [
       fields,
@@ -61,7 +61,7 @@ describe('prepare', () => {
 });
 
 describe('seeded generator', () => {
-  it('the same seed gives the same numbers, neighbours do not', () => {
+  it('the same seed gives the same numbers, and adjacent seeds differ', () => {
     const draw = (seed: number): number[] => {
       const state = seedRandom(seed);
       return Array.from({ length: 8 }, () => randomU32(state));

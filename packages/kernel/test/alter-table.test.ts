@@ -23,7 +23,7 @@ function workshop(): Kernel {
   return kernel;
 }
 
-/** The state as a checkpoint brings it back; the same in every respect. */
+/** Restores the kernel from a checkpoint, which must not change its state. */
 function restored(kernel: Kernel): Kernel {
   const chunks = encode(kernel.state);
   const read = decode(chunks);
@@ -37,7 +37,7 @@ function restored(kernel: Kernel): Kernel {
   return copy;
 }
 
-test('rows that are there show the default of a new column, and are not rewritten', () => {
+test('existing rows show the default of a new column without being rewritten', () => {
   const kernel = workshop();
   const rows = kernel.state.tables.ascend().value.rows;
   expect(kernel.run(alter({ add: { stock: { type: 'int', default: 7 }, note: 'text?' } })).ok).toBe(true);
@@ -53,7 +53,7 @@ test('rows that are there show the default of a new column, and are not rewritte
   }
 });
 
-test('an index on a new column has the rows from before in it, and a write moves them', () => {
+test('an index on a new column includes existing rows and follows later writes', () => {
   const kernel = workshop();
   kernel.run(alter({ add: { stock: { type: 'int', default: 7 } } }), {
     type: 'CreateIndex',
@@ -70,7 +70,7 @@ test('an index on a new column has the rows from before in it, and a write moves
   }
 });
 
-test('a projection on new columns has the rows from before in it', () => {
+test('a projection on new columns includes existing rows', () => {
   const kernel = workshop();
   const made = kernel.run(alter({ add: { stock: 'int?', shelf: { type: 'text', default: 'top' } } }), {
     type: 'CreateProjection',
@@ -88,7 +88,7 @@ test('a projection on new columns has the rows from before in it', () => {
   }
 });
 
-test('a dropped column is gone at once, and from a row with its next write', () => {
+test('a dropped column is hidden at once, and removed from a row by its next write', () => {
   const kernel = workshop();
   const used = kernel.state.usedBytes;
   kernel.run(alter({ drop: ['name'] }));
@@ -103,7 +103,7 @@ test('a dropped column is gone at once, and from a row with its next write', () 
   kernel.run({ type: 'Update', ...at, key: { id: 1 }, set: { weight: 6 } });
   expect(kernel.state.usedBytes).toBeLessThan(before);
   expect(kernel.state.usedBytes).toBeLessThan(used);
-  // The name may be used again, by a column that has nothing to do with the old one.
+  // A new, unrelated column may reuse the name.
   kernel.run(alter({ add: { name: 'int?' } }));
   for (const each of [kernel, restored(kernel)]) {
     expect(each.rows(at)).toEqual([
@@ -113,7 +113,7 @@ test('a dropped column is gone at once, and from a row with its next write', () 
   }
 });
 
-test('columns are renamed all at once, in the key and in indexes too', () => {
+test('columns are renamed simultaneously, also in the primary key and indexes', () => {
   const kernel = workshop();
   kernel.run({ type: 'CreateIndex', ...at, index: 'by_weight', columns: ['weight'] });
   expect(kernel.run(alter({ rename: { id: 'no', name: 'weight', weight: 'name' } })).ok).toBe(true);
@@ -125,7 +125,7 @@ test('columns are renamed all at once, in the key and in indexes too', () => {
   }
 });
 
-test('what cannot be altered is said, and nothing changes', () => {
+test('an invalid alteration is rejected with a reason and changes nothing', () => {
   const kernel = workshop();
   kernel.run({ type: 'CreateIndex', ...at, index: 'by_weight', columns: ['weight'] });
   const hash = kernel.state.digest.hex();
@@ -142,7 +142,7 @@ test('what cannot be altered is said, and nothing changes', () => {
   expect(() => kernel.run(alter({ drop: ['name'], rename: { name: 'x' } }))).toThrow('renamed');
 });
 
-test('a table cannot have had more columns than it has places', () => {
+test('dropped columns count towards the limit on column places', () => {
   const kernel = workshop();
   for (let i = 3; i < columnPlacesMax; i++) {
     expect(kernel.run(alter({ add: { passing: 'int?' } }), alter({ drop: ['passing'] })).ok).toBe(true);

@@ -11,9 +11,9 @@ import {
   validate,
 } from '../src/index.ts';
 
-// Commands that meet each other: few tenants, tables, keys and ids, so that most of them hit something.
+// Random commands over few tenants, tables, keys and ids, so that most of them find their target.
 
-/** Mostly the first: places drawn from a list tend to its ends. */
+/** Favours `usual` by weight, because draws from a list are biased towards its ends. */
 const mostly = <T>(usual: T, rare: readonly T[], weight = 8): fc.Arbitrary<T> =>
   fc.oneof({ weight, arbitrary: fc.constant(usual) }, { weight: 1, arbitrary: fc.constantFrom(...rare) });
 
@@ -52,7 +52,7 @@ const member = {
   doc: fc.option(fc.jsonValue({ maxDepth: 3 }).filter((value) => !JSON.stringify(value).includes('__proto__'))),
   flag: fc.option(fc.boolean()),
 };
-/** Columns that only some tables have, and only at times. */
+/** Columns that AlterTable adds to some tables and drops again. */
 const passing = fc.constantFrom<Record<string, unknown>>({ extra: 3 }, { more: 'm' });
 const some = fc.record(member, { requiredKeys: [] });
 const must = fc.constantFrom<unknown>(1, 2, 3, '9223372036854775807', 2n ** 62n);
@@ -180,7 +180,7 @@ const delivery = fc.oneof(
     commands: fc.array(scheduledPart, { minLength: 1, maxLength: 2 }),
   }),
 );
-/** Most have few parts, so that some go through. */
+/** Most have few parts, so that some succeed. */
 const transaction = of('Transaction', {
   tenantId,
   if: fc.oneof(
@@ -274,7 +274,7 @@ const rare = fc.oneof(
   of('CreateTenant', { tenantId: fc.constantFrom(0, -1, 'x'), name: fc.constant('t') }),
 );
 
-/** What a client might send; not all of it passes `validate`. */
+/** Client input, not all of which passes `validate`. */
 export const rawCommand: fc.Arbitrary<unknown> = fc.oneof(
   { weight: 14, arbitrary: data },
   { weight: 6, arbitrary: transaction },
@@ -285,7 +285,7 @@ export const rawCommand: fc.Arbitrary<unknown> = fc.oneof(
   { weight: 1, arbitrary: view },
 );
 
-/** Commands on the prepared places of `crowdedState`. */
+/** Commands for the tables of `crowdedState`. */
 export const crowdedCommand: fc.Arbitrary<unknown> = fc.constantFrom<unknown>(
   { type: 'Query', tenantId: 9, table: 'big', where: { v: -1 } },
   { type: 'Query', tenantId: 9, table: '$tables' },
@@ -316,7 +316,7 @@ const internal = fc.constantFrom<LoggedCommand>(
   { type: 'ContinueWork' },
 );
 
-/** Those that may go into a log, as they stand there. */
+/** The commands that may enter a log, in their logged form. */
 export function acceptable(raw: readonly unknown[]): readonly LoggedCommand[] {
   const accepted: LoggedCommand[] = [];
   for (const each of raw) {
@@ -327,7 +327,7 @@ export function acceptable(raw: readonly unknown[]): readonly LoggedCommand[] {
   return accepted;
 }
 
-/** Commands after validation, and those of the cluster itself: the seeding, then arbitrary ones. */
+/** Validated and internal commands: the seeding, then arbitrary ones. */
 export const commands = (length: number): fc.Arbitrary<readonly LoggedCommand[]> =>
   fc
     .array(fc.oneof({ weight: 12, arbitrary: rawCommand }, { weight: 1, arbitrary: internal }), {
@@ -336,7 +336,7 @@ export const commands = (length: number): fc.Arbitrary<readonly LoggedCommand[]>
     })
     .map((raw) => acceptable([...seeding, ...raw]));
 
-/** As consensus would hand them over: two commands an op, ten microseconds apart. */
+/** Wraps commands as consensus delivers them: two per op, with ops ten microseconds apart. */
 export function committed<C extends LoggedCommand>(
   state: KernelState,
   list: readonly C[],
@@ -361,7 +361,7 @@ export function accept(raw: unknown): Command {
   return result.value;
 }
 
-/** A state in which the bounds that take many rows or indexes are within reach. */
+/** A state close to the limits that take many rows or indexes to reach. */
 export function crowdedState(): KernelState {
   const plan: unknown[] = [
     { type: 'CreateTenant', tenantId: 9, name: 'nine' },

@@ -50,7 +50,7 @@ function warehouse(): Kernel {
 const indexRow = (kernel: Kernel, index: string) =>
   kernel.rows({ tenantId: 1, table: '$indexes', where: { index }, select: ['state', 'problem', 'entries'] })[0];
 
-test('an index on a large table is there at once, and used when it has all rows', () => {
+test('an index on a large table is created at once, and used only when its build is complete', () => {
   const kernel = warehouse();
   const created = kernel.run(createIndex('by_place', 'place'));
   expect(created).toMatchObject({ ok: true, result: { indexedRows: workRowsMax, state: 'building' } });
@@ -62,7 +62,7 @@ test('an index on a large table is there at once, and used when it has all rows'
   expect(kernel.ask(asked)).toMatchObject({ value: { rows: [{ id: (rows - 1) * 10 }], plan: { access: 'index' } } });
 });
 
-test('indexes and projections of one op take a bounded number of rows at once: it is applied in one turn', () => {
+test('new indexes and projections process a bounded number of rows in one op', () => {
   const kernel = warehouse();
   const drop: CommandInput = { type: 'DropIndex', tenantId: 1, index: 'by_place' };
   const create = createIndex('by_place', 'place');
@@ -83,7 +83,7 @@ test('indexes and projections of one op take a bounded number of rows at once: i
   expect(kernel.run(create)).toMatchObject({ result: { indexedRows: workRowsMax } });
 });
 
-test('ContinueWork goes on faster', () => {
+test('ContinueWork advances a build by a large slice', () => {
   const kernel = warehouse();
   kernel.run(createIndex('by_place', 'place'));
   const { state } = applyBatch(kernel.state, committed(kernel.state, [{ type: 'ContinueWork' }]));
@@ -92,7 +92,7 @@ test('ContinueWork goes on faster', () => {
   expect(indexRow(kernel, 'by_place')).toMatchObject({ state: 'ready' });
 });
 
-test('an index is done in the end also while every transaction adds rows behind it', () => {
+test('a build finishes although every transaction appends more rows', () => {
   const kernel = warehouse();
   kernel.run(createIndex('by_place', 'place'));
   for (let i = 0; i < 60; i++) {
@@ -102,12 +102,12 @@ test('an index is done in the end also while every transaction adds rows behind 
   expect(indexRow(kernel, 'by_place')).toMatchObject({ state: 'ready', entries: rows + 480 });
 });
 
-test('a unique index binds what is written from the start; a duplicate from before makes it fail, visibly', () => {
+test('a unique index constrains new writes while it builds, and reports failure on an older duplicate', () => {
   const kernel = warehouse();
   const used = kernel.state.usedBytes;
   kernel.run(createIndex('u', 'place', true));
-  // A new row is in the index at once, also where that has not come to, so a second one is refused; the old row of the
-  // same place is found later.
+  // A new row is indexed at once, even ahead of the build, so a second one is rejected. A conflict with an old row is
+  // found only when the build reaches that row.
   const last = rows * 10;
   expect(kernel.run(insert(last + 1, 7_000_000)).ok).toBe(true);
   expect(kernel.error(insert(last + 2, 7_000_000)).code).toBe('UniqueViolation');
@@ -122,7 +122,7 @@ test('a unique index binds what is written from the start; a duplicate from befo
   expect(kernel.state.usedBytes).toBe(used);
 });
 
-test('an index for which there is no room fails, and gives its bytes back', () => {
+test('a build that exceeds the budget fails and releases its bytes', () => {
   const kernel = warehouse();
   kernel.run(createIndex('by_place', 'place'));
   const { usedBytes } = kernel.state;
@@ -132,7 +132,7 @@ test('an index for which there is no room fails, and gives its bytes back', () =
   expect(kernel.state.usedBytes).toBeLessThan(usedBytes);
 });
 
-test('a table of many rows is dropped by one command, and its name is free', () => {
+test('one command drops a large table and frees its name', () => {
   const kernel = warehouse();
   kernel.run(createIndex('by_place', 'place'));
   kernel.run({ type: 'DropTable', ...at });
@@ -151,7 +151,7 @@ function workOf({ work }: KernelState): readonly string[] {
   return list;
 }
 
-/** Every index has just the entries that the rows it includes give. */
+/** Checks that every index has exactly the entries of the rows that it includes. */
 function checkIndexes(state: KernelState): void {
   for (const i = state.indexes.ascend(); i.key !== undefined; i.next()) {
     const index = i.value;
@@ -171,7 +171,7 @@ function checkIndexes(state: KernelState): void {
   expect(step).toEqual({ type: 'whole' });
 }
 
-// Rows on both sides of where an index that is being built has come to.
+// Rows on both sides of a build's progress.
 const id = fc.integer({ min: workRowsMax - 5, max: rows + 5 }).map((n) => n * 10);
 const place = fc.oneof(fc.integer({ min: 0, max: rows }), fc.integer({ min: 1e6, max: 1e6 + 5 }));
 const command = fc.oneof(
@@ -183,7 +183,7 @@ const command = fc.oneof(
   fc.constant({ type: 'AlterTable', ...at, add: { later: { type: 'int', default: 1 } } }),
 );
 
-test('while indexes are being built: a batch is one by one, a restart goes on, and entries are what the rows say', () => {
+test('during index builds, batches equal single commands, a restart resumes, and entries match the rows', () => {
   const states = new Set<unknown>();
   fc.assert(
     fc.property(fc.array(command, { minLength: 5, maxLength: 40, size: 'max' }), fc.nat(), (raw, cut) => {

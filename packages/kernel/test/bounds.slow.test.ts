@@ -3,7 +3,7 @@ import { encode } from '../src/index.ts';
 import { pack } from '../src/codec/packed.ts';
 import { Kernel } from './kernel.ts';
 
-// What one command may make of the state, and what that may cost whoever reads it.
+// Limits on what one command may add to the state, and on the cost of reading it.
 
 const withTable = (): Kernel => {
   const kernel = new Kernel();
@@ -13,7 +13,7 @@ const withTable = (): Kernel => {
   return kernel;
 };
 
-it('shows the conditions of a projection however deep they are', () => {
+it("shows a projection's conditions at any depth", () => {
   const kernel = withTable();
   let deep: unknown = 1;
   for (let i = 0; i < 32; i++) deep = [deep];
@@ -31,7 +31,7 @@ it('shows the conditions of a projection however deep they are', () => {
   expect(kernel.rows({ tenantId: 1, table: '$projections' })).toHaveLength(1);
 });
 
-it('lets no table grow a schema that a checkpoint could not hold', () => {
+it('rejects an AlterTable that makes the schema too large for a checkpoint', () => {
   const kernel = withTable();
   const add = (i: number) => ({ [`c${i}`]: { type: 'text', default: 'x'.repeat(1_000_000) } }) as const;
   const outcomes = Array.from({ length: 18 }, (_, i) =>
@@ -41,7 +41,7 @@ it('lets no table grow a schema that a checkpoint could not hold', () => {
   expect(() => encode(kernel.state)).not.toThrow();
 });
 
-it('takes as many values in a condition as it says it does', () => {
+it('accepts 256 values in a condition and rejects 257', () => {
   const kernel = withTable();
   const asked = (count: number, more: object = {}) =>
     kernel.ask({ tenantId: 1, table: 't', where: { id: { in: Array.from({ length: count }, (_, i) => i) }, ...more } });
@@ -51,7 +51,7 @@ it('takes as many values in a condition as it says it does', () => {
   expect(asked(256, { j: null })).toMatchObject({ ok: false, error: { path: 'where' } });
 });
 
-it('takes any number of conditions that say nothing, in every command that has conditions', () => {
+it('accepts any number of empty conditions in every command that has conditions', () => {
   const kernel = withTable();
   const at = { tenantId: 1, table: 't' } as const;
   kernel.run({ type: 'Insert', ...at, row: { id: 1 } });
@@ -68,7 +68,7 @@ it('takes any number of conditions that say nothing, in every command that has c
   }
 });
 
-it('does not fill the memory for a key that is longer than any may be', () => {
+it('uses bounded memory for a condition on an oversized key', () => {
   const kernel = new Kernel();
   const at = { tenantId: 1, table: 't' } as const;
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
@@ -81,7 +81,7 @@ it('does not fill the memory for a key that is longer than any may be', () => {
   expect(asked).toMatchObject({ ok: true, value: { rows: [] } });
 });
 
-it('looks through the schemas of a tenant without having all of them in memory at once', () => {
+it("scans a tenant's schemas without holding all of them in memory", () => {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   // Six times as long as text.
@@ -93,7 +93,7 @@ it('looks through the schemas of a tenant without having all of them in memory a
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(100_000_000);
 });
 
-it('does not read through the conditions of a projection with every command until it has all rows', () => {
+it("does not repack a projection's conditions for every command during its build", () => {
   const kernel = withTable();
   const at = { tenantId: 1, table: 't' } as const;
   const rows = Array.from({ length: 2_000 }, (_, id) => ({ type: 'Insert', ...at, row: { id } }) as const);
@@ -109,6 +109,6 @@ it('does not read through the conditions of a projection with every command unti
   };
   const readOnceMs = Math.min(...Array.from({ length: 5 }, () => timeOf(() => pack(where))));
   const ms = timeOf(() => kernel.run(...rows.slice(0, 100)));
-  // Three times for each of them, it was.
+  // Less than one repacking per command.
   expect(ms / readOnceMs).toBeLessThan(100);
 });

@@ -109,7 +109,7 @@ describe('the idempotency window', () => {
     expect(coverage(kernel)).toMatchObject({ idempotencyWindow: null, idempotencyIds: 3 });
   });
 
-  test('gives budget to rows, down to the window of version 1', () => {
+  test('shrinks to the size of version 1 when rows need the budget', () => {
     const kernel = started(2);
     kernel.run(...many.map((n) => once(n)), ...range(10).map((n) => once(n, 2)));
     const budgetBytes = totalBytes(kernel) + 10_000;
@@ -132,7 +132,7 @@ describe('history', () => {
   const rewrite = (kernel: Kernel, times: number, tenantId = 1): void =>
     void kernel.run(...range(times).map(() => upsert(0, text, tenantId)));
 
-  test('that is retained by age uses the free budget, and gives it to rows', () => {
+  test('that is retained by age uses the free budget, and shrinks when rows need it', () => {
     const kernel = started(2);
     kernel.run({ type: 'SetRetention', tenantId: 1, retainSeconds: 30 * 86_400 });
     rewrite(kernel, 5, 2);
@@ -173,7 +173,7 @@ test.each([
   expect(kernel.run(upsert(1, 'x'))).toMatchObject(outcome);
 });
 
-test('version 1 knows neither the new settings nor the new columns', () => {
+test('version 1 has neither the new settings nor the new columns', () => {
   for (const command of [
     { type: 'SetQuota', tenantId: 1, idempotencyWindow: 5 },
     { type: 'CreateTenant', tenantId: 1, name: 'one', idempotencyWindow: 5 },

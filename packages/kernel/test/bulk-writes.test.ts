@@ -86,7 +86,7 @@ test('a rejected row undoes the rows before it, alone or in a transaction', () =
   expect(table.all).toEqual(before);
 });
 
-test('a mistake is rejected even if no row matches', () => {
+test('an invalid command is rejected even if no row matches', () => {
   const table = new OneTable({ n: 'int' });
   for (const mistake of [{ set: { m: 1 } }, { add: { m: 1 } }, { add: { n: 1 }, returning: ['m'] }]) {
     expect(table.rejection({ type: 'UpdateWhere', where: {}, ...mistake }).code).toBe('ColumnNotFound');
@@ -121,7 +121,7 @@ test('large rows end UpdateWhere and DeleteWhere early, and make InsertMany fail
   expect(table.rows({ ...at, select: ['id'] })).toEqual(ids(55, 5));
 });
 
-/** Applies the commands as one op, in a batch and one by one, and returns what became of each. */
+/** Applies the commands as one op, both in a batch and one by one, and returns each outcome. */
 function inOneOp(table: OneTable, commands: readonly object[], sessionOf = (_: number) => 1): readonly string[] {
   const { state } = table;
   const entries = commands.map((command, i) => ({
@@ -185,7 +185,7 @@ test('a request and an op each share a limit on returned rows, which repeated co
   expect(table.rows({ ...at, select: ['n'] })).toEqual([{ n: 7 }]);
 });
 
-test('remembered rows give way to a full budget', () => {
+test('remembered rows are evicted when the budget is full', () => {
   const table = new OneTable(
     { n: 'int?', data: 'bytes' },
     ids(4).map((key) => ({ ...key, data: new Uint8Array(250_000) })),

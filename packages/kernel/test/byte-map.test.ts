@@ -127,7 +127,7 @@ test('reading an old version copies no pages', () => {
   expect(buffersOf([old, map]).bytes).toBeLessThan(1.15 * bytes);
 });
 
-test('an old version that nobody reads keeps a bounded amount of memory alive', () => {
+test('an unread old version keeps a bounded amount of memory alive', () => {
   const old = filled(10, 50_000);
   let map = old;
   for (let i = 0; i < 400; i++) map = put(map, keyOf(i % 10), 'w'.repeat(50_000), newEdit());

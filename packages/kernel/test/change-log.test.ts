@@ -35,7 +35,7 @@ const logOf = (state: KernelState, tenantId = 1) => {
 const positions = (state: KernelState): number[] => [...changesOf(logOf(state))].map(({ position }) => position);
 const bytes = (state: KernelState): Uint8Array => concatBytes(encode(state));
 
-test('every change is there in order, with who made it, what was before, and what came of it', () => {
+test('records every change in order, with its session and the row before and after', () => {
   const state = after(
     start,
     { type: 'Insert', ...table, row: { id: 1, text: 'a' } },
@@ -44,14 +44,14 @@ test('every change is there in order, with who made it, what was before, and wha
     { type: 'Delete', ...table, key: { id: 1 } },
     { type: 'DropTable', ...table },
   );
-  const told = [...changesOf(logOf(state))].map(({ position, change, session, before, after: now }) => ({
+  const recorded = [...changesOf(logOf(state))].map(({ position, change, session, before, after: now }) => ({
     position,
     change,
     session,
     before: before?.cells[1] ?? null,
     after: now?.cells[1] ?? null,
   }));
-  expect(told).toEqual([
+  expect(recorded).toEqual([
     { position: 3, change: 'insert', session: 7, before: null, after: 'a' },
     { position: 5, change: 'update', session: 7, before: 'a', after: 'b' },
     { position: 6, change: 'delete', session: 7, before: 'b', after: null },
@@ -59,7 +59,7 @@ test('every change is there in order, with who made it, what was before, and wha
   ]);
 });
 
-test('what is beyond the retention goes from the oldest on, in whole chunks; the hash and the bytes follow', () => {
+test('trims the oldest whole chunks beyond the retention, and updates the hash and byte count', () => {
   let state = after(start, { type: 'SetRetention', tenantId: 1, retainBytes: 4 * changeChunkBytes });
   for (let i = 0; i < 60; i++) {
     state = after(state, put(i));
@@ -74,7 +74,7 @@ test('what is beyond the retention goes from the oldest on, in whole chunks; the
   expect(here.at(-1)).toBe(state.position);
 });
 
-test('a state that was read from a checkpoint lets the same changes go as one that was not', () => {
+test('a state restored from a checkpoint trims the same changes as the original', () => {
   let state = after(start, { type: 'SetRetention', tenantId: 1, retainBytes: 3 * changeChunkBytes });
   let restored = state;
   for (let i = 0; i < 40; i++) {
@@ -87,7 +87,7 @@ test('a state that was read from a checkpoint lets the same changes go as one th
   expect(bytes(restored)).toEqual(bytes(state));
 });
 
-test('old changes go by age, when new ones come', () => {
+test('a new change trims those older than the retention', () => {
   let state = after(start, { type: 'SetRetention', tenantId: 1, retainSeconds: 3_600 });
   for (let i = 0; i < 12; i++) state = after(state, put(i));
   const { position } = state;
@@ -97,7 +97,7 @@ test('old changes go by age, when new ones come', () => {
   expect(positions(state)).toContain(position + 1);
 });
 
-test('two states that go on from the same one do not see each other', () => {
+test('two successors of one state have independent logs', () => {
   const base = after(start, put(1));
   const one = after(base, put(2));
   const other = after(base, { type: 'Delete', ...table, key: { id: 1 } });
@@ -106,7 +106,7 @@ test('two states that go on from the same one do not see each other', () => {
   expect([...changesOf(logOf(base))].map(({ change }) => change)).toEqual(['insert']);
 });
 
-test('the history of a tenant goes with it', () => {
+test('deleting a tenant deletes its history', () => {
   const state = after(start, put(1), { type: 'DeleteTenant', tenantId: 1 });
   expect(state.changes.size).toBe(0);
   expect(state.changeBytes).toBe(0);
@@ -115,7 +115,7 @@ test('the history of a tenant goes with it', () => {
   expect(stateHash(again)).toBe(recomputeStateHash(again));
 });
 
-test('a checkpoint makes no text of the defaults that its changes bring along', () => {
+test('a checkpoint does not convert the column defaults of its changes to strings', () => {
   const large = { type: 'json', default: new Array<number>(10_000).fill(1) } as const;
   const columns = { id: 'int', large } as const;
   const create: CommandInput = { type: 'CreateTable', tenantId: 1, table: 'wide', columns, primaryKey: ['id'] };
@@ -129,7 +129,7 @@ test('a checkpoint makes no text of the defaults that its changes bring along', 
   expect(pieces).toBeLessThan(10_000);
 });
 
-test('without a setting a tenant keeps the default', () => {
+test('a tenant without a retention setting uses the default', () => {
   let state = start;
   const many = Array.from({ length: 1_500 }, (_, i) => put(i));
   state = after(state, ...many);

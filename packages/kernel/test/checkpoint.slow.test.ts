@@ -31,14 +31,14 @@ const after = (list: readonly LoggedCommand[], from = initialState()): KernelSta
   applyBatch(from, committed(from, list)).state;
 const made = (...inputs: readonly CommandInput[]): KernelState => after(inputs.map(accept));
 
-/** Cuts bytes where the list says, any number of times at one place. */
+/** Cuts bytes at the given offsets, which may repeat. */
 function cut(bytes: Uint8Array, places: readonly number[]): Uint8Array[] {
   const sorted = places.map((place) => place % (bytes.length + 1)).sort((a, b) => a - b);
   const ends = [...sorted, bytes.length];
   return ends.map((end, i) => bytes.subarray(i === 0 ? 0 : (ends[i - 1] as number), end));
 }
 
-/** The pieces as they would come, each in a buffer that is used again for the next. */
+/** Decodes the pieces from one buffer that is reused for each. */
 function decodeAll(pieces: readonly Uint8Array[]): ReturnType<typeof decode> {
   const { push, finish } = decoder();
   for (const piece of pieces) {
@@ -59,7 +59,7 @@ function entriesOf<V>(map: SortedMap<V>, show: (value: V) => unknown = (value) =
 /** A row with its stored hash. */
 const shownRow = (row: RowView): unknown => [plainRow(row), row.memory.bytes.slice(row.to, row.to + 16)];
 
-/** Everything a state holds, the derived included. */
+/** All of a state's content, including what is derived. */
 const contents = (state: KernelState): unknown => ({
   ...state,
   metrics: null,
@@ -106,7 +106,7 @@ const starts = fc.constantFrom(1, 2).map((accounting) => ({ ...initialState(), a
 const places = fc.array(fc.nat(), { maxLength: 40, size: 'max' });
 
 describe('the encoded state', () => {
-  test('is what it was: states of this version stay readable', () => {
+  test('matches the golden bytes, which still decode', () => {
     const bytes = Buffer.from(goldenState, 'base64');
     const state = after(goldenCommands.map(accept));
     expect(Buffer.from(whole(state)).toString('base64')).toBe(goldenState);
@@ -115,7 +115,7 @@ describe('the encoded state', () => {
     expect(read.ok && contents(read.value)).toEqual(contents(state));
   });
 
-  test('gives an equal state back, however it is split', () => {
+  test('decodes to an equal state, however it is split', () => {
     fc.assert(
       fc.property(commands(40), places, starts, (list, at, start) => {
         const state = after(list, start);
@@ -132,7 +132,7 @@ describe('the encoded state', () => {
     );
   });
 
-  test('has indexes whose entries are in order, however many rows there are and in whatever order they come', () => {
+  test('restores indexes in order, for any number and order of rows', () => {
     const rows = 5_000;
     const table = { tenantId: 1, table: 't' };
     const columns = { id: 'int', n: 'int', text: 'text' } as const;
@@ -154,7 +154,7 @@ describe('the encoded state', () => {
     expect(found?.entries.get(found.entries.descend().key ?? '')).toBeDefined();
   });
 
-  test('comes byte by byte too, in records far larger than a piece', () => {
+  test('decodes large records that arrive one byte at a time', () => {
     const columns = { id: 'int', text: 'text', data: 'bytes' } as const;
     const state = made(
       { type: 'CreateTenant', tenantId: 1, name: 'one' },
@@ -167,7 +167,7 @@ describe('the encoded state', () => {
     expect(read.ok && contents(read.value)).toEqual(contents(state));
   });
 
-  test('is that of the state it was asked of, whatever is applied while it is drawn', () => {
+  test('is a snapshot, unaffected by commands applied during encoding', () => {
     fc.assert(
       fc.property(commands(40), commands(40), fc.integer({ min: 1, max: 7 }), (list, later, size) => {
         const state = after([...wide, ...list]);
@@ -209,7 +209,7 @@ const wideChanged = [
 ].map(accept);
 
 describe('chunks', () => {
-  test('are bounded, and so is what is made for each', () => {
+  test('are bounded in size and produced one at a time', () => {
     const state = after(wide);
     for (const chunk of encode(state)) expect(chunk.length).toBeLessThan(chunkBytes + rowBytesMax + 100);
     const chunks = encodeChunks(state);
@@ -217,7 +217,7 @@ describe('chunks', () => {
     expect(first.done === true ? 0 : first.value.length).toBeLessThan(whole(state).length / 2);
   });
 
-  test('are made in slices also where tables have no rows', () => {
+  test('are produced in slices even if the tables are empty', () => {
     const tables = 5_000;
     const state = made(
       ...Array.from({ length: 5 }, (_, i): CommandInput => ({ type: 'CreateTenant', tenantId: i + 1, name: 't' })),
@@ -229,7 +229,7 @@ describe('chunks', () => {
       { type: 'Insert', tenantId: 5, table: 't999', row: { id: 1 } },
     );
     const chunks = encode(state);
-    // All chunks are full but two: the one that ends where many tables without rows were passed, and the last.
+    // All chunks are full except two: one that ends after many empty tables, and the last.
     const full = chunks.filter((chunk) => chunk.length >= chunkBytes).length;
     expect(chunks.length).toBe(full + 2);
     const read = decode(chunks);
@@ -274,7 +274,7 @@ describe('damaged bytes', () => {
     }
   }
 
-  test('are an error or another well-formed state, the same however they are split, and never throw', () => {
+  test('give an error or a well-formed state, however they are split, and never throw', () => {
     let refused = 0;
     fc.assert(
       fc.property(
@@ -305,7 +305,7 @@ describe('damaged bytes', () => {
     expect(refused).toBeGreaterThan(150);
   });
 
-  /** The records that bytes consist of. */
+  /** Splits encoded bytes into records. */
   function recordsOf(bytes: Uint8Array): Uint8Array[] {
     const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const records: Uint8Array[] = [];
@@ -318,7 +318,7 @@ describe('damaged bytes', () => {
     return records;
   }
 
-  test('that have whole records out of order, twice or without what they belong to are refused', () => {
+  test('with reordered, repeated or orphaned records are refused', () => {
     const more = [1, 2].map((no) => ({ type: 'Insert', tenantId: 2, table: 'samples', row: { lot: 'x', no } }));
     const records = recordsOf(whole(after([...goldenCommands, ...more].map(accept))));
     expect(records.length).toBeGreaterThan(12);
@@ -332,7 +332,7 @@ describe('damaged bytes', () => {
     expect([0, 1, 2, 3, 4, 5].map(without)).toEqual([false, false, false, true, true, true]);
   });
 
-  test('that never were a state never throw', () => {
+  test('that are arbitrary never throw', () => {
     const part = fc.integer({ min: 0, max: 6 }).map((byte) => Uint8Array.of(byte));
     const small = fc.integer({ min: 0, max: 20 }).map((length) => Uint8Array.of(0, 0, 0, length));
     const any = fc.uint8Array({ maxLength: 30 });
@@ -344,7 +344,7 @@ describe('damaged bytes', () => {
     );
   });
 
-  test('that promise more than any record has are refused before more is kept of them', () => {
+  test('that declare an oversized record are refused before it is buffered', () => {
     const { push, finish } = decoder();
     expect(push(whole(initialState())).ok).toBe(true);
     const tenant = Uint8Array.of(1, 0, 0, 0, 1, 65, 0xff, 0xff, 0xff, 0xff);
@@ -356,7 +356,7 @@ describe('damaged bytes', () => {
     expect(recordBytesMax).toBeGreaterThan(rowBytesMax * 2);
   });
 
-  test('that contradict an index are refused with the row that does', () => {
+  test('with a row that violates a unique index are refused', () => {
     const state = made(
       { type: 'CreateTenant', tenantId: 1, name: 'one' },
       { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', v: 'int' }, primaryKey: ['id'] },
@@ -371,7 +371,7 @@ describe('damaged bytes', () => {
   });
 });
 
-test('a decoder gives its state once, and takes nothing afterwards', () => {
+test('a decoder returns its state once, and accepts no input afterwards', () => {
   const { push, finish } = decoder();
   const [header] = encode(initialState());
   expect(header === undefined ? '' : push(header)).toEqual({ ok: true, value: undefined });

@@ -13,7 +13,7 @@ function sumOf(values: readonly (number | bigint)[]): ExactSum {
   return sum;
 }
 
-test('one value is itself, to the bit', () => {
+test('the sum of one value is exactly that value', () => {
   fc.assert(
     fc.property(finite, (value) => {
       expect(sumOf([value]).toFloat()).toBe(value + 0);
@@ -22,7 +22,7 @@ test('one value is itself, to the bit', () => {
   );
 });
 
-test('the order of the terms does not matter, and a term taken away leaves nothing', () => {
+test('the order of terms does not matter, and subtracting a term undoes it exactly', () => {
   fc.assert(
     fc.property(
       fc.array(finite, { minLength: 1, maxLength: 30 }),
@@ -38,7 +38,7 @@ test('the order of the terms does not matter, and a term taken away leaves nothi
   );
 });
 
-test('two terms add up as the processor adds them, which rounds once too', () => {
+test('the sum of two terms equals their floating-point sum', () => {
   fc.assert(
     fc.property(finite, finite, (a, b) => {
       expect(sumOf([a, b]).toFloat()).toBe(a + b + 0);
@@ -57,7 +57,7 @@ test('a mean is the nearest double of the exact quotient', () => {
   expect(sumOf([1e308, 1e308, 1e308]).over(3)).toBe(1e308);
 });
 
-test('what floats lose is kept', () => {
+test('keeps the precision that floating-point addition loses', () => {
   expect(sumOf([1e300, 1, -1e300]).toFloat()).toBe(1);
   expect(sumOf(new Array<number>(10).fill(0.1)).toFloat()).toBe(1);
   expect(sumOf([2n ** 62n, 2n ** 62n, 3]).toInt()).toBe(2n ** 63n + 3n);

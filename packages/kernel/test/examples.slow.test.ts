@@ -84,7 +84,7 @@ describe('rows', () => {
     expect(kernel.error(upsert).code).toBe('PreconditionFailed');
   });
 
-  test('columns may be called what objects already are', () => {
+  test('columns may be named after Object.prototype members', () => {
     const kernel = clinic();
     kernel.run({
       type: 'CreateTable',
@@ -103,7 +103,7 @@ describe('rows', () => {
     );
   });
 
-  test('a unique index lets nulls be and nothing else', () => {
+  test('a unique index allows repeated nulls but no other duplicates', () => {
     const kernel = clinic();
     kernel.run({
       type: 'CreateIndex',
@@ -144,7 +144,7 @@ describe('rows', () => {
 });
 
 describe('idempotency', () => {
-  test('the same id gives the first outcome, another command under it is refused', () => {
+  test('a retry returns the first outcome, and a different command with the same id is rejected', () => {
     const kernel = clinic();
     const first = kernel.run(insert(1, 'Ada', 'req-1'));
     kernel.timestamp += 50;
@@ -154,14 +154,14 @@ describe('idempotency', () => {
     expect(kernel.rows({ tenantId: 1, table: 'patients' })).toHaveLength(1);
   });
 
-  test('an int is the same as number and as bigint', () => {
+  test('an int given as a number or as a bigint is the same command', () => {
     const kernel = clinic();
     const first = kernel.run(insert(5, 'Ada', 'same'));
     const again: CommandInput = { ...insert(5, 'Ada', 'same'), row: { id: 5n, name: 'Ada' } } as CommandInput;
     expect(kernel.run(again)).toEqual({ ...first, isReplay: true });
   });
 
-  test('rejections are remembered unless trying again may help', () => {
+  test('rejections are remembered unless they are retryable', () => {
     const kernel = clinic();
     kernel.run(insert(1, 'Ada'));
     const refused = kernel.run(insert(1, 'Eve', 'r'));
@@ -173,7 +173,7 @@ describe('idempotency', () => {
     expect(kernel.run(insert(2, 'Bob', 'q')).ok).toBe(true);
   });
 
-  test('a tenant that is not there remembers nothing', () => {
+  test('no outcome is remembered for a missing tenant', () => {
     const kernel = new Kernel();
     expect(kernel.error(insert(1, 'Ada', 'x')).code).toBe('TenantNotFound');
     expect(kernel.state.idempotency.size).toBe(0);
@@ -222,7 +222,7 @@ describe('idempotency', () => {
 });
 
 describe('the byte budget', () => {
-  test('past it growing stops, while deletes, shrinking updates and reads go on', () => {
+  test('when full, rejects growth but allows deletes, shrinking updates and reads', () => {
     const kernel = clinic();
     for (let i = 0; i < 50; i++) kernel.run(insert(i, 'x'.repeat(100)));
     const used = kernel.state.usedBytes;
@@ -246,7 +246,7 @@ describe('the byte budget', () => {
     expect(kernel.state.usedBytes).toBe(0);
   });
 
-  test('outcomes that are remembered cannot fill the state past it', () => {
+  test('cannot be exceeded by remembered outcomes', () => {
     const kernel = clinic();
     kernel.run(insert(1, 'Ada'));
     kernel.run({ type: 'SetBudget', budgetBytes: kernel.state.usedBytes + 40_000 });
@@ -273,7 +273,7 @@ describe('the byte budget', () => {
     expect(kernel.run(gone).ok).toBe(true);
   });
 
-  test('a key too long to be any row’s is not echoed, so that nothing large is remembered', () => {
+  test('an oversized key is not echoed in the rejection, so the remembered outcome stays small', () => {
     const kernel = clinic();
     kernel.run({ type: 'CreateTable', tenantId: 1, table: 'notes', columns: { id: 'text' }, primaryKey: ['id'] });
     const id = 'x'.repeat(500_000);
@@ -308,7 +308,7 @@ describe('the byte budget', () => {
 });
 
 describe('queries', () => {
-  test('long texts are compared exactly, and no more of them than decides', () => {
+  test('long texts are compared exactly, in UTF-8 order', () => {
     const kernel = clinic();
     const long = `${'é'.repeat(9)}\u{1F600}${'x'.repeat(2_000)}`;
     const texts = [
@@ -336,7 +336,7 @@ describe('queries', () => {
     }
   });
 
-  test('pages go on behind a row whose orderBy value is as long as a row may be', () => {
+  test('paging continues after a row whose orderBy value has the maximum length', () => {
     const kernel = clinic();
     kernel.run(insert(1, '\u0000'.repeat(250_000)), insert(2, 'z'));
     const asked = { tenantId: 1, table: 'patients', orderBy: ['name'], limit: 1, select: ['id'] };
@@ -371,46 +371,57 @@ describe('queries', () => {
     return kernel;
   }
 
-  test.each([1, 2])('in a version %i log, one that would look at too much names its bound and an index', (version) => {
-    const kernel = many(rowsExaminedMax + 1);
-    const answer = kernel.askInLog({ tenantId: 1, table: 'patients', where: { name: 'nobody' } }, version);
-    expect(answer).toMatchObject({
-      ok: false,
-      error: { code: 'QueryTooExpensive', bound: 'rowsExaminedMax', limit: rowsExaminedMax, suggestedIndex: ['name'] },
-    });
-    kernel.run({ type: 'CreateIndex', tenantId: 1, table: 'patients', index: 'by_name', columns: ['name'] });
-    kernel.finishWork();
-    const found = kernel.askInLog(
-      { tenantId: 1, table: 'patients', where: { name: 'n7' }, limit: 3, explain: true },
-      version,
-    );
-    expect(found).toMatchObject({
-      ok: true,
-      value: { plan: { access: 'index', index: 'by_name', sorted: false, examined: 3 } },
-    });
-    expect(
-      kernel.rows({ tenantId: 1, table: 'patients', orderBy: [{ column: 'name', direction: 'desc' }], limit: 1 }),
-    ).toHaveLength(1);
-    const or = [{ name: 'n3' }, { and: [{ name: 'n20' }, { not: { id: 20 } }] }];
-    const either = kernel.askInLog({ tenantId: 1, table: 'patients', where: { or }, limit: 2, explain: true }, version);
-    const [byIndex, byKey] = [
-      { access: 'index', examined: 1_000 },
-      { access: 'scan', examined: 104 },
-    ];
-    expect(either).toMatchObject({
-      ok: true,
-      value: { rows: [{ id: 3 }, { id: 103 }], plan: version === 1 ? byIndex : byKey },
-    });
-    const suggested = (more: object) => {
-      const refused = kernel.askInLog({ tenantId: 1, table: 'patients', ...more }, version);
-      return !refused.ok && refused.error.code === 'QueryTooExpensive' ? refused.error.suggestedIndex : undefined;
-    };
-    // The one that is there already does not help, however often it is created.
-    expect(suggested({ where: { name: { gte: 'n' } }, orderBy: ['born'] })).toEqual([]);
-    expect(suggested({ where: { born: 5 }, orderBy: ['name'] })).toEqual(['born', 'name']);
-  });
+  test.each([1, 2])(
+    'in a version %i log, one that would examine too many rows names its limit and an index',
+    (version) => {
+      const kernel = many(rowsExaminedMax + 1);
+      const answer = kernel.askInLog({ tenantId: 1, table: 'patients', where: { name: 'nobody' } }, version);
+      expect(answer).toMatchObject({
+        ok: false,
+        error: {
+          code: 'QueryTooExpensive',
+          bound: 'rowsExaminedMax',
+          limit: rowsExaminedMax,
+          suggestedIndex: ['name'],
+        },
+      });
+      kernel.run({ type: 'CreateIndex', tenantId: 1, table: 'patients', index: 'by_name', columns: ['name'] });
+      kernel.finishWork();
+      const found = kernel.askInLog(
+        { tenantId: 1, table: 'patients', where: { name: 'n7' }, limit: 3, explain: true },
+        version,
+      );
+      expect(found).toMatchObject({
+        ok: true,
+        value: { plan: { access: 'index', index: 'by_name', sorted: false, examined: 3 } },
+      });
+      expect(
+        kernel.rows({ tenantId: 1, table: 'patients', orderBy: [{ column: 'name', direction: 'desc' }], limit: 1 }),
+      ).toHaveLength(1);
+      const or = [{ name: 'n3' }, { and: [{ name: 'n20' }, { not: { id: 20 } }] }];
+      const either = kernel.askInLog(
+        { tenantId: 1, table: 'patients', where: { or }, limit: 2, explain: true },
+        version,
+      );
+      const [byIndex, byKey] = [
+        { access: 'index', examined: 1_000 },
+        { access: 'scan', examined: 104 },
+      ];
+      expect(either).toMatchObject({
+        ok: true,
+        value: { rows: [{ id: 3 }, { id: 103 }], plan: version === 1 ? byIndex : byKey },
+      });
+      const suggested = (more: object) => {
+        const refused = kernel.askInLog({ tenantId: 1, table: 'patients', ...more }, version);
+        return !refused.ok && refused.error.code === 'QueryTooExpensive' ? refused.error.suggestedIndex : undefined;
+      };
+      // The existing index does not help, so it must not be suggested again.
+      expect(suggested({ where: { name: { gte: 'n' } }, orderBy: ['born'] })).toEqual([]);
+      expect(suggested({ where: { born: 5 }, orderBy: ['name'] })).toEqual(['born', 'name']);
+    },
+  );
 
-  test('conditions nest as deep as a cursor can tell, and deeper ones are refused', () => {
+  test('nested conditions return a cursor up to the depth limit, and are rejected beyond it', () => {
     const kernel = many(2);
     const nested = (levels: number, inmost: object): object =>
       levels === 0 ? inmost : { and: [nested(levels - 1, inmost)] };
@@ -423,7 +434,7 @@ describe('queries', () => {
     }
   });
 
-  test('the default limit is a thousand, and a cursor goes on', () => {
+  test('the default limit is 1,000 rows, and a cursor continues from there', () => {
     const kernel = many(1_500);
     const first = kernel.ask({ tenantId: 1, table: 'patients' });
     if (!first.ok) throw new Error(first.error.message);
@@ -481,7 +492,7 @@ describe('queries', () => {
     ).toEqual([{ index: 'i', columns: ['name'], unique: false, state: 'ready', entries: 1 }]);
   });
 
-  test('a query may go through the log', () => {
+  test('a query can run as a command in the log', () => {
     const kernel = clinic();
     kernel.run(insert(1, 'Ada'));
     const outcome = kernel.run({ type: 'Query', tenantId: 1, table: 'patients', select: ['name'] });
@@ -489,7 +500,7 @@ describe('queries', () => {
   });
 });
 
-describe('commands from outside', () => {
+describe('untrusted commands', () => {
   const path = (value: unknown): string => {
     const result = validate(value);
     if (result.ok) throw new Error('expected a rejection');
@@ -525,11 +536,11 @@ describe('commands from outside', () => {
     [{ type: 'Query', ...at, where: { a: { near: 1 } } }, 'where.a'],
     [{ type: 'Query', ...at, idempotencyId: 'x' }, 'idempotencyId'],
     [{ type: 'SetBudget', budgetBytes: -1 }, 'budgetBytes'],
-  ])('command %# is refused where it is wrong', (value, expected) => {
+  ])('invalid command %# is rejected with the path of the mistake', (value, expected) => {
     expect(path(value)).toBe(expected);
   });
 
-  test('hostile nesting ends at a bound', () => {
+  test('excessive nesting is rejected', () => {
     let deep: unknown = 1;
     for (let i = 0; i < 100_000; i++) deep = [deep];
     expect(path({ type: 'Insert', ...at, row: { a: deep } })).toBe('row.a');
@@ -541,19 +552,19 @@ describe('commands from outside', () => {
 
 test('checkpoint and compact are accepted and leave their work to the node', () => {
   const kernel = new Kernel();
-  const told = { type: 'NotifyClient', session: 7 };
+  const notification = { type: 'NotifyClient', session: 7 };
   expect(kernel.run({ type: 'Checkpoint' })).toMatchObject({ ok: true, result: { scheduled: true } });
-  expect(kernel.effects).toEqual([{ type: 'FlushToDisk', op: 1, position: 1 }, expect.objectContaining(told)]);
+  expect(kernel.effects).toEqual([{ type: 'FlushToDisk', op: 1, position: 1 }, expect.objectContaining(notification)]);
   expect(kernel.run({ type: 'Compact' })).toMatchObject({ ok: true, result: { scheduled: true } });
   expect(kernel.effects).toEqual([
     { type: 'DeleteFile', name: 'checkpoint/superseded' },
     { type: 'DeleteFile', name: 'log/superseded' },
-    expect.objectContaining(told),
+    expect.objectContaining(notification),
   ]);
 });
 
 test.each(['Checkpoint', 'Compact'] as const)(
-  'a repeated %s has its first outcome and no effect of its own',
+  'a repeated %s returns its first outcome and has no other effect',
   (type) => {
     const kernel = new Kernel();
     const first = kernel.run({ type, idempotencyId: 'once' });
@@ -565,7 +576,7 @@ test.each(['Checkpoint', 'Compact'] as const)(
   },
 );
 
-test('a rejected command takes its position all the same', () => {
+test('a rejected command still takes a position', () => {
   const state = initialState();
   const entry = committed(state, [accept({ type: 'DeleteTenant', tenantId: 4 })])[0];
   if (entry === undefined) throw new Error('one command was given');
@@ -576,7 +587,7 @@ test('a rejected command takes its position all the same', () => {
   expect(applied.effects).toHaveLength(1);
 });
 
-test('chunks of one state are the same however it came about', () => {
+test('a decoded state encodes to the same chunks', () => {
   const kernel = clinic();
   for (let i = 0; i < 3_000; i++) kernel.run(insert(i, `name ${i}`));
   const chunks = encode(kernel.state);

@@ -45,7 +45,7 @@ class Clocked {
 
 const insert = (id: number, when: object) => ({ type: 'Insert', tenantId: 1, table: 't', row: { id }, ...when });
 
-test('a row goes when a timer fires at or after its time, and not before', () => {
+test('a row expires when a timer fires at or after its time, and not before', () => {
   const clocked = new Clocked();
   expect(clocked.at(10, insert(1, { ttlMs: 5000 }))).toMatchObject([
     { type: 'WriteToLog' },
@@ -65,13 +65,13 @@ test('a row goes when a timer fires at or after its time, and not before', () =>
     { type: 'SetTimer', due: 15 * second },
     { type: 'NotifyClient' },
   ]);
-  // One that comes twice finds nothing.
+  // A repeated TimerFired finds nothing to expire.
   expect(clocked.at(12, timerFired)).toHaveLength(1);
   expect(clocked.at(99, timerFired)).toMatchObject([{ change: 'expire' }, { type: 'CancelTimer' }, {}]);
   expect(clocked.rows()).toEqual([{ id: 3, $expiresAt: null }]);
 });
 
-test('an update keeps the time unless it says otherwise; an upsert says it anew', () => {
+test('an update keeps the expiry unless it sets one, and an upsert replaces it', () => {
   const clocked = new Clocked();
   const update = (when: object) =>
     clocked.at(2, { type: 'Update', tenantId: 1, table: 't', key: { id: 1 }, set: { v: 1 }, ...when });
@@ -88,14 +88,14 @@ test('an update keeps the time unless it says otherwise; an upsert says it anew'
   expect(nextExpiry(clocked.state)).toBeNull();
 });
 
-test('a time that is over when the row is written means now: the row is not late by years', () => {
+test('an expiry in the past becomes the time of the write', () => {
   const clocked = new Clocked();
   clocked.at(10, insert(1, { expiresAt: 5 }));
   expect(clocked.rows()).toEqual([{ id: 1, $expiresAt: 10 * second }]);
   expect(clocked.at(10, timerFired)).toMatchObject([{ change: 'expire', before: { expiresAt: 10 * second } }, {}, {}]);
 });
 
-test('what is due is taken away in slices, oldest first, and dropping a table takes its timers along', () => {
+test('due rows expire in slices, oldest first, and dropping the table cancels its timer', () => {
   const clocked = new Clocked();
   const rows = Array.from({ length: expiredRowsMax + 2 }, (_, id) => insert(id, { expiresAt: 1_900_000 - id }));
   const list = rows.map(accept);
@@ -113,13 +113,13 @@ test('what is due is taken away in slices, oldest first, and dropping a table ta
 });
 
 test.each([{ ttlMs: 0 }, { ttlMs: 1, expiresAt: 5 }, { expiresAt: -1 }, { expiresAt: 'soon' }, { ttlMs: 1e15 }])(
-  '%j is no time to expire at',
+  '%j is an invalid expiry',
   (when) => {
     expect(validate(insert(1, when))).toMatchObject({ ok: false, error: { code: 'InvalidCommand' } });
   },
 );
 
-test('whatever happens, the last timer effect says when the next row expires, and none goes early or stays', () => {
+test('after any commands, the last timer effect gives the next expiry, and no row expires early or is missed', () => {
   let expired = 0;
   fc.assert(
     fc.property(commands(60), (list) => {

@@ -129,7 +129,7 @@ describe.each(Object.keys(backlogs))('beside a backlog of %s', (kind) => {
   });
 });
 
-test("after a costly timer, the tenant's timers rest but its locks do not", () => {
+test("after a costly timer, the tenant's timers pause but its locks still expire", () => {
   const nextRunMs = (...others: CommandInput[]): number => {
     const kernel = new Tenants();
     kernel.run(fill(1, 'counters', 10_000), ...timers(2, { commands: [search] }), ...lock(1, 8), ...others);
@@ -218,7 +218,7 @@ describe('under a rate quota', () => {
   });
 });
 
-test('a state that is read back before every op takes the same turns', () => {
+test('a state restored before every op schedules the tenants in the same order', () => {
   const tenantId = fc.integer({ min: 1, max: 2 });
   const step = fc.oneof(
     fc

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { applyBatch, decode, encode, initialState, type KernelState, type LoggedCommand } from '../src/index.ts';
 import { commands, committed } from './arbitrary.ts';
 
-// A value that changes in memory may get into a checkpoint before anybody notices. A replica that goes on from it has a wrong
-// state, which the others tell it; but it must not stop at a command, and at the same one after each start.
+// Corrupted memory may reach a checkpoint before it is detected. A replica that restarts from it has a wrong state,
+// which its peers report. It must not crash on a command, because it would do so again after every restart.
 
 const after = (list: readonly LoggedCommand[], from: KernelState): KernelState =>
   applyBatch(from, committed(from, list)).state;
@@ -15,7 +15,7 @@ interface Place {
   readonly key: string;
 }
 
-/** Every number, text and flag that hangs on a state, by the way that leads there: of a million rows one way is enough. */
+/** Every number, string and boolean reachable from a state, by path. One row stands for all rows with that path. */
 function placesOf(state: KernelState): Map<string, Place[]> {
   const places = new Map<string, Place[]>();
   const seen = new Set<object>();
@@ -47,7 +47,7 @@ function flipped(value: unknown, bit: number): unknown {
   return text.slice(0, at) + String.fromCharCode((text.charCodeAt(at) || 0) ^ (1 << bit)) + text.slice(at + 1);
 }
 
-test('commands apply to whatever can be read of a checkpoint that was taken of a damaged state', () => {
+test('commands apply without throwing to any readable checkpoint of a corrupted state', () => {
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.nat({ max: 7 })), { minLength: 20, maxLength: 20 });
   let applied = 0;
   fc.assert(
@@ -72,7 +72,7 @@ test('commands apply to whatever can be read of a checkpoint that was taken of a
   expect(applied).toBeGreaterThan(200);
 });
 
-/** Null: nothing that could be read, or written, came of it. */
+/** Null if the state cannot be encoded or decoded. */
 function readBack(state: KernelState): KernelState | null {
   let written: readonly Uint8Array[];
   try {

@@ -91,7 +91,7 @@ test.each<[object, object]>([
   ],
   [index, { type: 'DropIndex', tenantId: 1, index: 'i' }],
   [projection, { type: 'DropProjection', tenantId: 1, projection: 'p' }],
-])('ifNotExists and ifExists skip what is done already: %j', (creation, drop) => {
+])('ifNotExists and ifExists skip a change that is already made: %j', (creation, drop) => {
   const table = new OneTable({});
   for (const [command, option] of [
     [creation, 'ifNotExists'],
@@ -106,7 +106,7 @@ test.each<[object, object]>([
   }
 });
 
-test('ifNotExists and ifExists do not excuse another object of that name, or a missing tenant', () => {
+test('ifNotExists and ifExists still reject a different object of that name, or a missing tenant', () => {
   const table = new OneTable({});
   table.run(projection, index, { ...create({ id }), table: 'u' } as CommandInput);
   const codes = [

@@ -1,7 +1,7 @@
 import type { CommandInput } from '../src/index.ts';
 
-// The bytes of a small state as protocol version 1 writes them, and what leads to it. They never change: whoever has a
-// checkpoint of this version must be able to read it.
+// A small state as protocol version 1 encodes it, and the commands that produce it. These bytes never change, because
+// checkpoints of that version must stay readable.
 
 export const goldenCommands: readonly CommandInput[] = [
   { type: 'CreateTenant', tenantId: 1, name: 'clinic' },

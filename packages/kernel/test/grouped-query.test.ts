@@ -32,7 +32,7 @@ test('groups are ordered, selected and paged like rows', () => {
   expect(kernel.ask({ ...busiest, orderBy: ['id'] })).toMatchObject({ ok: false, error: { code: 'ColumnNotFound' } });
 });
 
-test('an index finds the rows, and explain says so; only the log bounds their number', () => {
+test('a grouped query uses an index, which explain reports, and only in the log are its rows limited', () => {
   const kernel = visits(some);
   const asked = { ...at, where: { ward: 'a' }, aggregates: { n: 'count' }, explain: true };
   expect(kernel.ask(asked)).toMatchObject({
@@ -49,7 +49,7 @@ test('an index finds the rows, and explain says so; only the log bounds their nu
   expect(full.askInLog(grouped, 2)).toMatchObject(refused);
 });
 
-test('a cursor belongs to its groups', () => {
+test('a cursor is valid only for the same grouping', () => {
   const kernel = visits(some);
   const first = kernel.ask({ ...at, groupBy: ['ward'], limit: 1 });
   const cursor = first.ok ? first.value.cursor : undefined;

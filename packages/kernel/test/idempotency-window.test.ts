@@ -29,7 +29,7 @@ function next({ state, held }: Version, idempotencyId: string, waitUs: number, v
   return { state: kernel.state, held: [...left, [idempotencyId, timestamp]] };
 }
 
-test('a window has the newest outcome of each id, the oldest first, whatever others made of the same one', () => {
+test('a window lists the newest outcome of each id, oldest first, independently of sibling states', () => {
   const step = fc.record({
     from: fc.nat(3),
     id: fc.constantFrom(...ids),
@@ -53,7 +53,7 @@ test('a window has the newest outcome of each id, the oldest first, whatever oth
   );
 });
 
-test('what is forgotten and no longer counted does not stay in memory', () => {
+test('evicted outcomes do not stay in memory', () => {
   let version: Version = { state: initialState(), held: [] };
   for (let i = 0; i < 2_000; i++) version = next(version, `old ${i}`, 0, 2);
   version = next(version, 'a day later', idempotencyAgeMaxUs + 1, 2);

@@ -19,7 +19,7 @@ import { Prepacked } from '../src/codec/packed.ts';
 export const asReadBack = (outcome: StoredOutcome): Outcome =>
   restoreOutcome(new Prepacked(outcome as never).value() as never);
 
-/** A state with a short way to change it and look at it. */
+/** A state with helpers to apply commands and run queries. */
 export class Kernel {
   state: KernelState = initialState();
   timestamp = 1_000;
@@ -38,7 +38,7 @@ export class Kernel {
     return applied.outcomes[applied.outcomes.length - 1] as Outcome;
   }
 
-  /** Lets commands that change nothing go by until no work is left. Gives their number. */
+  /** Applies no-op commands until no build is left, and returns their number. */
   finishWork(): number {
     let commands = 0;
     for (; this.state.work.size > 0; commands++) this.run({ type: 'Compact' });

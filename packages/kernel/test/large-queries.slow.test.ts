@@ -56,7 +56,7 @@ test('an index does not make a query in the log fail', () => {
   expect(flights.askInLog(asked, 2)).toMatchObject({ value: { rows: [{ id: 3 }] } });
 });
 
-test('nor does an index whose few rows have too much text', () => {
+test('an index whose few rows have too much text does not make a query in the log fail', () => {
   const text = 'x'.repeat(200_000);
   const kernel = tableOf(
     { n: 'int', text: 'text' },
@@ -145,7 +145,7 @@ test('in the log, costly planning counts as rows examined', () => {
   expect(flights.askInLog({ ...at, where, explain: true }, 2).value.plan.examined).toBeGreaterThan(500);
 });
 
-test('a query that needs too much memory is refused by name, and a smaller one is not', () => {
+test('a query that needs too much memory is rejected with the name of the limit, and a smaller one succeeds', () => {
   const text = 'x'.repeat(250_000);
   const wide = tableOf(
     { text: 'text' },

@@ -36,7 +36,7 @@ const schema: readonly CommandInput[] = [
 const grown = (rows: number, from?: KernelState): KernelState =>
   after([...schema, ...Array.from({ length: rows }, (_, id) => row(id + 1))].map(accept), from);
 
-/** Calls until it has something to say, and what that is. */
+/** Audits slices until the pass ends, and returns the result. */
 function lookThrough(state: KernelState): { readonly calls: number; readonly where: string | null } {
   const auditor = new Auditor();
   for (let calls = 1; calls < 10_000; calls++) {
@@ -46,7 +46,7 @@ function lookThrough(state: KernelState): { readonly calls: number; readonly whe
   throw new Error('it never ends');
 }
 
-test('nothing is found where nothing is wrong, also while commands go on between the slices', () => {
+test('an intact state passes, also with commands between the slices', () => {
   fc.assert(
     fc.property(commands(60), (list) => {
       expect(lookThrough(after(list)).where).toBe(null);
@@ -60,7 +60,7 @@ test('nothing is found where nothing is wrong, also while commands go on between
   );
 });
 
-test('what is in a table is looked at as it is now: to make old maps again takes as long as all that was written since', () => {
+test('audits the current version of a table, and never rebuilds an old one', () => {
   const at = { tenantId: 1, columns: { id: 'int' }, primaryKey: ['id'] } as const;
   const names = [...Array.from({ length: 300 }, (_, i) => `many${i}`), 'written'];
   const create = names.map((table): CommandInput => ({ type: 'CreateTable', table, ...at }));
@@ -82,7 +82,7 @@ test('what is in a table is looked at as it is now: to make old maps again takes
   expect(reachableFrom(auditor).has(state)).toBe(false);
 });
 
-test('a large state takes many slices, and goes on where it was though rows come and go', () => {
+test('a large state takes many slices, and the audit resumes across inserts and deletes', () => {
   const rows = 3 * auditSliceEntries;
   let state = grown(rows);
   expect(lookThrough(state)).toMatchObject({ where: null });
@@ -110,7 +110,7 @@ function flipOutcome(state: KernelState, offset: number): void {
   flipByte(memory, offset < 0 ? to + 16 + offset : from + offset);
 }
 
-/** A value changes by itself, in place, as in damaged memory. */
+/** Changes values in place, as memory corruption would. */
 const set = (target: object, values: Readonly<Record<string, unknown>>): void => void Object.assign(target, values);
 
 const flips: readonly { readonly what: string; readonly where: RegExp; readonly flip: (s: KernelState) => void }[] = [
@@ -174,7 +174,7 @@ const flips: readonly { readonly what: string; readonly where: RegExp; readonly 
     where: /remembered outcome/,
     flip: (s) => flipOutcome(s, 9),
   },
-  // What is subtracted when the outcome is forgotten: the sums are right until then.
+  // This hash is subtracted only on eviction, so the sums stay correct until then.
   {
     what: 'the hash of a remembered outcome',
     where: /remembered outcome/,
@@ -199,7 +199,7 @@ const flips: readonly { readonly what: string; readonly where: RegExp; readonly 
   { what: 'the end of a change log', where: /hash of the whole/, flip: (s) => set(first(s.changes).link, { c: 5 }) },
 ];
 
-test.each(flips)('$what that changes by itself is found, and said where', ({ flip, where }) => {
+test.each(flips)('corruption of $what is detected and located', ({ flip, where }) => {
   for (const accounting of [1, 2] as const) {
     const state = grown(20, { ...initialState(), accounting });
     expect(lookThrough(state).where).toBe(null);
@@ -208,7 +208,7 @@ test.each(flips)('$what that changes by itself is found, and said where', ({ fli
   }
 });
 
-test('a cell is looked at when only the change log has it left', () => {
+test('detects a corrupted cell that only the change log still holds', () => {
   const state = after([accept({ type: 'Delete', tenantId: 1, table: 'patients', key: { id: 1 } })], grown(2));
   const row = [...changesOf(first(state.changes))][2]?.before as RowView;
   flipByte(row.memory, row.locate(1) + 5);

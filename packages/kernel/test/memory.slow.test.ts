@@ -15,13 +15,13 @@ test.each([
     'in transactions',
     [0, 250].map((from) => ({ type: 'Transaction', tenantId: 1, commands: deletes.slice(from, from + 250) }) as const),
   ],
-])('a table that was emptied %s and is left alone keeps none of its rows in memory', (_, commands) => {
+])('a table that was emptied %s and not written again keeps none of its rows in memory', (_, commands) => {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   kernel.run({ type: 'CreateTable', ...at, columns: { id: 'int', task: 'text' }, primaryKey: ['id'] });
   kernel.run({ type: 'CreateTable', tenantId: 1, table: 'other', columns: { id: 'int' }, primaryKey: ['id'] });
   kernel.run(...ids.map((id) => ({ type: 'Insert', ...at, row: { id, task: 'to do' } }) as const));
-  // The last of them is about something else.
+  // The last command does not touch this table.
   const inserts = [1, 2].map((id) => ({ type: 'Insert', tenantId: 1, table: 'other', row: { id } }) as const);
   const last = { type: 'Transaction', tenantId: 1, commands: inserts } as const;
   expect(kernel.run(...commands, last).ok).toBe(true);
@@ -31,7 +31,7 @@ test.each([
   expect(buffersOf(rows).bytes).toBeLessThan(2_048);
 });
 
-test('a table that a rejected transaction was about keeps nothing of all the others in memory', () => {
+test('after a rejected transaction, a table does not keep the rows of other tables alive', () => {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   for (const table of ['jobs', 'other']) {
@@ -90,7 +90,7 @@ test('the conditions of a projection take no more memory than their part of the 
   expect((heapBytes() - empty) / (kernel.state.usedBytes - usedBytes)).toBeLessThan(heapPerBudgetByte);
 });
 
-test('nor do the defaults of columns', () => {
+test('column defaults take no more memory than their part of the budget allows', () => {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   const empty = heapBytes();
@@ -102,7 +102,7 @@ test('nor do the defaults of columns', () => {
   expect((heapBytes() - empty) / kernel.state.usedBytes).toBeLessThan(heapPerBudgetByte);
 });
 
-/** A reader of changes that has seen a table which is gone since, and what that table's columns were. */
+/** A reader of changes that has seen a table before it was dropped, and that table's columns. */
 function readerOfThePast() {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
@@ -113,9 +113,9 @@ function readerOfThePast() {
   return { reading, columns: new WeakRef(kernel.state.tables.get(namedKey(1, 'jobs'))?.columns ?? []) };
 }
 
-test('who watches a table keeps none of the forms that it had before', async () => {
+test("a watch does not keep a table's earlier columns alive", async () => {
   const { reading, columns } = readerOfThePast();
-  // What a weak reference was made of, or gave, stays until the turn ends.
+  // The target of a WeakRef stays alive until the current event-loop iteration ends.
   await new Promise((resolve) => setTimeout(resolve, 10));
   collect();
   expect(columns.deref()).toBeUndefined();

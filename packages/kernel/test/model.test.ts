@@ -226,7 +226,7 @@ const whereTree = fc.oneof(
   },
   { weight: 1, arbitrary: group(fc.oneof(leaf, group(leaf))) },
   {
-    // What a plan can make ranges of: every way says something of the same column.
+    // An `or` on a single column, which the planner can turn into ranges.
     weight: 1,
     arbitrary: fc
       .constantFrom(...modelColumns)
@@ -266,7 +266,7 @@ const aggregates = {
   last: { max: 'part' },
 } as const;
 
-/** Rows that are alike in `by`, reckoned one after the other; ints only where a float would round. */
+/** Groups the rows by `by` and aggregates them one by one. Uses exact ints where a float would round. */
 function expectedGroups(rows: readonly ModelRow[], by: readonly ModelColumn[]): Row[] {
   const groups = new Map<string, ModelRow[]>(by.length === 0 ? [['[]', []]] : []);
   for (const row of rows) {
@@ -297,12 +297,12 @@ function expectedGroups(rows: readonly ModelRow[], by: readonly ModelColumn[]): 
   });
 }
 
-/** Scores are small halves, or 1e300: in halves all are whole numbers, which add up exactly and are rounded once. */
+/** Scores are small multiples of 0.5, or 1e300. Doubled, they are integers, which add exactly and are rounded once. */
 function exactTotal(rows: readonly ModelRow[]): number {
   return Number(rows.reduce((sum, { score }) => sum + BigInt(score * 2), 0n)) / 2;
 }
 
-test('groups and aggregates are what brute force makes of the rows', () => {
+test('groups and aggregates match the brute-force model', () => {
   fc.assert(
     fc.property(
       changes,
@@ -349,7 +349,7 @@ function page(state: KernelState, asked: Query): { rows: readonly Row[]; cursor?
   return answer.value;
 }
 
-test('outcomes, rows and versions are the model’s, command by command, and so is what transactions leave', () => {
+test('outcomes, rows and versions match the model after every command and transaction', () => {
   const became = new Set<string>();
   fc.assert(
     fc.property(changes, (raw) => {
@@ -373,7 +373,7 @@ test('outcomes, rows and versions are the model’s, command by command, and so 
   expect([...became]).toEqual(expect.arrayContaining(['ok', 'PreconditionFailed if[1]', 'RowNotFound commands[2]']));
 });
 
-test('queries answer what brute force answers, whole and page by page, with and without indexes', () => {
+test('queries match the brute-force model, whole and in pages, with and without indexes', () => {
   const plans = new Set<string>();
   fc.assert(
     fc.property(

@@ -23,7 +23,7 @@ function sorted(model: ReadonlyMap<string, number>): [string, number][] {
   return [...model].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test('a map is a sorted Map, and every version of it stays what it was', () => {
+test('behaves like a sorted Map, and old versions do not change', () => {
   fc.assert(
     fc.property(batches, fc.boolean(), (all, transient) => {
       let map = OrderedMap.empty<number>();
@@ -55,11 +55,11 @@ interface Version {
 }
 
 const step = fc.record({
-  /** Which version is gone on from, counted back: mostly the newest. */
+  /** The version to change, counted back from the newest, which is the most likely. */
   from: fc.oneof({ weight: 6, arbitrary: fc.constant(0) }, fc.nat({ max: 20 })),
   how: fc.constantFrom('one edit', 'no edit', 'apart', 'another branch'),
   changes: fc.array(change, { maxLength: 60, size: 'max' }),
-  /** Versions that are looked at: one in the middle of the changes, and some behind them. */
+  /** The versions to read: one during the changes, and some after them. */
   glance: fc.nat({ max: 5 }),
   read: fc.array(fc.nat({ max: 20 }), { maxLength: 2 }),
 });
@@ -72,7 +72,7 @@ function changed(from: Version, { how, changes }: Step, glance: () => void): Ver
   for (const [i, { set, key: at, value }] of changes.entries()) {
     if (i === changes.length >> 1) {
       glance();
-      // A change that is tried and dropped.
+      // A tentative change that is discarded.
       map.set(at, -1, newEdit());
     }
     map = set ? map.set(at, value, edit) : map.delete(at, edit);
@@ -90,7 +90,7 @@ function filled(): Version {
   return { map, expected };
 }
 
-test('any version is gone on from and read at any time, and cursors stay on theirs', () => {
+test('any version can be changed or read at any time, and a cursor stays on its version', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const versions = [filled()];
@@ -116,18 +116,18 @@ test('any version is gone on from and read at any time, and cursors stay on thei
   );
 });
 
-test('a version that is kept but never looked at does not keep all that came after it', () => {
+test('an unread old version does not keep all later versions alive', () => {
   const name = (i: number): string => String(i % 3_000).padStart(6, '0');
   let map = OrderedMap.empty<number>();
   for (let i = 0; i < 3_000; i++) map = map.set(name(i), i);
   const first = map;
   for (let i = 0; i < 60_000; i++) map = map.set(name(i * 7), -i);
-  // Each change keeps a version, its lists and so on; a tree of 3,000 entries has some hundreds of nodes.
+  // Each change would retain a version and its undo lists. A tree of 3,000 entries has a few hundred nodes.
   expect(reachableFrom(first).size).toBeLessThan(40_000);
   expect(contents(first)).toEqual(Array.from({ length: 3_000 }, (_, i) => [name(i), i]));
 });
 
-test('cursors start where they are told, in both directions', () => {
+test('cursors start at the given bound, in both directions', () => {
   fc.assert(
     fc.property(fc.array(key, { maxLength: 300 }), key, (keys, bound) => {
       let map = OrderedMap.empty<string>();
@@ -147,7 +147,7 @@ test('cursors start where they are told, in both directions', () => {
   );
 });
 
-test('twenty thousand entries come and go in any order', () => {
+test('20,000 entries can be inserted and deleted in any order', () => {
   const edit = newEdit();
   let map = OrderedMap.empty<number>();
   const name = (i: number): string => String((i * 7919) % 20_011).padStart(6, '0');
@@ -161,7 +161,7 @@ test('twenty thousand entries come and go in any order', () => {
   expect(contents(full).every(([at, value]) => at === name(value))).toBe(true);
 });
 
-test('appending leaves full nodes behind', () => {
+test('appending 5,000 keys in one edit keeps them in order', () => {
   const edit = newEdit();
   let map = OrderedMap.empty<number>();
   for (let i = 0; i < 5_000; i++) map = map.set(String(i).padStart(6, '0'), i, edit);

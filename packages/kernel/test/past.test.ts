@@ -29,7 +29,7 @@ const change: fc.Arbitrary<CommandInput> = fc.oneof(
 );
 
 describe('a query of the past', () => {
-  it('finds what the same query found then, at every position and every time', () => {
+  it('returns what the same query returned then, at every position and time', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(change, fc.integer({ min: 0, max: 2 })), { maxLength: 60 }), (changes) => {
         const kernel = new Kernel();
@@ -64,7 +64,7 @@ describe('a query of the past', () => {
     );
   });
 
-  it('says how far back it goes, and what is still to come', () => {
+  it('rejects a trimmed position with the oldest available one, and a future position as retryable', () => {
     const kernel = new Kernel();
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create());
     kernel.run({ type: 'SetRetention', tenantId: 1, retainBytes: 1_000, retainSeconds: null });
@@ -80,7 +80,7 @@ describe('a query of the past', () => {
     expect(ahead).toMatchObject({ ok: false, error: { code: 'PositionUnavailable', retryable: true, oldest: null } });
   });
 
-  it('undoes any number of changes, except in the log, where it says that a later moment helps', () => {
+  it('undoes any number of changes, except in the log, where it suggests a later moment', () => {
     const kernel = new Kernel();
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create());
     kernel.run({ type: 'SetRetention', tenantId: 1, retainBytes: 60_000_000, retainSeconds: null });
@@ -95,7 +95,7 @@ describe('a query of the past', () => {
     expect(query(inLog, asked({ at: 4, where: { id: 1 } }))).toMatchObject({ ok: true });
   });
 
-  it('does not take a table for the one that had its name before', () => {
+  it('does not confuse a table with an earlier one of the same name', () => {
     const kernel = new Kernel();
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create(), {
       type: 'Insert',
@@ -108,7 +108,7 @@ describe('a query of the past', () => {
     expect(query(kernel.state, asked({ at: 5 }))).toMatchObject({ ok: true, value: { rows: [] } });
   });
 
-  it('knows no position of the cluster before that came after the backup it was restored from', () => {
+  it('rejects a position that the old cluster issued after the restored backup', () => {
     const kernel = new Kernel();
     const row = (id: number): CommandInput => ({ type: 'Insert', tenantId: 1, table, row: { id } });
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create(), row(1));
@@ -121,7 +121,7 @@ describe('a query of the past', () => {
     expect(query(kernel.state, asked({ at: lost }))).toMatchObject({ ok: false });
   });
 
-  it('finds no table at a time before it was made, and is asked again by the position that it gives', () => {
+  it('finds no table before its creation, and returns a position that can be queried again', () => {
     const kernel = new Kernel();
     const other = { tenantId: 1, table: 'other' } as const;
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create('other'));
@@ -138,7 +138,7 @@ describe('a query of the past', () => {
     expect(query(kernel.state, asked({ at: empty.value.position }))).toMatchObject({ ok: true, value: { rows: [] } });
   });
 
-  it('knows no time that is still to come, and any since the last change', () => {
+  it('rejects a future time, and accepts any time since the last change', () => {
     const kernel = new Kernel();
     kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create());
     const { timestamp } = kernel.state;
@@ -153,7 +153,7 @@ describe('a query of the past', () => {
     expect(kernel.run({ type: 'Query', ...later })).toMatchObject({ ok: true });
   });
 
-  it.each([1.5, -1, 'yesterday', {}, { position: 1, timestamp: 1 }, null, true])('%j is no moment', (at) => {
+  it.each([1.5, -1, 'yesterday', {}, { position: 1, timestamp: 1 }, null, true])('%j is an invalid moment', (at) => {
     expect(validateQuery({ tenantId: 1, table, at })).toMatchObject({ ok: false, error: { path: 'at' } });
   });
 

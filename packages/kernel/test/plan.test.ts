@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { CommandInput } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 
-// What a query looks at to find its rows: as many as it may is soon reached on a table of some size.
+// How many rows a query examines. A poor plan soon reaches the limit on a large table.
 
 const at = { tenantId: 1, table: 'users' } as const;
 const count = 100;
@@ -46,7 +46,7 @@ function asked(query: Record<string, unknown>) {
 test.each([
   [{}, ['asc', 'desc']],
   [{ role: 'member' }, ['asc', 'desc']],
-])('a page costs what it shows, however many came before it: %j', (where, directions) => {
+])('a page examines only its own rows, however many pages came before: %j', (where, directions) => {
   for (const direction of directions) {
     const ids: unknown[] = [];
     let cursor: string | undefined;
@@ -68,13 +68,13 @@ test.each([
   ['a unique value', { email: '3@example.org' }, [3]],
   ['unique values', { email: { in: ['3@example.org', '5@example.org'] } }, [3, 5]],
   ['null where null cannot be', { id: null }, []],
-])('%s are looked up, whatever else is asked that most rows are', (_, where, ids) => {
+])('%s are looked up directly, even beside conditions that most rows match', (_, where, ids) => {
   const also = { state: 'active', role: 'member' };
   expect(asked({ where: { ...also, ...where } })).toMatchObject({ ids, examined: ids.length });
   expect(asked({ where })).toMatchObject({ ids, examined: ids.length });
 });
 
-test('null is no unique value', () => {
+test('a search for null in a unique index finds all matching rows', () => {
   const { ids, examined } = asked({ where: { email: null, id: { gte: 90 } } });
   expect(ids).toEqual([90, 92, 94, 96, 98]);
   expect(examined).toBe(5);

@@ -58,7 +58,7 @@ function shop(): Kernel {
 
 const rowsOf = (kernel: Kernel, table = 'by_shop'): readonly Row[] => kernel.rows({ tenantId: 1, table });
 
-test('a projection shows what is reckoned of the rows, as they come, change and go', () => {
+test("a projection's aggregates follow inserts, updates and deletes", () => {
   const kernel = shop();
   kernel.run(insert(1, { shop: 'north', amount: 0.1 }), byShop, insert(2, { shop: 'north', amount: 0.2 }));
   kernel.run(
@@ -79,7 +79,7 @@ test('a projection shows what is reckoned of the rows, as they come, change and 
   expect(rowsOf(kernel)).toEqual([]);
 });
 
-test('one group of all rows; a sum that its type cannot hold is null, and comes back', () => {
+test('without groupBy there is one group, and a sum is null only while it overflows', () => {
   const kernel = shop();
   const all = {
     type: 'CreateProjection',
@@ -95,7 +95,7 @@ test('one group of all rows; a sum that its type cannot hold is null, and comes 
   expect(rowsOf(kernel, 'all')).toEqual([{ n: 1, p: 2n ** 63n - 1n }]);
 });
 
-test('names, columns and their types are checked, and what a projection uses stays', () => {
+test('names, columns and types are checked, and what a projection uses cannot be dropped', () => {
   const kernel = shop();
   kernel.run(byShop);
   const create = (changes: object): CommandInput => ({ ...byShop, projection: 'other', ...changes }) as CommandInput;
@@ -127,7 +127,7 @@ test('names, columns and their types are checked, and what a projection uses sta
   expect(kernel.rows({ tenantId: 1, table: '$projections' })).toEqual([]);
 });
 
-test('a value too long for a key is refused while a projection would keep it in order', () => {
+test('a value too long for a key is rejected if a projection must order it', () => {
   const kernel = shop();
   kernel.run(byShop);
   expect(kernel.error(insert(1, { note: 'x'.repeat(2_000) })).code).toBe('RowTooLarge');
@@ -135,7 +135,7 @@ test('a value too long for a key is refused while a projection would keep it in 
   expect(kernel.error({ type: 'Update', ...sales, key: { id: 1 }, set: { void: false } }).code).toBe('RowTooLarge');
 });
 
-/** The same projection, made anew of the rows that are there. */
+/** The same projection, rebuilt from the current rows. */
 function recomputed(kernel: Kernel): readonly Row[] {
   const fresh = new Kernel();
   fresh.state = kernel.state;
@@ -145,13 +145,13 @@ function recomputed(kernel: Kernel): readonly Row[] {
   return rowsOf(fresh, 'anew');
 }
 
-test('on a full table it is made in slices while writes go on', () => {
+test('on a large table it is built in slices while writes continue', () => {
   const kernel = shop();
   const count = workRowsMax + 100;
   kernel.run(...Array.from({ length: count }, (_, id) => insert(id, { shop: `s${id % 7}`, amount: id / 8 })));
   expect(kernel.run(byShop)).toMatchObject({ result: { state: 'building' } });
   expect(kernel.ask({ tenantId: 1, table: 'by_shop' })).toMatchObject({ ok: false, error: { retryable: true } });
-  // On both sides of where it has come to.
+  // Rows on both sides of the build's progress.
   for (const id of [3, count - 3, count - 2]) {
     kernel.run({ type: 'Update', ...sales, key: { id }, set: { shop: 'moved' } });
   }
@@ -185,7 +185,7 @@ const command = fc.oneof(
 
 const bytes = (state: KernelState): string => Buffer.from(concatBytes(encode(state))).toString('latin1');
 
-/** The same by brute force, but for the sums of floats. */
+/** The same by brute force, except for sums of floats. */
 function naive(rows: readonly Row[]): readonly Row[] {
   const groups = new Map<unknown, Row[]>();
   for (const row of rows) {
@@ -209,7 +209,7 @@ function naive(rows: readonly Row[]): readonly Row[] {
     });
 }
 
-test('whatever happens, it equals one made anew, and one that a checkpoint brings back; batches are one by one', () => {
+test('after any commands, single or batched, it equals a rebuilt projection and a restored one', () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 60, size: 'max' }), fc.integer({ min: 1, max: 20 }), (raw, size) => {
       const start = shop();

@@ -45,7 +45,7 @@ function oneByOne(
 
 const last = <T>(list: readonly T[]): T => list[list.length - 1] as T;
 
-test('a batch is its commands one by one: states, effects, outcomes, bytes and hash', () => {
+test('a batch equals its commands applied one by one: states, effects, outcomes, bytes and hash', () => {
   fc.assert(
     fc.property(commands(60), fc.integer({ min: 1, max: 9 }), (list, size) => {
       const single = oneByOne(initialState(), list);
@@ -64,8 +64,8 @@ test('a batch is its commands one by one: states, effects, outcomes, bytes and h
       expect(state.usedBytes).toBe(last(single.states).usedBytes);
       expect(state.metrics).toEqual(last(single.states).metrics);
       expect(effects.map((each) => each.map(plainEffect))).toEqual(single.effects.map((each) => each.map(plainEffect)));
-      const told = effects.map((each) => last(each));
-      expect(told).toEqual(
+      const notifications = effects.map((each) => last(each));
+      expect(notifications).toEqual(
         outcomes.map((outcome, i) => ({ type: 'NotifyClient', session: entries[i]?.session, outcome })),
       );
     }),
@@ -73,7 +73,7 @@ test('a batch is its commands one by one: states, effects, outcomes, bytes and h
   );
 });
 
-test('old states stay what they were, while later ones are made from them', () => {
+test('deriving later states does not change earlier ones', () => {
   fc.assert(
     fc.property(commands(40), (list) => {
       const seen: [KernelState, string, string][] = [];
@@ -114,7 +114,7 @@ test('replay from any point, also through encode and decode, gives the same byte
   );
 });
 
-/** The rows that expire, in order, as their tables and the state have them. */
+/** Checks the order of expiring rows in the tables and in the state. */
 function checkTimers(state: KernelState): void {
   const timers: string[] = [];
   for (const at = state.tables.ascend(); at.key !== undefined; at.next()) {
@@ -165,7 +165,7 @@ function checkDerived(state: KernelState): void {
   }
 }
 
-test('the hash kept with every command is the hash from scratch; indexes and counts are what the rows say', () => {
+test('the incremental hash equals a recomputed one, and indexes and counts match the rows', () => {
   fc.assert(
     fc.property(commands(60), (list) => {
       const { states } = oneByOne(initialState(), list);
@@ -176,7 +176,7 @@ test('the hash kept with every command is the hash from scratch; indexes and cou
   );
 });
 
-test('the hash tells states apart that encode tells apart', () => {
+test('states with different encodings have different hashes', () => {
   fc.assert(
     fc.property(commands(30), (list) => {
       const hashes = new Map<string, string>();
@@ -191,7 +191,7 @@ test('the hash tells states apart that encode tells apart', () => {
   );
 });
 
-test('an idempotent command sent again has its first outcome and changes nothing', () => {
+test('a repeated idempotent command returns its first outcome and changes nothing', () => {
   fc.assert(
     fc.property(commands(40), fc.nat(), (list, pick) => {
       const candidates = list.filter((each) => 'idempotencyId' in each && each.idempotencyId !== undefined);
@@ -200,10 +200,10 @@ test('an idempotent command sent again has its first outcome and changes nothing
       const { states, effects } = oneByOne(initialState(), [...list, chosen]);
       const state = last(states);
       const again = applyBatch(state, committed(state, [chosen]));
-      const told = last(last(effects));
-      expect(told.type).toBe('NotifyClient');
-      if (told.type !== 'NotifyClient') return;
-      const [first, second] = [told.outcome, again.outcomes[0] as Outcome];
+      const notification = last(last(effects));
+      expect(notification.type).toBe('NotifyClient');
+      if (notification.type !== 'NotifyClient') return;
+      const [first, second] = [notification.outcome, again.outcomes[0] as Outcome];
       if (first.ok) {
         expect(second).toEqual({ ...first, isReplay: true });
       } else if (
@@ -247,11 +247,11 @@ test('arbitrary commands reach every kind of command and every error, and none t
             const { code } = outcome.error;
             const { type } = accepted[i] as Command;
             codes.add(code);
-            // Any command can come with an id that another one has used.
+            // Any command can reuse the id of another.
             if (code !== 'DuplicateIdempotencyId' && !(code in allRejections[type])) unlisted.add(`${type}: ${code}`);
             expect(outcome.error.message.length).toBeGreaterThan(10);
             expect(last(applied.effects[i] as readonly Effect[]).type).toBe('NotifyClient');
-            // What is remembered of it, or built behind it, may be what fills the cluster.
+            // Its remembered outcome, or the build that it advances, may trigger a budget alert.
             expect(applied.effects[i]?.filter(({ type }) => type !== 'TriggerAlert')).toHaveLength(1);
           }
         });
@@ -302,7 +302,7 @@ test('arbitrary commands reach every kind of command and every error, and none t
   ]);
 });
 
-test('validate is total, and takes its own output unchanged', () => {
+test('validate never throws, and accepts its own output unchanged', () => {
   fc.assert(
     fc.property(
       fc.oneof(
@@ -322,7 +322,7 @@ test('validate is total, and takes its own output unchanged', () => {
   );
 });
 
-test('damaged state never throws, and is refused or is another well-formed state', () => {
+test('decoding a damaged state never throws: it fails or gives a well-formed state', () => {
   fc.assert(
     fc.property(commands(25), fc.nat(), fc.integer({ min: 1, max: 255 }), (list, at, flip) => {
       const whole = concatBytes(encode(applyBatch(initialState(), committed(initialState(), list)).state));

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type CommandInput, workRowsMax } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 
-it('tells once that a budget or a quota is nearly used, and again after there was room', () => {
+it('alerts once when a budget or quota is nearly used, and again after usage has dropped', () => {
   const kernel = new Kernel();
   const alerts = (): readonly string[] =>
     kernel.effects.flatMap((effect) => (effect.type === 'TriggerAlert' ? [effect.alert] : []));
@@ -13,8 +13,8 @@ it('tells once that a budget or a quota is nearly used, and again after there wa
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one', quotaBytes: 10_000 });
   const columns = { id: 'int', text: 'text' } as const;
   kernel.run({ type: 'CreateTable', tenantId: 1, table: 't', columns, primaryKey: ['id'] });
-  const told = [0, 1, 2, 3, 4, 5, 6, 7].map(row);
-  expect(told.flat()).toEqual(['QuotaNearlyUsed']);
+  const alerted = [0, 1, 2, 3, 4, 5, 6, 7].map(row);
+  expect(alerted.flat()).toEqual(['QuotaNearlyUsed']);
   const { usedBytes } = kernel.state;
   kernel.run({ type: 'Delete', tenantId: 1, table: 't', key: { id: 7 } });
   kernel.run({ type: 'Delete', tenantId: 1, table: 't', key: { id: 6 } });
@@ -25,7 +25,7 @@ it('tells once that a budget or a quota is nearly used, and again after there wa
   expect(row(7)).toContain('BudgetNearlyUsed');
 });
 
-it('tells it also when an index comes so far that is being built, but no client that did something else', () => {
+it('alerts when an index build crosses the threshold, without notifying an unrelated client', () => {
   const kernel = new Kernel();
   const columns = { id: 'int', text: 'text' } as const;
   const at = { tenantId: 1, table: 't' } as const;
@@ -40,30 +40,30 @@ it('tells it also when an index comes so far that is being built, but no client 
   kernel.run({ type: 'CreateIndex', ...at, index: 'i', columns: ['text'] });
   const quotaBytes = Math.ceil((kernel.state.usedBytes + 100_000) / 0.9);
   kernel.run({ type: 'SetQuota', tenantId: 1, quotaBytes }, { type: 'SetBudget', budgetBytes: quotaBytes });
-  const told: string[] = [];
+  const alerted: string[] = [];
   while (kernel.state.work.size > 0) {
     kernel.run({ type: 'Compact' });
-    for (const { type } of kernel.effects) if (type === 'TriggerAlert' || type === 'SendMessage') told.push(type);
+    for (const { type } of kernel.effects) if (type === 'TriggerAlert' || type === 'SendMessage') alerted.push(type);
   }
-  expect(told).toEqual(['TriggerAlert', 'TriggerAlert']);
+  expect(alerted).toEqual(['TriggerAlert', 'TriggerAlert']);
 });
 
-it('tells it when a budget is set that is nearly used already', () => {
+it('alerts when a budget is set that is already nearly used', () => {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   kernel.run({ type: 'SetBudget', budgetBytes: kernel.state.usedBytes });
   expect(kernel.effects).toContainEqual(expect.objectContaining({ alert: 'BudgetNearlyUsed' }));
 });
 
-it('tells it also where most of the room is taken by what is remembered of commands', () => {
+it('alerts when remembered outcomes take most of the space', () => {
   const kernel = new Kernel();
   kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' });
   kernel.run({ type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int' }, primaryKey: ['id'] });
   kernel.run({ type: 'SetBudget', budgetBytes: 200_000 });
-  const told: number[] = [];
+  const alerted: number[] = [];
   for (let id = 0; kernel.state.usedBytes < 185_000; id++) {
     kernel.run({ type: 'Insert', tenantId: 1, table: 't', row: { id }, idempotencyId: `${id}` });
-    if (kernel.effects.some(({ type }) => type === 'TriggerAlert')) told.push(id);
+    if (kernel.effects.some(({ type }) => type === 'TriggerAlert')) alerted.push(id);
   }
-  expect(told).toHaveLength(1);
+  expect(alerted).toHaveLength(1);
 });

@@ -14,10 +14,10 @@ beforeEach(() => {
   kernel.run(createTable('t'), createTable('u'));
 });
 
-test('a tenant has so many rows in all of its tables, and those that go make room', () => {
+test('the row quota covers all tables of a tenant, and deletes free it', () => {
   kernel.run(insert(1), insert(2), insert(1, 'u'));
   expect(kernel.error(insert(3))).toMatchObject({ code: 'QuotaExceeded', scope: 'rows', used: 3, limit: 3 });
-  // What is there may change.
+  // Existing rows can still be changed.
   expect(kernel.run({ type: 'Upsert', tenantId: 1, table: 't', row: { id: 2 } })).toMatchObject({ ok: true });
   kernel.run({ type: 'Delete', tenantId: 1, table: 't', key: { id: 2 } });
   expect(kernel.run(insert(3))).toMatchObject({ ok: true });
@@ -28,13 +28,13 @@ test('a tenant has so many rows in all of its tables, and those that go make roo
   expect(kernel.error(insert(4, 'u')).code).toBe('QuotaExceeded');
 });
 
-test('a tenant has so many tables', () => {
+test('the table quota limits the number of tables', () => {
   expect(kernel.error(createTable('v'))).toMatchObject({ code: 'QuotaExceeded', scope: 'tables', used: 2, limit: 2 });
   kernel.run({ type: 'DropTable', tenantId: 1, table: 't' });
   expect(kernel.run(createTable('v'))).toMatchObject({ ok: true });
 });
 
-test('quotas can be set anew: those that are named, and null takes one away', () => {
+test('SetQuota changes only the quotas that it names, and null removes one', () => {
   kernel.run({ type: 'SetQuota', tenantId: 1, quotaRows: 1, quotaCommandsPerSecond: 100 });
   kernel.run(insert(1));
   expect(kernel.error(insert(2)).message).toContain('raise quotaRows with SetQuota');
@@ -46,7 +46,7 @@ test('quotas can be set anew: those that are named, and null takes one away', ()
   ]);
 });
 
-test('whoever has used up the commands of a second can still be given more', () => {
+test('a rate quota can be raised while it is used up', () => {
   kernel.run({ type: 'SetQuota', tenantId: 1, quotaCommandsPerSecond: 1 });
   kernel.run(insert(1));
   expect(kernel.error(insert(2))).toMatchObject({ scope: 'rate' });
@@ -55,7 +55,7 @@ test('whoever has used up the commands of a second can still be given more', () 
   });
 });
 
-test('quotas and counts are the same in a state that was read back', () => {
+test('quotas and counts survive a checkpoint', () => {
   kernel.run(insert(1), insert(2));
   const read = decode(encode(kernel.state));
   if (!read.ok) throw new Error(read.error);
@@ -69,18 +69,18 @@ test('quotas and counts are the same in a state that was read back', () => {
   expect(step).toEqual({ type: 'whole' });
 });
 
-test('somebody is told when nine tenths of the rows or tables are there', () => {
-  const told = () => kernel.effects.flatMap((effect) => (effect.type === 'TriggerAlert' ? [effect.message] : []));
+test('alerts at 90% of the row or table quota', () => {
+  const alerts = () => kernel.effects.flatMap((effect) => (effect.type === 'TriggerAlert' ? [effect.message] : []));
   kernel.run(insert(1), insert(2));
-  expect(told()).toEqual([]);
+  expect(alerts()).toEqual([]);
   kernel.run(insert(3));
-  expect(told()).toEqual(['tenant 1 uses 3 of its 3 rows']);
+  expect(alerts()).toEqual(['tenant 1 uses 3 of its 3 rows']);
   kernel.run({ type: 'DropTable', tenantId: 1, table: 't' });
   kernel.run(createTable('t'));
-  expect(told()).toEqual(['tenant 1 uses 2 of its 2 tables']);
+  expect(alerts()).toEqual(['tenant 1 uses 2 of its 2 tables']);
 });
 
-test('a quota that is nearly used up when it is set is told at once', () => {
+test('alerts at once when a quota is set that is already nearly used', () => {
   kernel.run(insert(1), insert(2), insert(3));
   kernel.run({ type: 'SetQuota', tenantId: 1, quotaRows: 2 });
   expect(kernel.effects).toContainEqual(
@@ -88,7 +88,7 @@ test('a quota that is nearly used up when it is set is told at once', () => {
   );
 });
 
-test('a tenant can be bounded while the cluster is full', () => {
+test('a quota can be set while the budget is full', () => {
   kernel.run({ type: 'SetBudget', budgetBytes: kernel.state.usedBytes });
   const bounded = { type: 'SetQuota', tenantId: 1, quotaRows: 2, idempotencyId: 'bounded' } as const;
   expect(kernel.run(bounded)).toMatchObject({ ok: true });

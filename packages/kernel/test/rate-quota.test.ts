@@ -18,11 +18,11 @@ beforeEach(() => {
   kernel.timestamp += second;
 });
 
-/** How many of so many inserts went through. */
+/** Sends `count` inserts and returns how many succeeded. */
 const flood = (from: number, count: number, tenantId = 1): number =>
   Array.from({ length: count }, (_, i) => kernel.run(insert(from + i, tenantId))).filter(({ ok }) => ok).length;
 
-test('a tenant has so many commands a second, and others as many as they like', () => {
+test('limits the commands per second of one tenant without affecting others', () => {
   expect([flood(0, 15), flood(0, 15, 2)]).toEqual([limit, 15]);
   kernel.timestamp += 250_000;
   expect(kernel.error(insert(50))).toMatchObject({
@@ -37,7 +37,7 @@ test('a tenant has so many commands a second, and others as many as they like', 
   expect(flood(100, 15)).toBe(limit);
 });
 
-test('a rejected command does not count, and one that came too fast may come again with its idempotency id', () => {
+test('a rejected command does not count, and a rate-limited one can be retried with its idempotency id', () => {
   kernel.run(insert(0));
   for (let i = 0; i < 20; i++) expect(kernel.error(insert(0)).code).toBe('DuplicateKey');
   expect(flood(1, 15)).toBe(limit - 1);
@@ -47,26 +47,26 @@ test('a rejected command does not count, and one that came too fast may come aga
   expect(kernel.run(once)).toMatchObject({ ok: true, isReplay: false });
 });
 
-test('each command of a transaction counts; one that began in time goes through as a whole', () => {
+test('each command of a transaction counts, and a transaction that starts within the quota runs in full', () => {
   const commands = Array.from({ length: limit + 5 }, (_, id) => ({ type: 'Insert', table: 't', row: { id } }) as const);
   expect(kernel.run({ type: 'Transaction', tenantId: 1, commands })).toMatchObject({ ok: true });
   expect(flood(100, 1)).toBe(0);
 });
 
-test('somebody is told when nine tenths are used, once a minute', () => {
-  const told = (from: number): readonly number[] =>
+test('alerts at 90% of the rate quota, once a minute', () => {
+  const alerts = (from: number): readonly number[] =>
     Array.from({ length: limit }, (_, i) => {
       kernel.run(insert(from + i));
       return kernel.effects.filter(({ type }) => type === 'TriggerAlert').length;
     });
-  expect(told(0)).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
+  expect(alerts(0)).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
   kernel.timestamp += 59 * second;
-  expect(told(100)).toEqual(Array(limit).fill(0));
+  expect(alerts(100)).toEqual(Array(limit).fill(0));
   kernel.timestamp += second;
-  expect(told(200)).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
+  expect(alerts(200)).toEqual([0, 0, 0, 0, 0, 0, 0, 0, 1, 0]);
 });
 
-test('what was counted is state: a replica that begins from a checkpoint decides alike', () => {
+test('the count is replicated, so a replica restored from a checkpoint decides the same', () => {
   flood(0, 7);
   const read = decode(encode(kernel.state));
   if (!read.ok) throw new Error('a state');

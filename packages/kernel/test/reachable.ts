@@ -1,4 +1,4 @@
-/** Everything that is kept in memory with it. */
+/** Every object that `start` keeps alive. */
 export function reachableFrom(start: object | undefined): ReadonlySet<unknown> {
   const reachable = new Set<unknown>([start]);
   for (const each of reachable) {
@@ -8,7 +8,7 @@ export function reachableFrom(start: object | undefined): ReadonlySet<unknown> {
   return reachable;
 }
 
-/** The buffers that are kept in memory with it. */
+/** The buffers that `start` keeps alive. */
 export function buffersOf(start: object | undefined): { readonly bytes: number; readonly count: number } {
   const buffers = new Set([...reachableFrom(start)].filter(ArrayBuffer.isView).map(({ buffer }) => buffer));
   return { bytes: [...buffers].reduce((sum, { byteLength }) => sum + byteLength, 0), count: buffers.size };

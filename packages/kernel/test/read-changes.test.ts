@@ -30,7 +30,7 @@ const start = after(
 const put = (id: number, text: string): CommandInput => ({ type: 'Upsert', ...at, row: { id, text } });
 const beginning: ChangePlace = { through: 0, taken: 0 };
 
-/** Reads until nothing more comes. */
+/** Reads until the reader has caught up. */
 function readAll(state: KernelState, filter: ChangeFilter, from = beginning): { changes: Change[]; reads: number } {
   const reading = new ChangeReading(filter);
   const changes: Change[] = [];
@@ -45,7 +45,7 @@ function readAll(state: KernelState, filter: ChangeFilter, from = beginning): { 
   }
 }
 
-test('a reader that follows sees every change of its tenant once, in order, whatever happens meanwhile', () => {
+test('a reader sees every change of its tenant once and in order, under any commands', () => {
   fc.assert(
     fc.property(commands(50), fc.integer({ min: 1, max: 9 }), (list, step) => {
       let state = initialState();
@@ -62,7 +62,7 @@ test('a reader that follows sees every change of its tenant once, in order, what
         }
         if (i % step !== 0) continue;
         const read = reading.next(state, place);
-        // A deleted tenant takes its history along.
+        // Deleting a tenant deletes its history.
         fc.pre(read.type === 'changes');
         if (read.type !== 'changes') return;
         seen.push(...read.changes.map(({ position, change }) => `${position} ${change}`));
@@ -75,7 +75,7 @@ test('a reader that follows sees every change of its tenant once, in order, what
   );
 });
 
-test('rows are shown as they were, and where tests them before and after', () => {
+test('changes show the rows as they were, and where tests both the old and the new row', () => {
   const state = after(start, put(1, 'a'), put(1, 'b'), put(2, 'c'), { type: 'Delete', ...at, key: { id: 1 } });
   const { changes } = readAll(state, { ...at, where: { text: 'b' } });
   expect(changes.map(({ change, before, after: now }) => [change, before?.['text'], now?.['text']])).toEqual([
@@ -85,7 +85,7 @@ test('rows are shown as they were, and where tests them before and after', () =>
   expect(readAll(state, { tenantId: 1, table: 'others' }).changes).toEqual([]);
 });
 
-test('a long way is read in slices; a place is the end of a position, or says how much of one was read', () => {
+test('a long backlog is read in bounded slices', () => {
   const many = Array.from({ length: changesExaminedMax * 2 + 10 }, (_, id) => put(id, 'x'));
   const state = after(start, ...many);
   const { changes, reads } = readAll(state, at);
@@ -93,11 +93,11 @@ test('a long way is read in slices; a place is the end of a position, or says ho
   expect(changes.map(({ position }) => position)).toEqual(many.map((_, i) => start.position + 1 + i));
 });
 
-test('changes of one position are never taken for all of them', () => {
+test('a position with more changes than one slice is resumed in the middle', () => {
   const state = after(start, ...Array.from({ length: 3_000 }, (_, id) => put(id, 'x')));
   const log = state.changes.get(tenantKey(1));
   if (log === undefined) throw new Error('no log');
-  // As a transaction leaves them: all at the last position.
+  // Put all changes at the last position, as a transaction would.
   const joined = emptyChangeLog(1, log.floor, null);
   for (const { op, timestamp, session, table, columns, key, before, after } of changesOf(log)) {
     const change = { key, before, after, beforeHash: log.link, afterHash: log.link };
@@ -110,7 +110,7 @@ test('changes of one position are never taken for all of them', () => {
   expect(readAll(crowded, at, { through: start.position, taken: 0 }).changes).toHaveLength(3_000);
 });
 
-test('a place whose changes have gone is told, with the oldest there is', () => {
+test('reading from a trimmed position fails with the oldest available one', () => {
   let state = after(start, { type: 'SetRetention', tenantId: 1, retainBytes: 0 });
   for (let id = 0; id < 6; id++) state = after(state, put(id, 'x'.repeat(changeChunkBytes)));
   const { floor } = state.changes.get(tenantKey(1)) ?? { floor: 0 };
@@ -120,13 +120,13 @@ test('a place whose changes have gone is told, with the oldest there is', () => 
   expect(readAll(state, at, { through: floor, taken: 0 }).changes.length).toBeGreaterThan(0);
   const deleted = after(state, { type: 'DeleteTenant', tenantId: 1 });
   expect(reading.next(deleted, { through: floor, taken: 0 })).toEqual({ type: 'gone', oldest: null });
-  // A tenant that has the id now is another one: who followed the first has missed its end.
+  // A new tenant with the same id is a different tenant: a reader of the first has missed its last changes.
   const again = after(deleted, { type: 'CreateTenant', tenantId: 1, name: 'new' });
   expect(reading.next(again, { through: floor, taken: 0 })).toEqual({ type: 'gone', oldest: again.position });
   expect(reading.next(again, beginning).type).toBe('changes');
 });
 
-test('a watch whose where does not fit the table any more ends, behind what it can still show', () => {
+test('a watch whose where no longer fits the table ends after its remaining changes', () => {
   const written = after(start, put(1, 'a'));
   const beside = after(written, { type: 'AlterTable', ...at, add: { more: 'int?' } });
   const renamed = after(beside, { type: 'AlterTable', ...at, rename: { text: 'body' } });
@@ -141,18 +141,18 @@ test('a watch whose where does not fit the table any more ends, behind what it c
     };
     expect(reading.next(state, end)).toEqual(ended);
     expect(reading.next(state, { through: written.position, taken: 0 })).toEqual(ended);
-    // A replica that has not come that far knows the table as it was.
+    // A lagging replica still has the old schema.
     const next = { through: state.position + 1, taken: 0 };
     expect(reading.next(state, next)).toEqual({ type: 'changes', changes: [], next });
   }
   const through = { through: beside.position, taken: 0 };
   expect(reading.next(beside, through)).toEqual({ type: 'changes', changes: [], next: through });
-  // Without its table it waits: there may be another one of that name.
+  // Without its table the watch waits, because another table may get that name.
   const gone = after(renamed, { type: 'DropTable', ...at });
   expect(reading.next(gone, { through: gone.position, taken: 0 }).type).toBe('changes');
 });
 
-test('what may be watched is checked', () => {
+test('watch filters are validated', () => {
   expect(validateChangeFilter({ tenantId: 1, table: 'a', where: { id: 1 } })).toMatchObject({ ok: true });
   expect(validateChangeFilter({ tenantId: 1 })).toEqual({ ok: true, value: { tenantId: 1, table: null } });
   for (const bad of [null, {}, { tenantId: 0 }, { tenantId: 1, table: '$tables' }, { tenantId: 1, where: {} }]) {
@@ -160,7 +160,7 @@ test('what may be watched is checked', () => {
   }
 });
 
-test('a position of the cluster before is good as far as its changes came along, and no further', () => {
+test("after a restore, a position of the old cluster is valid only up to the backup's last change", () => {
   const backup = after(start, put(1, 'a'), put(2, 'b'), { type: 'Compact' });
   const restored = after(refounded(backup), put(3, 'c'));
   const filter = { tenantId: 1, table: null };
@@ -170,7 +170,7 @@ test('a position of the cluster before is good as far as its changes came along,
   expect(textsFrom(0)).toEqual(['a', 'b', 'c']);
   expect(textsFrom(first)).toEqual(['b', 'c']);
   expect(textsFrom(second)).toEqual(['c']);
-  // Seen there, perhaps, in what was written after the backup.
+  // The old cluster may have issued this position after the backup.
   const lost = new ChangeReading(filter).next(restored, { through: second + 5, taken: 0 });
   const founded = refounded(backup).position;
   expect(lost).toEqual({ type: 'gone', oldest: founded });

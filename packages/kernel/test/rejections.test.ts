@@ -20,6 +20,6 @@ test.each(entries)('%s can be rejected as %s', (type, code, commands) => {
   const stored = storeOutcome({ ok: false, error, position: 1 });
   expect(asReadBack(stored)).toEqual({ ok: false, error, position: 1 });
   if (validate(last).ok) expect(stored).not.toHaveProperty('error.message');
-  // What provokes it may change something; it does not.
+  // The set-up commands may change the state, but the rejected one must not.
   if (commands.length === 1) expect(kernel.state.digest).toEqual(hash);
 });

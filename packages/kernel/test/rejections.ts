@@ -11,14 +11,14 @@ import {
   tenantsMax,
 } from '../src/index.ts';
 
-// Which command can be rejected for what reason, each with what provokes it: the last of a list is rejected. The types hold
-// it complete in commands; `properties.slow.test.ts` fails on a rejection that is not here.
+// Each command's possible rejections, with commands that provoke them: the last of a list is rejected. The types
+// require every command, and `properties.slow.test.ts` fails on a rejection that is not listed.
 
 const at = { tenantId: 1, table: 't' } as const;
 const key = { id: 1 };
 const row = { id: 2, name: 'b' };
 
-/** What is there before each of them. */
+/** The set-up for every case. */
 export const before: readonly CommandInput[] = [
   { type: 'CreateTenant', tenantId: 1, name: 'one' },
   {
@@ -34,7 +34,7 @@ export const before: readonly CommandInput[] = [
 
 type Provoked = { readonly [Code in KernelErrorCode]?: readonly CommandInput[] };
 
-/** Of a command that names a table: neither may be missing. */
+/** The rejections for a missing tenant or table. */
 const inTable = (command: CommandInput): Provoked => ({
   TenantNotFound: [{ ...command, tenantId: 9 } as CommandInput],
   TableNotFound: [{ ...command, table: 'ghost' } as CommandInput],
@@ -79,7 +79,7 @@ const project = (projection: string, rest: object = {}): CommandInput => ({
 const alter = (rest: object): CommandInput => ({ type: 'AlterTable', ...at, ...rest });
 const ask = (rest: object): CommandInput => ({ type: 'Query', query: { ...at, ...rest } });
 
-/** What can be wrong with the values of a row, in a command made with them. */
+/** The rejections for invalid row values. `make` builds the command from the values. */
 const ofValues = (make: (values: object) => CommandInput): Provoked => ({
   ColumnNotFound: [make({ ghost: 1 })],
   TypeMismatch: [make({ name: 1 })],
@@ -111,7 +111,7 @@ const ofMessages = (command: CommandInput): Provoked => ({
 
 type NewerType = 'Increment' | 'Publish' | 'Send' | 'Schedule' | 'Cancel' | 'ClaimKey' | BulkCommand['type'];
 
-/** Those that protocol version 1 has too. */
+/** The commands that protocol version 1 also has. */
 export const rejections: { readonly [Type in Exclude<CommandType, NewerType>]: Provoked } = {
   CreateTenant: {
     TenantAlreadyExists: [{ type: 'CreateTenant', tenantId: 1, name: 'again' }],

@@ -13,8 +13,8 @@ import {
 } from '../src/index.ts';
 import { accept, commands, committed, seeding } from './arbitrary.ts';
 
-// With bounds this low a few dozen commands come to what otherwise takes thousands: indexes and projections that are made in
-// slices, changes and outcomes that are forgotten, timers that fire in turns.
+// With these limits, a few dozen commands reach what otherwise takes thousands: builds in slices, trimmed changes,
+// evicted outcomes, and timers that fire over several ops.
 vi.mock('../src/limits.ts', async (original) => ({
   ...(await original<object>()),
   workRowsMax: 1,
@@ -38,7 +38,7 @@ vi.mock('../src/limits.ts', async (original) => ({
   chunkBytes: 500,
 }));
 
-/** Enough rows for an index to take several turns. */
+/** Enough rows for an index to be built in several slices. */
 const rows = Array.from({ length: 7 }, (_, id) =>
   accept({ type: 'Insert', tenantId: 1, table: 'a', row: { id, must: 100 + id, name: `${id % 2}` } }),
 );
@@ -65,7 +65,7 @@ function lookedThrough(state: KernelState): unknown {
   return step;
 }
 
-test('a state that is read back again and again goes on as one that never was, also amid work that is done in slices', () => {
+test('a state that is repeatedly restored behaves like the original, also during sliced work', () => {
   let amidWork = 0;
   fc.assert(
     fc.property(history, fc.integer({ min: 1, max: 5 }), fc.nat(60), (list, every, upgradeAt) => {
@@ -75,7 +75,7 @@ test('a state that is read back again and again goes on as one that never was, a
         const entry = { ...made, version: i < upgradeAt ? 1 : i < upgradeAt + 20 ? 2 : 3 };
         const applied = applyCommitted(kept, entry);
         const again = applyCommitted(restored, entry);
-        // The notification, which has the outcome. Changes are in the state.
+        // Compare only the notification, which has the outcome. The changes are part of the state.
         expect(again.effects.at(-1)).toEqual(applied.effects.at(-1));
         expect(again.effects.map(({ type }) => type)).toEqual(applied.effects.map(({ type }) => type));
         kept = applied.state;

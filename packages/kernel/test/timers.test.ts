@@ -51,7 +51,7 @@ test('a rejected transaction changes nothing, is shown, and does not affect the 
   ]);
 });
 
-test('after an outage a repeating timer runs once and keeps its rhythm', () => {
+test('after an outage a repeating timer runs once and keeps its schedule', () => {
   const kernel = new DeliveryKernel();
   kernel.run(schedule('a', { everyMs: 100 }));
   kernel.fireAll(130);
@@ -115,7 +115,7 @@ test('many due timers, or a few that rewrite large rows, are spread over ops', (
   expect(kernel.count).toBe(520);
 });
 
-test('timers survive a checkpoint, stay out of catalogues and watches, and go with their tenant', () => {
+test('timers survive a checkpoint, stay out of catalogues and watches, and are deleted with their tenant', () => {
   const kernel = new DeliveryKernel();
   kernel.run(schedule('secret-name', { everyMs: 10 }));
   const decoded = decode(encode(kernel.state));
@@ -156,7 +156,7 @@ test.each([
   expect(validate(schedule('a', rest))).toMatchObject({ ok: false, error: { code: 'InvalidCommand', path } });
 });
 
-test('protocol version 1 knows neither the commands nor $timers', () => {
+test('protocol version 1 has neither the commands nor $timers', () => {
   const asked = { type: 'Query', tenantId: 1, table: '$timers' };
   for (const command of [
     schedule('a', { afterMs: 1 }),

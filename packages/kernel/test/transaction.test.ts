@@ -34,7 +34,7 @@ function run(state: KernelState, raw: readonly unknown[]) {
 
 const opened = (): KernelState => run(initialState(), accounts).state;
 
-/** Everything but where in the log the state is. */
+/** The state's content, without its position in the log. */
 const content = (state: KernelState): string =>
   Buffer.from(concatBytes(encode({ ...state, position: 0, op: 0, timestamp: 0 }))).toString('hex');
 
@@ -69,7 +69,7 @@ test('all commands take effect at one position, with one row change each and one
   expect(state.position).toBe(position);
 });
 
-test('a command sees what those before it did, and gives its own result', () => {
+test('a command sees the writes of earlier ones, and returns its own result', () => {
   const { outcomes } = run(opened(), [
     {
       type: 'Transaction',
@@ -122,7 +122,7 @@ test.each<[string, unknown, object]>([
     },
     { code: 'UniqueViolation', at: 'commands[2]' },
   ],
-])('%s is named, and nothing remains', (_, command, error) => {
+])('%s is named in the rejection, and nothing changes', (_, command, error) => {
   const before = opened();
   // In the middle of a batch, where tree nodes are changed in place before and after it.
   const touch = { type: 'Update', tenantId: 1, table, key: { id: 2 }, set: { balance: 6 } };
@@ -134,7 +134,7 @@ test.each<[string, unknown, object]>([
   expect(stateHash(state)).toBe(recomputeStateHash(state));
 });
 
-test('an idempotency id stands for the whole', () => {
+test('an idempotency id covers the whole transaction', () => {
   const command = transfer(7, { idempotencyId: 'once' });
   const { state, outcomes } = run(opened(), [command, command]);
   expect(outcomes[1]).toEqual({ ...outcomes[0], isReplay: true });
@@ -157,7 +157,7 @@ test.each<[string, object, string]>([
   expect(result.ok ? '' : result.error.message).toContain(message);
 });
 
-test('whatever its commands, a transaction leaves nothing when it is rejected, and one change a row when it is not', () => {
+test('any transaction changes nothing if rejected, and records one change per row otherwise', () => {
   let rejected = 0;
   fc.assert(
     fc.property(commands(40), (list) => {

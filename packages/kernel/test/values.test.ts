@@ -51,7 +51,7 @@ test('text and bytes keys order by bytes and are self-delimiting', () => {
   expect(keyPart('text', false, '\u{10000}') > keyPart('text', false, '\uffff')).toBe(true);
 });
 
-test('null comes first; a prefix bounds exactly what begins with it', () => {
+test('null sorts first, and a prefix range holds exactly the keys with that prefix', () => {
   fc.assert(
     fc.property(text, (a) => {
       expect(keyPart('text', true, null) < keyPart('text', true, a)).toBe(true);
@@ -66,7 +66,7 @@ test('null comes first; a prefix bounds exactly what begins with it', () => {
   );
 });
 
-test('packed data comes back, and no damage to it throws', () => {
+test('packed data round trips, and damaged data never throws', () => {
   const plain: fc.Arbitrary<Plain> = fc.letrec((tie) => ({
     node: fc.oneof(
       { depthSize: 'small' },

@@ -36,7 +36,7 @@ export class OneTable extends Kernel {
     return this.rows({ ...at, limit: 10_000 });
   }
 
-  /** Goes on from a checkpoint. */
+  /** Restarts from a checkpoint. */
   restart(): void {
     expectSound(this.state);
     const hash = stateHash(this.state);

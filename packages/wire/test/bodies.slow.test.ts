@@ -51,14 +51,14 @@ describe('commands', () => {
     );
   });
 
-  it('a full batch, and an empty one', () => {
+  it('full and empty batches round trip', () => {
     const many = Array.from({ length: commandsPerRequestMax }, () => encodeCommand({ type: 'Checkpoint' }));
     const full = decodeCommands(joinCommands(many));
     expect(full.ok && full.value.length).toBe(commandsPerRequestMax);
     expect(decodeCommands(joinCommands([]))).toEqual({ ok: true, value: [] });
   });
 
-  it('byte strings of commands are plain views of the body, and copies in everything else', () => {
+  it('byte strings are views of the body in commands, and copies elsewhere', () => {
     const body = encodeCommands([{ type: 'Insert', tenantId: 1, table: 't', row: { id: Uint8Array.of(1, 2) } }]);
     const decoded = decodeCommands(body);
     const copied = unpack(body);
@@ -105,7 +105,7 @@ describe('commands', () => {
     );
   });
 
-  it('admission names the command that is wrong', () => {
+  it('admission names the invalid command', () => {
     const good: Command = { type: 'CreateTenant', tenantId: 1, name: 'clinic' };
     expect(readCommands(encodeCommands([good]))).toMatchObject({ ok: true, value: { commands: [good] } });
     const bad = { type: 'CreateTenant', tenantId: 0, name: 'clinic' } as unknown as Command;
@@ -151,7 +151,7 @@ describe('outcomes', () => {
     );
   });
 
-  it('never exceed a reply: results give way, positions do not', () => {
+  it('never exceed the reply limit: results are dropped, but positions are kept', () => {
     const rows = Array.from({ length: 100 }, (_, id) => ({ id, text: 'x'.repeat(1000) }));
     const outcomes: Outcome[] = Array.from({ length: commandsPerRequestMax }, (_, i) => ({
       ok: true,
@@ -192,7 +192,7 @@ describe('answers', () => {
     );
   });
 
-  it('one too large becomes an error that names the bound', () => {
+  it('an oversized answer becomes an error that names the limit', () => {
     const rows = Array.from({ length: 10 }, (_, id) => ({ id, text: 'x'.repeat(300_000) }));
     const decoded = decodeQueryAnswer(encodeQueryAnswer({ ok: true, value: { rows, position: 1, timestamp: 1 } }));
     if (!decoded.ok || decoded.value.ok) throw new Error('an error was expected');
@@ -201,7 +201,7 @@ describe('answers', () => {
 });
 
 describe('JSON', () => {
-  it('base64 as the platform has it', () => {
+  it('base64 matches the platform implementation', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 50 }), (bytes) => {
         expect(toBase64(bytes)).toBe(Buffer.from(bytes).toString('base64'));
@@ -209,12 +209,12 @@ describe('JSON', () => {
     );
   });
 
-  it('big ints are decimal strings, bytes base64, and the rest is itself', () => {
+  it('big ints become decimal strings, bytes become base64, and other values are unchanged', () => {
     const json = toJson({ a: 2n ** 60n, b: 5n, c: Uint8Array.of(255), d: [null, true, 1.5, 'x'], e: undefined });
     expect(json).toEqual({ a: '1152921504606846976', b: 5, c: '/w==', d: [null, true, 1.5, 'x'] });
   });
 
-  it('text that is no JSON, or has __proto__, or nests without end, is an error and not a throw', () => {
+  it('invalid JSON, __proto__ and excessive nesting give an error without throwing', () => {
     expect(parseJson('{"a":1}')).toEqual({ ok: true, value: { a: 1 } });
     expect(parseJson('{').ok).toBe(false);
     expect(parseJson('{"row":{"__proto__":{"x":1}}}')).toMatchObject({ ok: false });

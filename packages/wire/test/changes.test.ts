@@ -32,7 +32,7 @@ function read(body: Uint8Array) {
   return reader.value.next(state, { through: 0, taken: 0 });
 }
 
-test('changes come through as they are, each with the columns its table had', () => {
+test('changes round trip, each with the columns that its table had', () => {
   const found = read(encodeChangeFilter({ tenantId: 1, table: null }));
   if (found.type !== 'changes' || found.body === null) throw new Error('there are changes');
   expect(found).toMatchObject({ next: { through: 6, taken: 0 }, more: false });
@@ -61,13 +61,13 @@ test('changes come through as they are, each with the columns its table had', ()
   expect(machine.messages(effects)).toEqual({ topics: new Set(['changes/1']), notices: [] });
 });
 
-test('where nothing is to be seen there is no body', () => {
+test('a batch without matching changes has no body', () => {
   const found = read(encodeChangeFilter({ tenantId: 1, table: 'other' }));
   expect(found).toEqual({ type: 'changes', body: null, next: { through: 6, taken: 0 }, more: false });
   expect(decodeChanges(new Uint8Array(0))).toEqual({ ok: true, value: [] });
 });
 
-test('neither side falls over what it cannot read', () => {
+test('damaged changes and filters never throw', () => {
   const found = read(encodeChangeFilter({ tenantId: 1, table: null }));
   const whole = found.type === 'changes' && found.body !== null ? found.body : new Uint8Array(0);
   fc.assert(
@@ -83,7 +83,7 @@ test('neither side falls over what it cannot read', () => {
   );
 });
 
-test('rows that are older than a long default are told of in messages that fit into a frame', () => {
+test('changes of rows that predate a long default are sent in messages that fit a frame', () => {
   const rows = Array.from({ length: 240 }, (_, id) => ({ id }));
   const old = after(
     { type: 'CreateTenant', tenantId: 1, name: 'one' },

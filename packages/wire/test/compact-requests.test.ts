@@ -102,7 +102,7 @@ describe('compact requests', () => {
     expect(readCommands(Uint8Array.of(...full, ...full.slice(-5))).ok).toBe(false);
   });
 
-  it('name a shape once, and are answered with a byte per command', () => {
+  it('encode a shape once, and are answered with a byte per command', () => {
     const commands = Array.from({ length: 100 }, (_, id) => upsert({ id }));
     expect(compactBody(commands).length).toBeLessThan(100 * 14);
     expect(applyBody(withTables(), compactBody(commands)).reply.length).toBeLessThan(120);
@@ -170,7 +170,7 @@ describe('frames of calls', () => {
     fc.assert(property, { seed, numRuns: 500 });
   });
 
-  it('keep the bounds of the schema', () => {
+  it('enforce the bounds of the schema', () => {
     const ask = (query: number, bytes = 0) =>
       ({
         type: 'query',

@@ -91,16 +91,16 @@ describe('round trips', () => {
 
   it('peer hellos, client and server messages', () => {
     fc.assert(
-      fc.property(peerHello, fc.array(clientMessage), fc.array(serverMessage), (hello, asked, told) => {
+      fc.property(peerHello, fc.array(clientMessage), fc.array(serverMessage), (hello, asked, sent) => {
         expect(codec.decodePeerHello(plain.encodePeerHello(hello))).toEqual({ ok: true, value: hello });
         expect(codec.decodeClientFrame(codec.encodeClientFrame(asked))).toEqual({ ok: true, value: asked });
-        expect(codec.decodeServerFrame(plain.encodeServerFrame(told))).toEqual({ ok: true, value: told });
+        expect(codec.decodeServerFrame(plain.encodeServerFrame(sent))).toEqual({ ok: true, value: sent });
       }),
       { numRuns: 1000 },
     );
   });
 
-  it('reads and answers that share everything but number and body, in smaller frames and in their order', () => {
+  it('reads and answers that differ only in number and body, in compact frames and in order', () => {
     const body = new Uint8Array(20);
     const linearizable = { type: 'linearizable' } as const;
     const levels = [linearizable, { type: 'at-least', position: 3 }, { type: 'at-least', position: 4 }] as const;
@@ -115,13 +115,13 @@ describe('round trips', () => {
     const frame = codec.encodeClientFrame(asked, 1);
     expect(codec.decodeClientFrame(frame)).toEqual({ ok: true, value: asked });
     expect(frame.length).toBeLessThan(90 * 30);
-    const tell = (query: number, op: number) =>
+    const answer = (query: number, op: number) =>
       ({ type: 'reply', reply: { type: 'answer', query, op: op as Op, timestamp: op as Timestamp, body } }) as const;
-    const told = Array.from({ length: 90 }, (_, i) => tell(90 - i, Math.floor(i / 50)));
-    expect(codec.decodeServerFrame(codec.encodeServerFrame(told))).toEqual({ ok: true, value: told });
+    const sent = Array.from({ length: 90 }, (_, i) => answer(90 - i, Math.floor(i / 50)));
+    expect(codec.decodeServerFrame(codec.encodeServerFrame(sent))).toEqual({ ok: true, value: sent });
   });
 
-  it('no frame stands for more messages than its bound', () => {
+  it('a frame that expands to too many messages is refused', () => {
     const run = { type: 'queries', session: 1, after: 0, level: { type: 'local' } };
     const pairs = Array.from({ length: 5000 }, (_, i) => [i, new Uint8Array(0)]);
     const frame = sealFrame(
@@ -135,7 +135,7 @@ describe('round trips', () => {
     expect(decoded.ok ? '' : decoded.error.message).toContain('10000');
   });
 
-  it('is refused for the first message that is wrong, whatever comes behind it', () => {
+  it('a frame is refused with only its first invalid message', () => {
     const wrong = { type: 'unwatch', watch: 'x' };
     const frame = sealFrame('client', protocolVersion, packFrameBody([{ type: 'status' }, wrong, wrong]), crc32);
     const decoded = codec.decodeClientFrame(frame);
@@ -144,7 +144,7 @@ describe('round trips', () => {
     expect(message.match(/watch/g)).toHaveLength(1);
   });
 
-  it('keeps the bytes of a prepare as they are, and none of the frame', () => {
+  it('a decoded prepare does not refer to the buffer of its frame', () => {
     fc.assert(
       fc.property(peerMessage, (message) => {
         if (message.type !== 'prepare') return;
@@ -157,7 +157,7 @@ describe('round trips', () => {
     );
   });
 
-  it('keeps nothing of a client frame', () => {
+  it('decoded client messages do not refer to the buffer of their frame', () => {
     const body = Uint8Array.of(1, 2, 3);
     const level = { type: 'local' } as const;
     const query = { type: 'query', query: { session: 1, query: 1, after: 0, level, body } };
@@ -169,7 +169,7 @@ describe('round trips', () => {
 });
 
 describe('damage', () => {
-  it.each(kinds)('a flip of any bit of any byte of a $name is found', ({ frame, decode }) => {
+  it.each(kinds)('any flipped bit in a $name is detected', ({ frame, decode }) => {
     fc.assert(
       fc.property(frame, fc.nat(7), (bytes, bit) => {
         for (let at = 0; at < bytes.length; at++) {
@@ -182,7 +182,7 @@ describe('damage', () => {
     );
   });
 
-  it('every cut of a frame is found, and named', () => {
+  it('every truncation of a frame is detected and reported as such', () => {
     const frame = codec.encodeClientFrame([{ type: 'status' }]);
     for (let length = 0; length < frame.length; length++) {
       const decoded = codec.decodeClientFrame(frame.subarray(0, length));
@@ -211,7 +211,7 @@ describe('damage', () => {
     expect(code(sealFrame('client', protocolVersion, new Uint8Array(frameHeaderBytes + 1), zlibCrc32))).toBe('shape');
   });
 
-  it('refuses a prepare that is not what its header says, inside an intact frame', () => {
+  it('refuses a prepare that does not match its header, inside an intact frame', () => {
     const [message] = fc.sample(
       peerMessage.filter((m) => m.type === 'prepare'),
       1,
@@ -227,8 +227,8 @@ describe('damage', () => {
   });
 });
 
-describe('foreign bytes', () => {
-  it('a hundred thousand pieces of garbage throw nothing', () => {
+describe('arbitrary bytes', () => {
+  it('100,000 random inputs never throw', () => {
     let state = 1;
     const next = (): number => {
       state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
@@ -246,7 +246,7 @@ describe('foreign bytes', () => {
       const frame = i % 2 === 0 ? new Uint8Array(frameHeaderBytes + (next() % 64)) : new Uint8Array(seed);
       const flips = i % 2 === 0 ? frame.length : 1 + (next() % 4);
       for (let f = 0; f < flips; f++) frame[next() % frame.length] = next() & 255;
-      // Sealed, so that the garbage gets past the checksum and meets the decoder proper.
+      // Sealed, so that the garbage passes the checksum and reaches the decoder.
       const kind = frameKinds[next() % 4] as (typeof frameKinds)[number];
       sealFrame(kind, protocolVersion, frame, zlibCrc32);
       for (const decode of kinds) if (codec[decode.decode](frame).ok) intact++;
@@ -254,7 +254,7 @@ describe('foreign bytes', () => {
     expect(intact).toBeLessThan(50_000);
   });
 
-  it('a frame opens for its own kind only', () => {
+  it('a frame is decoded only as its own kind', () => {
     const frame = sealFrame('peer', protocolVersion, new Uint8Array(frameHeaderBytes), zlibCrc32);
     const options = { crc32: zlibCrc32, versions: ownVersions };
     expect(openFrame(frame, { kind: 'peer', ...options }).ok).toBe(true);
@@ -267,7 +267,7 @@ describe('versions', () => {
   const hello = { type: 'hello', protocolVersion: 4, protocolVersionOldest: 3, client: 'c'.repeat(32), cluster: null };
   const asked = [hello] as unknown as Parameters<Codec['encodeClientFrame']>[0];
 
-  it('a frame is read by whoever speaks its version, and refused as of another by everybody else', () => {
+  it('a frame is read by codecs that support its version, and refused with a version error by others', () => {
     const pong = { type: 'pong', from: 1, sentAtUs: 5, realtimeUs: 6 } as unknown as Parameters<
       Codec['encodePeerMessage']
     >[0];
@@ -276,13 +276,13 @@ describe('versions', () => {
       const frame = speaking(1, 3).encodePeerMessage(pong, 0, version);
       expect(speaking(version, version).decodePeerMessage(frame)).toEqual({ ok: true, value: pong });
       expect(speaking(version + 1, 9).decodePeerMessage(frame)).toMatchObject({ error: { code: 'version' } });
-      const told = speaking(1, 3).encodeServerFrame([view], version);
-      expect(speaking(1, 3).decodeServerFrame(told).ok).toBe(true);
-      expect(speaking(4, 4).decodeServerFrame(told)).toMatchObject({ error: { code: 'version' } });
+      const sent = speaking(1, 3).encodeServerFrame([view], version);
+      expect(speaking(1, 3).decodeServerFrame(sent).ok).toBe(true);
+      expect(speaking(4, 4).decodeServerFrame(sent)).toMatchObject({ error: { code: 'version' } });
     }
   });
 
-  it('greetings are read by everybody, and what a later release adds to them is overlooked', () => {
+  it('handshake messages are read by every version, which ignores fields added later', () => {
     const frame = speaking(3, 4).encodeClientFrame(asked);
     expect(speaking(1, 1).decodeClientFrame(frame)).toEqual({ ok: true, value: asked });
     const error = { type: 'error', code: 'wrong-version', message: 'no' } as const;
@@ -296,14 +296,14 @@ describe('versions', () => {
     expect(codec.decodeServerFrame(unheardOf)).toEqual({ ok: true, value: [{ ...error, code: 'bad-frame' }] });
   });
 
-  it('nothing but a greeting is taken for one', () => {
+  it('only handshake messages are accepted in a handshake frame', () => {
     const status = { type: 'view', view: 1, primary: 0 };
     expect(codec.decodeServerFrame(sealFrame('server', 0, packFrameBody([status]), crc32)).ok).toBe(false);
     const pong = codec.encodePeerMessage({ type: 'pong', from: 1, sentAtUs: 5, realtimeUs: 6 } as never);
     expect(codec.decodePeerMessage(sealFrame('peer', 0, pong, crc32))).toMatchObject({ error: { code: 'version' } });
   });
 
-  it('greetings go apart from the rest of a turn, in order', () => {
+  it('handshake messages get their own frames, and the order is kept', () => {
     const welcome = {
       type: 'welcome',
       protocolVersion: 1,
@@ -325,7 +325,7 @@ describe('versions', () => {
     ).toEqual(turn);
   });
 
-  it('are told apart however many a client has asked for in one turn', () => {
+  it('50,000 alternating handshake and other messages are encoded in one call', () => {
     const welcome = { type: 'welcome', protocolVersion: 1, cluster: '', replica: 0, view: 0, primary: 0, members: [] };
     const view = { type: 'view', view: 3, primary: 0 };
     const turn = Array.from({ length: 50_000 }, (_, i) => (i % 2 === 0 ? welcome : view));
@@ -334,7 +334,7 @@ describe('versions', () => {
 });
 
 describe('bounds', () => {
-  it('splits what one turn produced into frames, in order', () => {
+  it('splits a large batch of messages into frames, in order', () => {
     const body = new Uint8Array(1_500_000);
     const reply = (number: number) =>
       ({
@@ -357,7 +357,7 @@ describe('bounds', () => {
     expect(codec.encodeClientFrames([])).toEqual([]);
   });
 
-  it('a frame may hold as many messages as is allowed, and is refused before it becomes millions of values', () => {
+  it('a frame may hold the maximum number of messages, but not a million values', () => {
     // No two of them share a run.
     const query = (number: number) =>
       ({

@@ -44,7 +44,7 @@ function outcomesOf(reply: Uint8Array) {
 }
 
 describe('the kernel over bytes', () => {
-  it('does with what it admitted exactly what it does with bytes it has never seen', () => {
+  it('applies admitted requests exactly like bytes that it has not seen', () => {
     const insert: Command = { type: 'Insert', tenantId: 1, table: 'patients', row: { id: 1, name: 'Ada' } };
     const query: Command = { type: 'Query', query: { tenantId: 1, table: 'patients' } };
     const bodies = [encodeCommands(setUp), encodeCommands([insert, query, insert, insert, query])];
@@ -61,7 +61,7 @@ describe('the kernel over bytes', () => {
     expect(run(true)).toEqual(run(false));
   });
 
-  it('forgets the oldest of what it admitted when all together takes much memory, however short the requests are', () => {
+  it('evicts the oldest admitted requests by their decoded size, however short their bodies are', () => {
     const own = createKernelStateMachine();
     // An empty list is one byte of the body, and many on the heap.
     const doc = new Array<[]>(100_000).fill([]);
@@ -71,7 +71,7 @@ describe('the kernel over bytes', () => {
       checksum: sha256Hasher(Uint8Array.of(i)),
     }));
     for (const { checksum } of requests) expect(own.admit(body, checksum).ok).toBe(true);
-    // What is remembered needs no body.
+    // A cached request is applied without reading its body.
     const remembered = requests.map((each) => {
       const [outcome] = outcomesOf(own.apply(own.initial(), { ...each, body: new Uint8Array(), version: 2 }).reply);
       return outcome?.ok === false && outcome.error.code === 'TenantNotFound';
@@ -79,7 +79,7 @@ describe('the kernel over bytes', () => {
     expect(remembered).toEqual(requests.map((_, i) => i >= 4));
   });
 
-  it('answers a retry with the same bytes from a state that was read back: sessions keep them, and checkpoints those', () => {
+  it('answers a retry with the same bytes after a restore from a checkpoint', () => {
     const row = { id: 1, name: `x${'\u{1f600}'.repeat(60)}` };
     const patients = { tenantId: 1, table: 'patients' } as const;
     const calls: readonly CommandInput[] = [
@@ -103,7 +103,7 @@ describe('the kernel over bytes', () => {
     expect(machine.apply(back.value, request(3, again)).reply).toEqual(machine.apply(state, request(3, again)).reply);
   });
 
-  it('does not fill the memory with the cursors of answers that are too many for a reply', () => {
+  it('uses bounded memory for the cursors of answers that overflow a reply', () => {
     const patients = { tenantId: 1, table: 'patients' } as const;
     const name = '\u0000'.repeat(260_000);
     const inserts = [1, 2].map((id): CommandInput => ({ type: 'Insert', ...patients, row: { id, name } }));
@@ -118,7 +118,7 @@ describe('the kernel over bytes', () => {
     expect(outcomesOf(reply)).toMatchObject(Array.from({ length: 40 }, () => ({ ok: false, error })));
   });
 
-  it('shows the sessions that the replica has, beside its newest state', () => {
+  it('lists the sessions of the replica beside its newest state', () => {
     const { state } = machine.apply(machine.initial(), request(1, encodeCommands(setUp)));
     const ask = (query: object) => {
       const answer = decodeQueryAnswer(
@@ -148,7 +148,7 @@ describe('the kernel over bytes', () => {
     expect(ask({ tenantId: 1 })).toMatchObject({ ok: false, error: { code: 'InvalidCommand', path: 'tenantId' } });
   });
 
-  it('takes its own commands from the log alone, and never from a client', () => {
+  it('accepts internal commands from the log, and never from a client', () => {
     for (const type of ['TimerFired', 'ContinueWork']) {
       const body = encodeCommands([{ type } as never]);
       expect(machine.admit(body, sha256Hasher(body)).ok).toBe(false);
@@ -182,7 +182,7 @@ describe('the kernel over bytes', () => {
     expect(run(insert, { type: 'Checkpoint' }, insert)).toMatchObject({ checkpoint: true, flushes: [{ op: 6 }] });
   });
 
-  it('says what a query has looked at, and asks the clocks whether a time is still to come', () => {
+  it('reports the work of a query, and uses the latest possible time to detect a future moment', () => {
     const rows: CommandInput[] = Array.from({ length: 300 }, (_, id) => ({
       type: 'Insert',
       tenantId: 1,
@@ -215,7 +215,7 @@ describe('the kernel over bytes', () => {
     expect(ask({ at: { timestamp: 5_001 } }).answer).toMatchObject({ error: { code: 'PositionUnavailable' } });
   });
 
-  it('says of a query that takes long by its texts, or by its own length, that it is enough for a turn', () => {
+  it('reports enough work to end a slice for a query with long texts or long operands', () => {
     const patients = { tenantId: 1, table: 'patients' } as const;
     const inserts = Array.from({ length: 30 }, (_, id): CommandInput => ({ type: 'Insert', ...patients, row: { id } }));
     const name = 'x'.repeat(260_000);
@@ -241,7 +241,7 @@ describe('the kernel over bytes', () => {
     expect(entriesOf({ where: { id: 1 }, select: ['id'] })).toBeLessThan(30);
   });
 
-  it('answers in pages where rows take more room in a reply than in state', () => {
+  it('pages an answer whose rows are larger in a reply than in the state', () => {
     const doc = Array.from({ length: 20_000 }, (_, i) => ((i % 9) + 1) / 10);
     const create = { type: 'CreateTable', tenantId: 1, table: 'docs', primaryKey: ['id'] } as const;
     let { state } = machine.apply(
@@ -266,7 +266,7 @@ describe('the kernel over bytes', () => {
     expect(seen).toEqual(ids);
   });
 
-  it('gives a state back from its bytes, in pieces of any size', () => {
+  it('decodes a state from pieces of any size', () => {
     const insert: CommandInput = { type: 'Insert', tenantId: 1, table: 'patients', row: { id: 1, name: 'Ada' } };
     const { state } = machine.apply(machine.initial(), request(1, encodeCommands([...setUp, insert])));
     const bytes = concatBytes([...machine.encode(state)]);
@@ -279,7 +279,7 @@ describe('the kernel over bytes', () => {
     expect(machine.decoder().push(Uint8Array.of(9, 0, 0, 0, 0, 0, 0, 0, 0)).ok).toBe(false);
   });
 
-  it('keeps nothing of what state holds as a view of a request', () => {
+  it('the state keeps no view of the bytes of a request', () => {
     const table = { columns: { id: 'int', data: 'bytes' }, primaryKey: ['id'] } as const;
     const create: CommandInput = { type: 'CreateTable', tenantId: 1, table: 'blobs', ...table };
     const insert: Command = {
@@ -332,7 +332,7 @@ describe('the kernel over bytes', () => {
     expect(machine.position(state)).toBe(all.length);
   });
 
-  it('an empty batch changes nothing; one that cannot be read takes one position', () => {
+  it('an empty batch changes nothing, and an unreadable one takes one position', () => {
     const { state } = machine.apply(machine.initial(), request(1, encodeCommands(setUp)));
     const nothing = machine.apply(state, request(2, joinCommands([])));
     expect(machine.position(nothing.state)).toBe(2);
@@ -342,7 +342,7 @@ describe('the kernel over bytes', () => {
     expect(outcomesOf(garbage.reply)).toMatchObject([{ ok: false, position: 3, error: { code: 'InvalidCommand' } }]);
   });
 
-  it('an invalid command among valid ones takes its position and nothing else', () => {
+  it('an invalid command among valid ones takes a position and changes nothing else', () => {
     const bad = { type: 'Explode' } as unknown as CommandInput;
     const [tenant, table] = setUp as [CommandInput, CommandInput];
     const { state, reply } = machine.apply(machine.initial(), request(1, encodeCommands([tenant, bad, table])));
@@ -354,7 +354,7 @@ describe('the kernel over bytes', () => {
     expect(machine.position(state)).toBe(3);
   });
 
-  it('is total on any bytes, as a request and as a query', () => {
+  it('never throws on arbitrary bytes, as a request or as a query', () => {
     const { state } = machine.apply(machine.initial(), request(1, encodeCommands(setUp)));
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
@@ -375,7 +375,7 @@ describe('the kernel over bytes', () => {
     );
   });
 
-  it('lets the queries of one request take together what one may take, and no more', () => {
+  it('the queries of one request share the limit of a single query', () => {
     let { state } = machine.apply(machine.initial(), request(1, encodeCommands(setUp)));
     for (let batch = 0; batch < 8; batch++) {
       const rows: CommandInput[] = Array.from({ length: 400 }, (_, i) => ({
@@ -403,7 +403,7 @@ describe('the kernel over bytes', () => {
     expect(scans).toHaveLength(512);
   });
 
-  it('lets those of all requests of one op take no more than that: they are applied in one turn', () => {
+  it('the queries of all requests in one op share the same limit', () => {
     let { state } = machine.apply(machine.initial(), request(1, encodeCommands(setUp)));
     const rows: CommandInput[] = Array.from({ length: 500 }, (_, id) => ({
       type: 'Insert',

@@ -7,7 +7,7 @@ import { decodeCommands, encodeCommands } from '../src/index.ts';
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
-/** Bytes of the heap that what `make` gives takes. */
+/** Heap bytes retained by the result of `make`. */
 function heapBytesOf(make: () => unknown): number {
   collect();
   const before = process.memoryUsage().heapUsed;
@@ -18,7 +18,7 @@ function heapBytesOf(make: () => unknown): number {
   return bytes;
 }
 
-test('a text that is kept keeps nothing in memory of the request it came in', () => {
+test('a retained string does not keep its request in memory', () => {
   const task = 'x'.repeat(200);
   const insert = (id: number): Command => ({ type: 'Insert', tenantId: 1, table: 'jobs', row: { id, task } });
   const body = encodeCommands(Array.from({ length: 64 }, (_, id) => insert(id)));

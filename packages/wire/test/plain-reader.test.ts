@@ -35,7 +35,7 @@ const { value } = fc.letrec<{ value: unknown }>((tie) => ({
   ),
 }));
 
-it('beside such a text everything else is read as it is without one', () => {
+it('other values beside such a text are read unchanged', () => {
   fc.assert(
     fc.property(value, (beside) => {
       const alone = unpack(pack([beside, '']));

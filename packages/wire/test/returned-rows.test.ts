@@ -104,7 +104,7 @@ test('in version 1, the reply to each newer write says to upgrade', () => {
   expect(resultsIn(reply)).toEqual([undefined, ...refused, undefined]);
 });
 
-test('JSON counts for what it takes in a reply', () => {
+test('returned JSON counts by its size in the reply', () => {
   // 160 kB as text, and 360 kB as floats.
   const insert = { type: 'Insert', ...at, row: { doc: new Array(40_000).fill(0.5) } };
   const { state } = apply(apply(ready, [insert, insert]).state, [insert, insert]);

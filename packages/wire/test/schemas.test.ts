@@ -54,14 +54,14 @@ function toZod(rule: Rule): z.ZodType {
 
 const frameOf = (rule: Rule): z.ZodType => z.array(toZod(rule)).max(messagesPerFrameMax);
 
-/** What each protocol version says. Once a release has gone out with one, a change is a new version with a new line here. */
+/** The hash of each protocol version's schemas. Changing a released version needs a new version and a new line here. */
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
   3: 'de89f8ad77b108ce8b91b7772a65c61a',
 };
 
-/** Greetings are the same for all versions: a change may only add what may be missing. */
+/** Handshake messages are the same in all versions: a change may only add optional fields. */
 const pinnedGreetings = '5af9af32b7d758aad410eed557c0f009';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
@@ -69,12 +69,12 @@ const hashOf = (schemas: readonly z.ZodType[]): string => {
   return createHash('sha256').update(JSON.stringify(said)).digest('hex').slice(0, 32);
 };
 
-it('the schemas are those of this protocol version', () => {
+it('the schemas match the pinned hash of this protocol version', () => {
   const hash = hashOf([frameOf(clientMessageSchema), frameOf(serverMessageSchema)]);
   expect({ [protocolVersion]: hash }).toEqual({ [protocolVersion]: pinned[protocolVersion] });
 });
 
-it('greetings are what they always were', () => {
+it('the handshake schemas match their pinned hash', () => {
   expect(hashOf([frameOf(clientGreetingSchema), frameOf(serverGreetingSchema), peerHelloSchema])).toBe(pinnedGreetings);
 });
 

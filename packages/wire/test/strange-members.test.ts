@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { createKernelStateMachine, encodeChangeFilter, encodeCommands, encodeQuery } from '../src/index.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';
 
-// Names that mean something to JavaScript, or to the library that packs answers. Every replica applies the same log, so a
-// command that throws takes all of them down, again at every start.
+// Names that are special to JavaScript or to msgpackr. Every replica applies the same log, so a command that throws
+// would crash all of them, and again at every restart.
 
 const at = { tenantId: 1, table: 'cars' } as const;
 const columns = {
@@ -29,7 +29,7 @@ function machineWith(...bodies: readonly Uint8Array[]) {
   return { machine, state };
 }
 
-test('rows with such members are applied, queried, also in the log, and watched', () => {
+test('rows with special member names can be written, watched and queried, also in the log', () => {
   const json = { constructor: 1, toJSON: 1, valueOf: null };
   const row = { id: 1, constructor: 'Ferrari', toJSON: json, valueOf: 'x', hasOwnProperty: json };
   const { machine, state } = machineWith(
@@ -45,7 +45,7 @@ test('rows with such members are applied, queried, also in the log, and watched'
   expect(watch.ok && watch.value.next(state, { through: 0, taken: 0 })).toBeTruthy();
 });
 
-test('a map of more members than msgpackr writes by itself', () => {
+test('encodes a map with more members than msgpackr supports by default', () => {
   const wide = Object.fromEntries(Array.from({ length: 66_000 }, (_, i) => [`m${i}`, i]));
   expect(unpack(pack(wide))).toEqual({ ok: true, value: wide });
 });

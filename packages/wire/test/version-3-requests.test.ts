@@ -29,7 +29,7 @@ test.each([1, 2, 3])('a primary and a backup agree on claims and chains under pr
 });
 
 test.each([true, false])(
-  'only chained commands share the fate of one that met a shared limit (primary: %s)',
+  'only chained commands are rejected along with one that reached a shared limit (primary: %s)',
   (isPrimary) => {
     const at = { tenantId: 1, table: 't' };
     const upsert = (text: string) => encodeCommand({ type: 'Upsert', ...at, row: { id: 1, text }, returning: true });

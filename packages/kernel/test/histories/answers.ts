@@ -13,8 +13,8 @@ import {
 } from '../../src/index.ts';
 import type { Draw } from './draw.ts';
 
-/** The question as a failed comparison shows it. */
-export const told = (question: Query): string =>
+/** Formats a query for the message of a failed comparison. */
+export const showQuery = (question: Query): string =>
   inspect(question, { depth: null, breakLength: 160, maxStringLength: 40 });
 
 export function ask(state: KernelState, question: Query): Result<QueryAnswer, KernelError> {
@@ -23,7 +23,7 @@ export function ask(state: KernelState, question: Query): Result<QueryAnswer, Ke
   return query(state, valid.value);
 }
 
-/** All rows at once. Without a limit of its own an answer ends at 1,000 rows, and is no measure for pages. */
+/** All rows in one page. The default limit of 1,000 rows would make it useless as a reference for paging. */
 export function wholeAnswer(state: KernelState, question: Query): QueryAnswer {
   const answer = ask(state, { ...question, limit: queryLimitMax });
   if (!answer.ok) throw new Error(answer.error.message);
@@ -33,13 +33,10 @@ export function wholeAnswer(state: KernelState, question: Query): QueryAnswer {
 
 export const allRows = (state: KernelState, question: Query): readonly Row[] => wholeAnswer(state, question).rows;
 
-/** More than any question here has: a cursor that stands still would be followed for ever. */
+/** More than any query here needs. Stops the loop if a cursor does not advance. */
 const pagesMax = 500;
 
-/**
- * The rows page by page, up to `pageMax` on each. Every page is asked of the state that `next` gives, which is told what
- * was shown so far.
- */
+/** Reads the rows in pages of up to `pageMax`. `next` receives the rows so far and returns the state for each page. */
 export function rowsInPages(
   draw: Draw,
   question: Query,
@@ -59,5 +56,5 @@ export function rowsInPages(
   throw new Error(`no end after ${pagesMax} pages`);
 }
 
-/** Small pages where there are few rows; some ten pages where there are many. */
+/** Small pages for few rows, and about ten pages for many. */
 export const pageMaxFor = (rows: number): number => Math.max(4, Math.ceil(rows / 5));

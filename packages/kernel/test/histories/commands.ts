@@ -8,14 +8,14 @@ import { columnTypes, oddValue } from './values.ts';
 
 export type AnyCommand = CommandInput | InternalCommand;
 
-/** One of them is a member that every record has. */
+/** `constructor` is also a member of Object.prototype. */
 const columnNames = ['c0', 'c1', 'c2', 'c3', 'c4', 'c5', 'c6', 'constructor'];
 const keyColumnNames = ['id', 'k2'];
 const keyTypes: readonly ColumnType[] = ['int', 'int', 'text', 'bytes', 'float', 'bool', 'timestamp'];
 const indexNames = ['i', 'j', 'k', 'l', 'm'];
 const projectionNames = ['v', 'w', 'x'];
 
-/** `added`: to a table that may have rows, which have to show something there. */
+/** `added`: the column is for an existing table, whose rows need a value for it. */
 function someColumn(draw: Draw, added: boolean): ColumnInput {
   const type = draw.oneOf(columnTypes);
   const nullable = draw.chance(0.5);
@@ -89,12 +89,12 @@ function someSchemaCommand(draw: Draw, state: KernelState): CommandInput {
   ]);
 }
 
-/** The next command of a history: it knows what is there, so that most of them do something. */
+/** The next command of a history. It is drawn for the current state, so that most commands succeed. */
 export function someCommand(draw: Draw, state: KernelState): AnyCommand {
   const rowCommand = () => someRowCommand(draw, state);
   return draw.weighted<AnyCommand>([
     [50, rowCommand],
-    // With so few ids most come again, on other commands.
+    // With so few ids, most are reused by other commands.
     [5, () => ({ ...rowCommand(), idempotencyId: draw.oneOf(['1', '2', '3']) })],
     [12, () => ({ type: 'Transaction', tenantId, commands: Array.from({ length: 1 + draw.below(4) }, rowCommand) })],
     [22, () => someSchemaCommand(draw, state)],

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { KernelState, Query, Where } from '../../src/index.ts';
 import type { ProjectionState } from '../../src/derived/projection.ts';
 import type { TableState } from '../../src/state/state.ts';
-import { allRows, ask, pageMaxFor, rowsInPages, told, wholeAnswer } from './answers.ts';
+import { allRows, ask, pageMaxFor, rowsInPages, showQuery, wholeAnswer } from './answers.ts';
 import type { AnyCommand } from './commands.ts';
 import type { Draw } from './draw.ts';
 import { applied } from './history.ts';
@@ -22,7 +22,7 @@ function withoutIndexes(state: KernelState): KernelState {
   return bare;
 }
 
-/** An index changes how rows are found and nothing else, also when it comes or goes between two pages. */
+/** Indexes do not change a query's answer, even if they are created or dropped between pages. */
 function compareTable(draw: Draw, state: KernelState, bare: KernelState, table: TableState, seen: Set<string>): void {
   const columns = columnsOf(table);
   for (let i = 0; i < questionsPerTable; i++) {
@@ -35,10 +35,10 @@ function compareTable(draw: Draw, state: KernelState, bare: KernelState, table: 
     const expected = allRows(bare, question);
     const { rows, plan } = wholeAnswer(state, { ...question, explain: true });
     seen.add(`${plan?.access}${plan?.sorted === true ? ', sorted' : ''}`);
-    expect(rows, told(question)).toEqual(expected);
+    expect(rows, showQuery(question)).toEqual(expected);
     const either = (): KernelState => (draw.chance(0.5) ? state : bare);
     const paged = rowsInPages(draw, question, pageMaxFor(rows.length), either);
-    expect(paged, `in pages: ${told(question)}`).toEqual(expected);
+    expect(paged, `in pages: ${showQuery(question)}`).toEqual(expected);
   }
 }
 
@@ -54,7 +54,7 @@ function projectionQuestion(draw: Draw, { name, view }: ProjectionState): Query 
   return { ...question, groupBy, aggregates: { groups: 'count' }, orderBy: ['groups'] };
 }
 
-/** A projection shows what the same grouping makes of the rows now, and its pages are the whole of it. */
+/** A projection equals the same grouping of the current rows, also when it is read in pages. */
 function compareProjection(
   draw: Draw,
   state: KernelState,
@@ -71,16 +71,16 @@ function compareProjection(
   seen.add('projection');
   const asked = where === undefined ? {} : { where: where.value() as Where };
   const afresh: Query = { tenantId, table, groupBy, aggregates, ...asked };
-  expect(allRows(state, { tenantId, table: name }), told(afresh)).toEqual(allRows(bare, afresh));
+  expect(allRows(state, { tenantId, table: name }), showQuery(afresh)).toEqual(allRows(bare, afresh));
   for (let i = 0; i < questionsPerProjection; i++) {
     const question = projectionQuestion(draw, projection);
     const rows = allRows(state, question);
     const paged = rowsInPages(draw, question, pageMaxFor(rows.length), () => state);
-    expect(paged, `in pages: ${told(question)}`).toEqual(rows);
+    expect(paged, `in pages: ${showQuery(question)}`).toEqual(rows);
   }
 }
 
-/** Answers found in different ways are the same. Notes in `seen` what was met. */
+/** Checks that answers found in different ways are equal. Records the cases covered in `seen`. */
 export function compareAnswers(draw: Draw, state: KernelState, seen: Set<string>): void {
   const bare = withoutIndexes(state);
   for (const name of tableNames) {

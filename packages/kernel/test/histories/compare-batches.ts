@@ -12,7 +12,7 @@ import {
 import type { Draw } from './draw.ts';
 import type { History } from './history.ts';
 
-/** What a replica has that goes on from a checkpoint. */
+/** The state of a replica that restarts from a checkpoint. */
 export function restored(state: KernelState): KernelState {
   const read = decode(encode(state));
   if (!read.ok) throw new Error(read.error);
@@ -32,7 +32,7 @@ function inBatches(draw: Draw, { start, entries }: History): KernelState {
   return state;
 }
 
-/** What is kept of its content, as hashes and in indexes, is what the content says. */
+/** Checks that the hashes and indexes match the content. */
 export function expectSound(state: KernelState): void {
   expect(stateHash(state)).toBe(recomputeStateHash(state));
   const auditor = new Auditor();
@@ -41,7 +41,7 @@ export function expectSound(state: KernelState): void {
   expect(step).toEqual({ type: 'whole' });
 }
 
-/** Commands one at a time and in batches, with restarts in between, come to the same, and to what it is hashed as. */
+/** Single commands, and batches with restarts between them, give the same state and hash. */
 export function compareBatches(draw: Draw, history: History): void {
   const state = history.last;
   const other = inBatches(draw, history);

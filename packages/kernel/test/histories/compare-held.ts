@@ -11,7 +11,7 @@ interface Written {
   readonly parts: Uint8Array[];
 }
 
-/** The next chunk is a view of what the one after it is written to. */
+/** A chunk is a view of a buffer that the next chunk overwrites. */
 function writeOn({ chunks, parts }: Written): boolean {
   const next = chunks.next();
   if (next.done !== true) parts.push(next.value.slice());
@@ -19,8 +19,8 @@ function writeOn({ chunks, parts }: Written): boolean {
 }
 
 /**
- * States that somebody holds, looks at late or writes a chunk at a time stay what they were, whatever is made of them
- * meanwhile: the same as those that are encoded before anything follows.
+ * Later commands do not change a retained state, even if it is read late or encoded chunk by chunk. The reference is
+ * its encoding before any later command.
  */
 export function compareHeld(draw: Draw, { start, entries }: History): void {
   const expected = new Map<number, Uint8Array>();
@@ -41,7 +41,7 @@ export function compareHeld(draw: Draw, { start, entries }: History): void {
     held.push(state);
     if (draw.chance(0.2)) written.push({ position: state.position, chunks: encodeChunks(state), parts: [] });
     if (draw.chance(0.2)) state = branchOf(state);
-    // Somebody tries what comes next, and drops it.
+    // Apply the next commands tentatively, and discard the result.
     if (draw.chance(0.1)) applyBatch(state, entries.slice(from, to));
     state = applyBatch(state, entries.slice(from, to)).state;
     from = to;

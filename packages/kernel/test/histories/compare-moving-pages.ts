@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { type KernelState, type Query, type Row, toJson } from '../../src/index.ts';
-import { allRows, pageMaxFor, rowsInPages, told } from './answers.ts';
+import { allRows, pageMaxFor, rowsInPages, showQuery } from './answers.ts';
 import { someCommand } from './commands.ts';
 import type { Draw } from './draw.ts';
 import { applied } from './history.ts';
@@ -9,7 +9,7 @@ import { columnsOf, findTable, keyColumnsOf, namesOf, tableNames, tenantId } fro
 
 const questionsPerHistory = 4;
 
-/** A few commands further. Columns stay, or the question could mean something else on the next page. */
+/** Applies a few commands. None alters columns, which could change the query's meaning between pages. */
 function later(draw: Draw, state: KernelState): KernelState {
   let now = state;
   for (let left = draw.below(3); left > 0; left--) {
@@ -19,7 +19,7 @@ function later(draw: Draw, state: KernelState): KernelState {
   return now;
 }
 
-/** Without the row that a page ended with: the next one has to begin where it was. */
+/** Deletes the last row of a page. The next page must still start at its position. */
 function withoutLast(state: KernelState, table: string, shown: readonly Row[]): KernelState {
   const last = shown.at(-1);
   if (last === undefined) return state;
@@ -48,10 +48,10 @@ function turnPages(draw: Draw, start: KernelState): void {
   const after = new Set(allRows(state, question).map(textOf));
   const stayed = before.filter((row) => after.has(row));
   const isStayed = new Set(stayed);
-  expect(read.filter((row) => isStayed.has(row)).sort(), told(question)).toEqual(stayed.sort());
+  expect(read.filter((row) => isStayed.has(row)).sort(), showQuery(question)).toEqual(stayed.sort());
 }
 
-/** Whoever turns pages while others write sees each row once that stays as it is meanwhile. */
+/** Paging during writes returns each unchanged row exactly once. */
 export function compareMovingPages(draw: Draw, state: KernelState): void {
   for (let i = 0; i < questionsPerHistory; i++) turnPages(draw, state);
 }

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { KernelState, Moment, Query, Row } from '../../src/index.ts';
 import type { TableState } from '../../src/state/state.ts';
 import type { Column } from '../../src/values/value.ts';
-import { allRows, ask, pageMaxFor, rowsInPages, told } from './answers.ts';
+import { allRows, ask, pageMaxFor, rowsInPages, showQuery } from './answers.ts';
 import { restored } from './compare-batches.ts';
 import type { Draw } from './draw.ts';
 import { someOrder, someWhere } from './questions.ts';
@@ -12,7 +12,7 @@ const momentsPerHistory = 5;
 
 const cellsOf = (rows: readonly Row[]) => rows.map((row) => Object.values(row));
 
-/** False: the changes since then are not kept any more, and the answer says so. */
+/** Returns false if the changes since that moment were trimmed, which the query must report. */
 function isKept(now: KernelState, table: string, at: Moment): boolean {
   const answer = ask(now, { tenantId, table, at, limit: 1 });
   if (answer.ok) return true;
@@ -22,7 +22,7 @@ function isKept(now: KernelState, table: string, at: Moment): boolean {
   return false;
 }
 
-/** The rows of then in the columns of both times: a column keeps its place, whatever it is called. */
+/** Compares the past rows in the columns that exist at both times. A renamed column keeps its place. */
 function compareRows(now: KernelState, table: TableState, then: KernelState, old: TableState): void {
   const shared = [...old.columns.keys()].filter((place) => (table.columns[place] as Column).name !== '');
   const select = ({ columns }: TableState): readonly string[] => [
@@ -45,14 +45,14 @@ function comparePages(draw: Draw, now: KernelState, table: TableState, at: Momen
   const rows = allRows(now, question);
   expect(
     rowsInPages(draw, question, pageMaxFor(rows.length), () => now),
-    told(question),
+    showQuery(question),
   ).toEqual(rows);
 }
 
-/** A query of the past finds what was there then, as the states kept from then have it. */
+/** A query of the past matches the state that was retained from that moment. */
 export function comparePast(draw: Draw, now: KernelState, states: readonly KernelState[], seen: Set<string>): void {
   const restarted = restored(now);
-  // The beginning as well, which is the first to be let go of.
+  // Include the start, which is trimmed first.
   const moments = [...states.slice(0, 1), ...Array.from({ length: momentsPerHistory }, () => draw.oneOf(states))];
   for (const then of moments) {
     const at = { position: then.position };

@@ -1,6 +1,6 @@
 import { type RandomState, randomChance, randomInt, randomPick, seedRandom } from '@kimberlite/base';
 
-/** Everything in a history is drawn from here, so its seed is all there is to say of it. */
+/** The only source of randomness in a history, so a seed reproduces it. */
 export class Draw {
   private readonly random: RandomState;
 
@@ -8,7 +8,7 @@ export class Draw {
     this.random = seedRandom(seed);
   }
 
-  /** A whole number from 0, less than `end`. */
+  /** An integer from 0 up to, but not including, `end`. */
   below(end: number): number {
     return randomInt(this.random, 0, end - 1);
   }
@@ -21,14 +21,14 @@ export class Draw {
     return randomPick(this.random, items);
   }
 
-  /** One to `max` of the items, none of them twice, in any order. */
+  /** One to `max` distinct items, in any order. */
   some<T>(items: readonly T[], max: number): T[] {
     const left = [...items];
     const count = 1 + this.below(Math.min(max, left.length));
     return Array.from({ length: count }, () => left.splice(this.below(left.length), 1)[0] as T);
   }
 
-  /** Makes one of them, each as often as its weight says beside the others. */
+  /** Calls one of the choices, with a probability proportional to its weight. */
   weighted<T>(choices: readonly (readonly [weight: number, make: () => T])[]): T {
     let at = this.below(choices.reduce((sum, [weight]) => sum + weight, 0));
     for (const [weight, make] of choices) {

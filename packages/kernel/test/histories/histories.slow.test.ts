@@ -8,10 +8,10 @@ import { comparePast } from './compare-past.ts';
 import { Draw } from './draw.ts';
 import { emptyStart, type History, histories, largeStart, settled } from './history.ts';
 
-// Random histories of one tenant: tables that are altered, indexes, projections, rows that expire, transactions, quotas.
-// Whatever can be found in two ways must come to the same; how, each `compare-` file says.
+// Random histories of one tenant, with altered tables, indexes, projections, expiring rows, transactions and quotas.
+// Each `compare-` file computes something in two ways and checks that the results agree.
 //
-// Over night, with others than here:
+// For a long run with other seeds:
 //   HISTORIES_SEED=1 HISTORIES_TIMES=1000 npx vitest run packages/kernel/test/histories
 
 const seed = Number(process.env.HISTORIES_SEED ?? 20261123);
@@ -31,15 +31,15 @@ function inHistories(compare: (draw: Draw, history: History) => void): void {
   fc.assert(fc.property(large, check), { seed, numRuns: 5 * times });
 }
 
-test('single commands, and batches with restarts in between, come to the same', { timeout }, () => {
+test('single commands and batches with restarts between them give the same state', { timeout }, () => {
   inHistories(compareBatches);
 });
 
-test('a state that somebody holds stays what it was, whatever is made of it', { timeout }, () => {
+test('later commands do not change a retained state', { timeout }, () => {
   inHistories(compareHeld);
 });
 
-test('an answer is the same with and without indexes, and a projection is what its rows make', { timeout }, () => {
+test('an answer is the same with and without indexes, and a projection matches its rows', { timeout }, () => {
   const seen = new Set<string>();
   inHistories((draw, { last }) => {
     compareAnswers(draw, last, seen);
@@ -59,11 +59,11 @@ test('an answer is the same with and without indexes, and a projection is what i
   ]);
 });
 
-test('whoever turns pages while others write sees each row once that stays as it is', { timeout }, () => {
+test('paging during writes returns each unchanged row once', { timeout }, () => {
   inHistories((draw, { last }) => compareMovingPages(draw, last));
 });
 
-test('a query of the past finds what was there then', { timeout }, () => {
+test('a query of the past returns the rows of that moment', { timeout }, () => {
   const seen = new Set<string>();
   inHistories((draw, { last, states }) => comparePast(draw, last, states, seen));
   expect([...seen].sort()).toEqual(['before the table', 'kept', 'let go of']);

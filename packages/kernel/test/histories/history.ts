@@ -19,31 +19,31 @@ import { oddValue } from './values.ts';
 
 const opIntervalUs = 700;
 
-/** What the log would have behind this state; commands that `validate` refuses are left out. */
+/** The log entries that would follow this state. Commands that `validate` rejects are left out. */
 const entriesFor = (state: KernelState, commands: readonly AnyCommand[]): readonly CommittedCommand[] =>
   committed(state, acceptable(commands)).map((entry) => ({ ...entry, timestamp: state.timestamp + opIntervalUs }));
 
 export const applied = (state: KernelState, ...commands: readonly AnyCommand[]): KernelState =>
   applyBatch(state, entriesFor(state, commands)).state;
 
-/** The same, with every index and projection as far as it can get. */
+/** The state after all builds of indexes and projections have ended. */
 export function settled(state: KernelState): KernelState {
   let now = state;
   while (now.work.size > 0) now = applied(now, { type: 'ContinueWork' });
   return now;
 }
 
-/** States that came one after the other; a history begins with the last. */
+/** Consecutive states. A history starts from the last. */
 export type Way = readonly KernelState[];
 
-/** Commands one at a time, each drawn for the state that it meets. */
+/** A sequence of commands, each drawn for the state that it is applied to. */
 export class History {
   readonly seed: number;
   readonly start: KernelState;
-  /** Those on the way to the start, the start, and the one behind each entry. */
+  /** The states up to and including the start, then the state after each entry. */
   readonly states: KernelState[];
   readonly entries: CommittedCommand[] = [];
-  /** What the last command threw, which none may. Kept for the check: thrown here, nobody would see the commands. */
+  /** What the last command threw, which is a bug. The check rethrows it, so that the failure shows the commands. */
   readonly thrown: unknown;
 
   /** Unless `version` fixes it, half of the histories move to later protocol versions, one by one or at once. */
@@ -79,14 +79,14 @@ export class History {
     this.states.push(applyBatch(this.last, entries).state);
   }
 
-  /** What fast-check prints of one that fails. */
+  /** How fast-check prints a failing history. */
   [fc.toStringMethod](): string {
     const commands = this.entries.map(({ command }) => command);
     return inspect(commands, { depth: null, breakLength: 160, maxArrayLength: null, maxStringLength: 40 });
   }
 }
 
-/** One that fails gets shorter, but begins as it did: each command is drawn for what those before it have made. */
+/** A failing history shrinks only to its prefixes, because each command depends on those before it. */
 export const histories = (way: Way, lengthMax: number): fc.Arbitrary<History> =>
   fc
     .tuple(fc.noShrink(fc.nat()), fc.noBias(fc.integer({ min: 1, max: lengthMax })))
@@ -97,8 +97,8 @@ const newTenant = (): KernelState => applied(initialState(), { type: 'CreateTena
 export const emptyStart = (): Way => [newTenant()];
 
 /**
- * A table with more rows than an index or a projection gets at once. The last has a value in `c3` that neither can take.
- * Changes of the first half of them are not kept any more.
+ * A table too large for an index or projection to be built at once. Its last row has a value in `c3` that both reject.
+ * The changes of the first half of the rows have been trimmed.
  */
 export function largeStart(): Way {
   const draw = new Draw(0);

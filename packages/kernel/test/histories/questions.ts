@@ -3,7 +3,7 @@ import type { Draw } from './draw.ts';
 import { withOrder } from './tables.ts';
 import { oddValue, valueFor } from './values.ts';
 
-// What can be asked of columns, for queries and for projections.
+// Random conditions and aggregates for queries and projections.
 
 type Comparison = (value: Value) => Condition;
 const likeness: readonly Comparison[] = [(eq) => ({ eq }), (ne) => ({ ne })];
@@ -14,7 +14,7 @@ const unlike: readonly Comparison[] = [(ne) => ({ ne }), ...above, ...below];
 function conditionOn(draw: Draw, column: Column): Condition {
   const { type } = column;
   const value = (): Value => valueFor(draw, column);
-  /** Null is asked for also where there can be none. */
+  /** Also compares columns that are never null with null. */
   const valueOrNull = (): Value => (draw.chance(0.1) ? null : value());
   if (type === 'json') return draw.oneOf(likeness)(draw.chance(0.2) ? null : oddValue(draw, type));
   return draw.weighted<Condition>([
@@ -48,7 +48,7 @@ export const someOrder = (draw: Draw, columns: readonly Column[]): readonly Orde
     .some(withOrder(columns), 3)
     .map(({ name: column }) => ({ column, direction: draw.oneOf(['asc', 'asc', 'desc'] as const) }));
 
-/** The number of rows, and up to three values that are made of theirs. */
+/** A row count, and up to three aggregates of columns. */
 export function someAggregates(draw: Draw, columns: readonly Column[]): Aggregates {
   const ofColumn = (): Aggregate => {
     const { name, type } = draw.oneOf(withOrder(columns));

@@ -9,8 +9,8 @@ const rowOf = (draw: Draw, columns: readonly Column[]): Row =>
   Object.fromEntries(columns.map((column) => [column.name, valueFor(draw, column)]));
 
 /**
- * The key of a row near one of the ends. Whatever is being built takes the rows with the greatest keys last, so those are
- * written while it has others already.
+ * The key of a row near either end. A build reaches the greatest keys last, so writes fall on both sides of its
+ * progress.
  */
 function keyOfRow(draw: Draw, { rows, columns, keyPlaces }: TableState): Row {
   const at = draw.chance(0.5) ? rows.ascend() : rows.descend();
@@ -34,11 +34,11 @@ const newKey = (draw: Draw, table: TableState): Row =>
     ]),
   );
 
-/** `known`: how often it is one that the table has. */
+/** `known` is the probability of an existing key. */
 const someKey = (draw: Draw, table: TableState, known: number): Row =>
   table.rows.size > 0 && draw.chance(known) ? keyOfRow(draw, table) : newKey(draw, table);
 
-/** Commands are less than a millisecond apart (see `history.ts`): a row that expires does so within a few. */
+/** Commands are less than a millisecond apart (see `history.ts`), so a row expires within a few commands. */
 const someExpiry = (draw: Draw): { readonly ttlMs?: number; readonly expiresAt?: null } =>
   draw.weighted([
     [37, () => ({})],
@@ -46,7 +46,7 @@ const someExpiry = (draw: Draw): { readonly ttlMs?: number; readonly expiresAt?:
     [1, () => ({ expiresAt: null })],
   ]);
 
-/** Writes or deletes one row or a few. Some find no row, or one that is in their way. */
+/** Writes or deletes a few rows. Some commands find no row, or conflict with an existing one. */
 export function someRowCommand(draw: Draw, state: KernelState): WriteCommand {
   const at = { tenantId, table: draw.oneOf(tableNames) };
   const table = findTable(state, at.table);

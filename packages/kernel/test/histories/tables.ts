@@ -2,7 +2,7 @@ import { type Column, type KernelState, namedKey } from '../../src/index.ts';
 import { isDropped } from '../../src/values/columns.ts';
 import type { TableState } from '../../src/state/state.ts';
 
-// One tenant with two tables at most, whose columns have few names: what is dropped soon comes back as something else.
+// One tenant with at most two tables. There are few column names, so a dropped name is soon reused.
 
 export const tenantId = 1;
 export const tableNames = ['a', 'b'] as const;

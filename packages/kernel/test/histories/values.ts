@@ -2,8 +2,8 @@ import { type Column, type ColumnType, keyBytesMax, type Value } from '../../src
 import type { Draw } from './draw.ts';
 
 /**
- * The ends of each type, neighbours in its order, and forms that mean the same: a zero with a sign, an int as text, bytes
- * as base64; a text that is too long for a key. Few, so that rows meet each other.
+ * Edge cases: the extremes of each type, adjacent values, equivalent forms (signed zero, an int as text, bytes as
+ * base64), and text too long for a key. There are few, so that rows often share values.
  */
 const oddValues: Readonly<Record<ColumnType, readonly Value[]>> = {
   int: [
@@ -25,6 +25,6 @@ export const columnTypes = Object.keys(oddValues) as readonly ColumnType[];
 
 export const oddValue = (draw: Draw, type: ColumnType): Value => draw.oneOf(oddValues[type]);
 
-/** What the column can hold. */
+/** A valid value for the column. */
 export const valueFor = (draw: Draw, { type, nullable }: Column): Value =>
   nullable && draw.chance(0.25) ? null : oddValue(draw, type);
