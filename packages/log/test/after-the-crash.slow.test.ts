@@ -23,12 +23,12 @@ const reader = (bench: Bench): LogReader =>
 
 const ignored = (): void => {};
 
-test('whoever reads the directory of a node that lost its power finds all that was acknowledged', () => {
+test('an offline reader finds every acknowledged op after a power loss', () => {
   const bench = formatted();
   const opened = unwrap(open(bench));
   recover(opened);
   const acknowledged: number[] = [];
-  // The header record of the last one is not durable yet.
+  // The last prepare's header record is not durable yet.
   for (const prepare of chain([100, 200, 300])) {
     const { op } = prepare.header;
     opened.log.append(prepare, () => void acknowledged.push(op));
@@ -40,7 +40,7 @@ test('whoever reads the directory of a node that lost its power finds all that w
   expect([...reader(bench).headers.keys()]).toEqual(acknowledged);
 });
 
-/** Appends so many bytes each, and lets all of it become durable. */
+/** Appends prepares of these sizes, and waits until they are durable. */
 function written(bench: Bench, sizes: readonly number[]): { readonly next: Prepare; readonly close: () => void } {
   const { log } = unwrap(open(bench));
   const prepares = chain([...sizes, 10]);
@@ -51,7 +51,7 @@ function written(bench: Bench, sizes: readonly number[]): { readonly next: Prepa
   return { next, close: () => bench.clockwork.await<void>((done) => log.close(() => done())) };
 }
 
-test('a log whose last segment file is missing makes it anew and goes on', () => {
+test('a log whose last segment file is missing recreates it and continues', () => {
   const bench = formatted();
   const { next, close } = written(bench, [700_000, 700_000, 10]);
   close();
@@ -65,7 +65,7 @@ test('a log whose last segment file is missing makes it anew and goes on', () =>
   expect(isDurable).toBe(true);
 });
 
-test('a log that waits for room can be closed', () => {
+test('a log that waits for disk space can be closed', () => {
   const bench = formatted();
   const { log } = unwrap(open(bench));
   const [first, second, third] = chain([700_000, 700_000, 700_000]);
@@ -82,13 +82,13 @@ test('a log that waits for room can be closed', () => {
   expect(isClosed).toBe(true);
 });
 
-test('a trim that a repair held back is finished when the disk turns out to be full', () => {
+test('a trim that a repair delayed finishes when the disk becomes full', () => {
   const bench = makeBench(3);
   unwrap(format(bench, undefined, smallGeometry));
   const opened = unwrap(open(bench));
   recover(opened);
   const { log } = opened;
-  // Each has a segment for itself. The second one is missing, and is brought later.
+  // Each prepare fills a segment. The second is missing, and is appended later.
   const prepares = chain(Array.from({ length: 12 }, () => 700_000));
   const [missing, eleventh, twelfth] = [prepares[1], prepares[10], prepares[11]];
   if (missing === undefined || eleventh === undefined || twelfth === undefined) throw new Error('twelve');
@@ -109,7 +109,7 @@ test('a trim that a repair held back is finished when the disk turns out to be f
   expect(log.isFull()).toBe(false);
 });
 
-test('a log whose last segment file with prepares is missing, and not the empty one behind it, goes on', () => {
+test('a log continues if its last used segment is missing but the empty next one exists', () => {
   const bench = formatted();
   const { next, close } = written(bench, [700_000, 700_000, 10]);
   close();
@@ -125,7 +125,7 @@ test('a log whose last segment file with prepares is missing, and not the empty 
   expect(durable).toEqual([4, 5, 6]);
 });
 
-test('a log without any segment file is refused, and says which is missing', () => {
+test('a log without any segment file is refused with the name of the missing file', () => {
   const bench = formatted();
   written(bench, [10]).close();
   for (const file of bench.disk.fileNames().filter((name) => name.startsWith('segment-')))

@@ -38,13 +38,13 @@ const header = present(prepares[1]).header;
 
 const contentOf = (lengthBytes: number, seed = 1): Uint8Array =>
   new Uint8Array(lengthBytes).map((_, i) => (i * 31 + (i >> 8) * seed + (i >> 16) * 7 + seed) & 0xff);
-/** Two whole parts and a bit, which ends within a block. */
+/** Two full parts and a remainder that ends within a block. */
 const content = contentOf(2 * checkpointPartBytes + 9001);
 const parts = checkpointParts(content.length);
 const partOf = (bytes: Uint8Array, number: number): Uint8Array =>
   bytes.slice(number * checkpointPartBytes, (number + 1) * checkpointPartBytes);
 
-/** Pieces of uneven lengths, as a writer of canonical bytes gives them. */
+/** Pieces of uneven lengths, as a state encoder produces them. */
 function* pieces(bytes: Uint8Array, lengthBytes = 70_001): Generator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += lengthBytes) yield bytes.slice(at, at + lengthBytes);
 }
@@ -55,8 +55,8 @@ const readPart = (b: Bench, { log }: OpenedLog, ref: CheckpointRef, number: numb
   b.clockwork.await((done) => log.readCheckpointPart(ref, number, done));
 const readManifest = (b: Bench, { log }: OpenedLog, ref: CheckpointRef): Uint8Array | null =>
   b.clockwork.await((done) => log.readManifest(ref, done));
-/** The next sync of the directory fails for want of space. */
-function withoutRoomForNames(b: Bench): void {
+/** Makes the next sync of the directory fail for lack of space. */
+function failNextDirectorySync(b: Bench): void {
   const syncDirectory = b.disk.syncDirectory.bind(b.disk);
   b.disk.syncDirectory = (done) => {
     b.disk.syncDirectory = syncDirectory;
@@ -80,7 +80,7 @@ function isWhole(b: Bench, opened: OpenedLog, ref: CheckpointRef, bytes = conten
 const verify = (b: Bench, running = false): VerifyReport =>
   unwrap(b.clockwork.await((done) => verifyLog({ ...identity, disk: b.disk, running }, done)));
 
-/** A directory with the checkpoint, and what names it. */
+/** A directory with the checkpoint, and the checkpoint's ref. */
 function written(seed = 1): { b: Bench; opened: OpenedLog; ref: CheckpointRef; manifest: Uint8Array } {
   const b = formatted(seed);
   const opened = unwrap(open(b));
@@ -91,7 +91,7 @@ function written(seed = 1): { b: Bench; opened: OpenedLog; ref: CheckpointRef; m
 const source = written();
 
 describe('writing a checkpoint', () => {
-  it('gives back what was written, also after a close and an open, under a ref that the content alone decides', () => {
+  it('round trips across a reopen, under a ref that depends only on the content', () => {
     const { b, opened, ref, manifest } = written(2);
     expect(ref).toEqual(source.ref);
     expect(ref.checksum).toBe(hasher(manifest));
@@ -107,7 +107,7 @@ describe('writing a checkpoint', () => {
     expect(again.log.usedBytes()).toBe(used);
   });
 
-  it('takes any length of content, none too', () => {
+  it('accepts content of any length, including none', () => {
     for (const length of [0, 1, 4096, checkpointPartBytes - 1, checkpointPartBytes, checkpointPartBytes + 1]) {
       const b = formatted();
       const opened = unwrap(open(b));
@@ -120,7 +120,7 @@ describe('writing a checkpoint', () => {
     }
   });
 
-  it('is read offline as well', () => {
+  it('produces a file that can be read offline', () => {
     const { b, ref } = source;
     const reader = unwrap(
       b.clockwork.await<Result<LogReader, LogError>>((done) => openLogReader({ ...identity, disk: b.disk }, done)),
@@ -130,7 +130,7 @@ describe('writing a checkpoint', () => {
     expect(bytesEqual(present(part), partOf(content, 1))).toBe(true);
   });
 
-  it('draws no more than a part at a time', () => {
+  it('pulls at most one part of the content at a time', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     let drawn = 0;
@@ -151,7 +151,7 @@ describe('writing a checkpoint', () => {
   });
 
   for (const how of ['crash', 'kill'] as const) {
-    it(`${how} after every step leaves all of it or nothing, and what was there before`, () => {
+    it(`${how} after any step leaves the whole checkpoint or none, and keeps the earlier data`, () => {
       const old = contentOf(5000, 9);
       let finished = false;
       let whole = 0;
@@ -185,7 +185,7 @@ describe('writing a checkpoint', () => {
     });
   }
 
-  it('without space leaves nothing of it, and the log goes on', () => {
+  it('without space leaves no file, and the log continues', () => {
     let refused = 0;
     const need = source.b.disk.sizeOf(checkpointFile(2));
     for (let room = 0; room <= need; room += 50_000) {
@@ -207,7 +207,7 @@ describe('writing a checkpoint', () => {
     expect(refused).toBeGreaterThan(8);
   });
 
-  it('a failed write or sync is final', () => {
+  it('a failed write or sync is fatal', () => {
     for (const fault of ['writeErrorChance', 'syncErrorChance'] as const) {
       const b = formatted();
       const opened = unwrap(open(b));
@@ -222,7 +222,7 @@ describe('writing a checkpoint', () => {
     }
   });
 
-  it('a close gives up what is being written, at every step', () => {
+  it('closing the log at any step abandons the write', () => {
     for (let steps = 0; steps < 20; steps++) {
       const b = formatted();
       const opened = unwrap(open(b));
@@ -242,7 +242,7 @@ describe('writing a checkpoint', () => {
 describe('receiving a checkpoint', () => {
   const { ref, manifest } = source;
 
-  it('takes parts in any order, twice too, and refuses what the manifest does not say', () => {
+  it('accepts parts in any order or repeated, and refuses those that do not match the manifest', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     expect(receive(b, opened, ref, manifest.slice(1))).toBeNull();
@@ -268,7 +268,7 @@ describe('receiving a checkpoint', () => {
     expect(verify(b)).toMatchObject({ problems: [], leftovers: [], checkpoints: [{ op: 2, ref }] });
   });
 
-  it('is the same file, byte for byte, as one that was written', () => {
+  it('produces the same bytes as writing it locally', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     receive(b, opened, ref, manifest);
@@ -278,7 +278,7 @@ describe('receiving a checkpoint', () => {
   });
 
   for (const how of ['crash', 'kill'] as const) {
-    it(`${how} after every step: parts that were stored are not asked for again`, () => {
+    it(`${how} after any step: stored parts are not requested again`, () => {
       let finished = false;
       let resumed = 0;
       for (let steps = 0; !finished; steps++) {
@@ -302,7 +302,7 @@ describe('receiving a checkpoint', () => {
         for (const number of missing) expect(stored.has(number), `${label}: part ${number}`).toBe(false);
         if (missing.length > 0 && missing.length < parts) resumed += 1;
         expect(verify(b).problems, label).toEqual([]);
-        // And once more: what was found to be there is durable.
+        // Crash again: the parts that were found must now be durable.
         b.disk.crash();
         const again = unwrap(open(b));
         const missingNow = present(receive(b, again, ref, manifest));
@@ -317,7 +317,7 @@ describe('receiving a checkpoint', () => {
     });
   }
 
-  it('finds no space before the first part comes, and leaves nothing', () => {
+  it('detects a lack of space before the first part, and leaves no file', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     const before = b.disk.fileNames();
@@ -329,7 +329,7 @@ describe('receiving a checkpoint', () => {
     expect(b.fatal).toEqual([]);
   });
 
-  it('goes over to another checkpoint, and lets go of the first', () => {
+  it('switches to another checkpoint and deletes the first', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     const other = formatted();
@@ -349,7 +349,7 @@ describe('receiving a checkpoint', () => {
     expect(b.fatal).toEqual([]);
   });
 
-  it('that nobody goes on with is let go of when a newer one is kept', () => {
+  it('an abandoned transfer is deleted when a newer checkpoint is kept', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     expect(receive(b, opened, ref, manifest)).toEqual([0, 1, 2]);
@@ -359,7 +359,7 @@ describe('receiving a checkpoint', () => {
     expect(b.disk.fileNames().filter((file) => file.endsWith('.ckp'))).toEqual([checkpointFile(own.header.op)]);
   });
 
-  it('without room for its name wants the last part once more', () => {
+  it('needs the last part again if the rename fails for lack of space', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     receive(b, opened, ref, manifest);
@@ -375,31 +375,31 @@ describe('receiving a checkpoint', () => {
     expect(b.fatal).toEqual([]);
   });
 
-  it('written here, costs itself alone when the directory has no room for its name', () => {
+  it('a local write that cannot sync the directory for lack of space loses only that checkpoint', () => {
     const b = formatted();
     const opened = unwrap(open(b));
-    withoutRoomForNames(b);
+    failNextDirectorySync(b);
     expect(write(b, opened)).toBeNull();
     expect(b.disk.fileNames().filter((file) => file.endsWith('.ckp'))).toEqual([]);
     expect(isWhole(b, opened, present(write(b, opened)))).toBe(true);
     expect(b.fatal).toEqual([]);
   });
 
-  it('nor is lost when the directory has no room for the sync of that name', () => {
+  it('needs the last part again if the directory sync fails for lack of space', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     receive(b, opened, ref, manifest);
     for (const number of [0, 1]) store(b, opened, ref, number, partOf(content, number));
-    withoutRoomForNames(b);
+    failNextDirectorySync(b);
     expect(store(b, opened, ref, 2, partOf(content, 2))).toBe(false);
-    // It is given its name anew: a second sync of the first one would prove nothing.
+    // The rename must be repeated, because retrying a failed sync would prove nothing.
     expect(b.disk.fileNames().filter((file) => file.endsWith('.ckp'))).toEqual([expect.stringMatching(/^receiving-/)]);
     expect(store(b, opened, ref, 2, partOf(content, 2))).toBe(true);
     expect(isWhole(b, opened, ref)).toBe(true);
     expect(b.fatal).toEqual([]);
   });
 
-  it('goes on to receive when an older file is to be removed meanwhile', () => {
+  it('continues while an older file is being removed', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     const { log } = opened;
@@ -414,7 +414,7 @@ describe('receiving a checkpoint', () => {
     expect(b.fatal).toEqual([]);
   });
 
-  it('replaces a checkpoint of the same op that is another one', () => {
+  it('replaces a different checkpoint of the same op', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     const wrong = present(write(b, opened, contentOf(content.length, 8)));
@@ -448,7 +448,7 @@ describe('a damaged checkpoint', () => {
     for (let at = manifest.length; at < 4096; at += 101) yield { offset: manifestAt + at, kind: 'padding' };
   }
 
-  it('has every flipped bit named by verify, with its place', () => {
+  it('has every flipped bit located by verify', () => {
     let checked = 0;
     for (const { offset, kind } of places()) {
       const b = bench(1, {}, contents);
@@ -462,7 +462,7 @@ describe('a damaged checkpoint', () => {
     expect(checked).toBeGreaterThan(200);
   });
 
-  it('never gives wrong bytes, never stops the node from opening, and is mended from peers', () => {
+  it('never returns wrong bytes, does not prevent opening, and is repaired from peers', () => {
     let checked = 0;
     for (const { offset, kind } of places()) {
       if (checked++ % 4 !== 0) continue;
@@ -487,7 +487,7 @@ describe('a damaged checkpoint', () => {
     }
   });
 
-  it('with sectors that cannot be read is the same', () => {
+  it('with an unreadable sector is reported and repaired', () => {
     for (const offset of [0, 4096, 4096 + checkpointPartBytes + 5000, manifestAt]) {
       const b = bench(1, {}, contents);
       b.disk.breakSector(file, offset);
@@ -500,7 +500,7 @@ describe('a damaged checkpoint', () => {
     }
   });
 
-  it('cut short, or another one under its name, is not taken for it', () => {
+  it('that is truncated, or stored under the name of another op, is rejected', () => {
     const shorter = new Map(contents).set(file, present(contents.get(file)).slice(0, sizeBytes - 4096));
     const b = bench(1, {}, shorter);
     expect(verify(b).problems).toMatchObject([{ file, kind: 'size' }]);

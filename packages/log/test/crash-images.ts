@@ -1,13 +1,12 @@
 import { assert, err, ok, randomPick, type Result, seedRandom } from '@kimberlite/base';
 import type { Completion, Disk, DiskError } from '@kimberlite/log';
 
-// A disk that gives every state in which a power cut at this moment could leave it. The simulator's, which is another one,
-// draws one of them.
+// A disk that enumerates every state in which a power loss could leave it. The simulator's disk draws only one.
 
 const sectorBytes = 512;
 const zeros = new Uint8Array(sectorBytes);
 
-/** Contents of a file, never changed. Sectors that are left out are zeros. */
+/** The immutable contents of a file. Omitted sectors are zeros. */
 export interface FileImage {
   readonly sizeBytes: number;
   readonly sectors: ReadonlyMap<number, Uint8Array>;
@@ -19,15 +18,15 @@ interface OpenFile {
   sizeBytes: number;
   readonly now: Map<number, Uint8Array>;
   readonly durable: Map<number, Uint8Array>;
-  /** Contents that each sector has had since, oldest first, by the number of the write. */
+  /** Each sector's contents since it was last durable, oldest first, by the number of the write. */
   readonly dirty: Map<number, ReadonlyMap<number, Uint8Array>>;
-  /** Writes that have not ended: no sync that begins now covers them. */
+  /** Writes in flight. A sync that starts now does not cover them. */
   readonly flying: Set<number>;
 }
 
 type NameChange = (names: Map<string, OpenFile>) => void;
 
-/** A sector of which a crash may leave one thing or another. */
+/** A sector with several possible contents after a crash. */
 interface Choice {
   readonly name: string;
   readonly sector: number;
@@ -49,14 +48,14 @@ export class CrashDisk implements Disk {
   private readonly pick: (count: number) => number;
   private readonly random = seedRandom(1);
 
-  /** `pick` chooses which of so many calls under way ends next. */
+  /** `pick` chooses which pending call completes next. */
   constructor(image: Image, pick: (count: number) => number) {
     for (const [name, file] of image) this.names.set(name, fileOf(file));
     this.durableNames = new Map(this.names);
     this.pick = pick;
   }
 
-  /** One call ends. False: none is under way. */
+  /** Completes one call. Returns false if none is pending. */
   step(): boolean {
     const [next] = this.calls.splice(this.pick(this.calls.length), 1);
     next?.();
@@ -106,7 +105,7 @@ export class CrashDisk implements Disk {
     });
   }
 
-  /** Is read from now on, and may be on the disk at any time. */
+  /** The bytes are visible to reads at once, and may become durable at any time. */
   private put(file: OpenFile, offset: number, bytes: Uint8Array): number {
     const end = offset + bytes.length;
     assert(end <= file.sizeBytes, 'a write stays within the file');
@@ -184,7 +183,7 @@ export class CrashDisk implements Disk {
 
   rename(from: string, to: string, done: Completion<void>): void {
     this.later(from, done, (file) => {
-      // Where the file's first name got lost, the second one does too.
+      // If the file's old name was lost in the crash, the new one is lost too.
       this.change((names) => void (names.delete(from) && names.set(to, file)));
       return ok(undefined);
     });
@@ -201,14 +200,15 @@ export class CrashDisk implements Disk {
     this.calls.push(() => done(ok(Number.MAX_SAFE_INTEGER)));
   }
 
-  /** As it is read now, all of it durable. */
+  /** The current contents, as if all were durable. */
   image(): Image {
     return new Map([...this.names].map(([name, { sizeBytes, now }]) => [name, { sizeBytes, sectors: new Map(now) }]));
   }
 
   /**
-   * All that a power cut now could leave: any of the changes of names that are not durable, and of each sector anything that
-   * was written there since it was. Of more than `most` combinations of sectors, nothing, everything, and some.
+   * Yields the images that a power loss could leave: any subset of the unsynced name changes, and for each sector any
+   * content written since it was last durable. Above `most` combinations of sectors, yields only those with no writes,
+   * all writes, and a random sample.
    */
   *images(most: number): Generator<Image> {
     for (let kept = 0; kept < 2 ** this.changes.length; kept++) {
@@ -220,7 +220,7 @@ export class CrashDisk implements Disk {
     }
   }
 
-  /** The combination of that number; null: one that is drawn, but for the first two. */
+  /** Builds the combination with this number. If it is null, draws one at random, except for the first two. */
   private choose(
     names: ReadonlyMap<string, OpenFile>,
     choices: readonly Choice[],
@@ -243,7 +243,7 @@ export class CrashDisk implements Disk {
 function choicesOf(names: ReadonlyMap<string, OpenFile>): readonly Choice[] {
   const choices: Choice[] = [];
   for (const [name, { durable, dirty }] of names) {
-    // Nobody looks into what was not finished.
+    // Unfinished files are never read, so their contents do not matter.
     for (const [sector, versions] of name.startsWith('unfinished') ? [] : dirty) {
       const options = [durable.get(sector) ?? zeros];
       for (const content of versions.values())
@@ -277,7 +277,7 @@ export function keyOf(image: Image): string {
     for (const [sector, bytes] of sectors) {
       const number = numberOf(bytes);
       if (number === empty) continue;
-      // Summed up, since nothing is left of the order of writes.
+      // A sum, so that the order in which sectors were written does not matter.
       const mixed = Math.imul(Math.imul(sector + 1, 0x9e3779b1) ^ Math.imul(number + 7, 0x85ebca6b), 0xc2b2ae35);
       sums[0] = ((sums[0] ?? 0) + (mixed ^ (mixed >>> 15))) | 0;
       sums[1] = ((sums[1] ?? 0) + Math.imul(mixed ^ (mixed >>> 13), 0x27d4eb2f)) | 0;

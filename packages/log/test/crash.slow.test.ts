@@ -15,7 +15,7 @@ import {
   unwrap,
 } from './harness.ts';
 
-// Everything a replica does to its log, interrupted after every single completion of the disk.
+// Interrupts a replica's use of its log after every disk completion.
 
 const prepares = chain([10, 5000, 300, 300, 700_000, 20, 20, 600_000, 1, 1, 1, 4096, 3, 9, 5, 5, 5]);
 const superblocks = 3;
@@ -26,7 +26,7 @@ interface Acknowledged {
   started: number;
 }
 
-/** Appends in bursts of four, and superblock writes in between, as far as `steps` completions get. */
+/** Appends in bursts of four, with superblock writes in between, until `steps` disk calls have completed. */
 function work(b: Bench, steps: number): Acknowledged {
   const acknowledged: Acknowledged = { ops: new Set(), superblock: 0, started: 0 };
   const opened = open(b);
@@ -46,7 +46,7 @@ function work(b: Bench, steps: number): Acknowledged {
   const writeSuperblock = (value: number): void => {
     if (value > superblocks) return;
     acknowledged.started = value;
-    // Over many sectors, so that a torn copy is seen for one.
+    // The payload spans many sectors, so that a torn copy is detectable.
     log.writeSuperblock(value, new Uint8Array(9000).fill(100 + value), () => {
       acknowledged.superblock = value;
       writeSuperblock(value + 1);
@@ -58,7 +58,7 @@ function work(b: Bench, steps: number): Acknowledged {
   return acknowledged;
 }
 
-/** Without its header record, a later loss of a prepare would be taken for a write that was cut off. */
+/** Without its header record, later damage to a prepare would be mistaken for a torn write. */
 function checkRecorded(b: Bench, acknowledged: Acknowledged, context: string): void {
   const recorded = new Set<number>();
   unwrap(
@@ -71,7 +71,7 @@ function checkRecorded(b: Bench, acknowledged: Acknowledged, context: string): v
 
 function checkRecovered(b: Bench, acknowledged: Acknowledged, context: string): number {
   const opened = unwrap(open(b));
-  // A crash may come between the acknowledgement and the record; opening mends that before anything else happens.
+  // A crash may fall between the acknowledgement and the header record. Opening writes the record first.
   checkRecorded(b, acknowledged, context);
   const value = opened.superblock[0] === 1 ? 0 : (opened.superblock[0] ?? 0) - 100;
   expect(value >= acknowledged.superblock && value <= acknowledged.started, `${context}: superblock ${value}`).toBe(
@@ -106,7 +106,7 @@ describe('a crash after every step', () => {
         b.disk[how]();
         const head = checkRecovered(b, acknowledged, `${how} after ${steps}`);
         if (head > acknowledged.ops.size) cut += 1;
-        // And once more without warning, right after the open: what was found is durable now.
+        // Crash again right after opening: what was found must now be durable.
         b.disk.crash();
         expect(checkRecovered(b, acknowledged, `${how} after ${steps}, again`)).toBe(head);
       }
@@ -114,8 +114,8 @@ describe('a crash after every step', () => {
     });
   }
 
-  it('goes on behind what a crash left, many times over', () => {
-    // One prepare an op, as in one view: what lies above a hole links to just what is appended into it.
+  it('the log continues across repeated crashes', () => {
+    // One prepare per op, as in a single view, so ops above a gap link to those that later fill it.
     const ofView = chain(Array.from({ length: 60 }, (_, i) => [100, 9000, 200_000, 5, 5, 5][i % 6] ?? 0));
     for (let seed = 1; seed <= 20; seed++) {
       const b = bench(seed);
@@ -129,7 +129,7 @@ describe('a crash after every step', () => {
         for (const prepare of durable) {
           expect(recovered.slots[prepare.header.op - 1]).toMatchObject({ state: 'durable', id: prepare.header.id });
         }
-        // The undecided end is appended again, as a replica does that finds it missing.
+        // Append the undecided ops again, as a replica would.
         let left = 0;
         for (const slot of recovered.slots) {
           const prepare = slot.header;
@@ -153,7 +153,7 @@ describe('a crash after every step', () => {
     }
   });
 
-  it('loses nothing when a whole headers file and segment were begun', () => {
+  it('loses nothing after the log has moved to a new headers file and segment', () => {
     const b = bench(5);
     unwrap(format(b, undefined, smallGeometry));
     const opened = unwrap(open(b));

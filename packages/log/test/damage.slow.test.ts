@@ -3,7 +3,7 @@ import { type VerifyReport, verifyLog } from '@kimberlite/log';
 import { describe, expect, it } from 'vitest';
 import { append, bench, chain, close, type Bench, formatted, identity, open, recover, unwrap } from './harness.ts';
 
-// One flipped bit at a time: `verify` names it, and a restart never takes rot for a write that was cut off.
+// Flips one bit at a time. `verify` must report it, and a restart must never mistake corruption for a torn write.
 
 const prepares = chain([10, 0, 5000, 300, 100, 64]);
 const blocks = [1, 1, 2, 1, 1, 1];
@@ -23,7 +23,7 @@ const verify = (b: Bench, running = false): VerifyReport =>
     b.clockwork.await((done) => verifyLog({ ...identity, disk: b.disk, running, chainTo: prepares.length }, done)),
   );
 
-/** Every place a byte of which means something, at small steps, and places anywhere else. */
+/** Offsets in small steps through the meaningful bytes, and a sample of the rest. */
 function* places(): Generator<{ readonly file: string; readonly offset: number }> {
   for (let copy = 0; copy < 4; copy++) {
     for (let at = 0; at < 140; at += copy === 0 ? 5 : 23) yield { file: 'superblock', offset: copy * 16_384 + at };
@@ -47,7 +47,7 @@ const flipped = (place: { file: string; offset: number }, bit: number): Bench =>
 };
 
 describe('verify', () => {
-  it('finds nothing in a log that was closed, also one of many boots and files', () => {
+  it('finds no problem in a closed log, also after many restarts and files', () => {
     expect(verify(bench(1, {}, contents))).toMatchObject({ problems: [], highest: 6, intact: 6, unfinished: [] });
     const b = formatted();
     let last: Prepare | null = null;
@@ -61,7 +61,7 @@ describe('verify', () => {
     expect(verify(b)).toMatchObject({ problems: [], highest: 30, intact: 30 });
   });
 
-  it('names every flipped bit, with its file and near its place', () => {
+  it('reports every flipped bit with its file and approximate offset', () => {
     let checked = 0;
     for (const place of places()) {
       const b = flipped(place, checked % 8);
@@ -77,7 +77,7 @@ describe('verify', () => {
     expect(checked).toBeGreaterThan(400);
   });
 
-  it('also beside a running node, except in what such a node may be writing', () => {
+  it('reports flipped bits beside a running node, except where it may be writing', () => {
     let checked = 0;
     for (const place of places()) {
       if (checked++ % 5 !== 0) continue;
@@ -99,7 +99,7 @@ describe('verify', () => {
     }
   });
 
-  it('names a missing and a short file', () => {
+  it('reports a missing file and a truncated one', () => {
     const without = new Map(contents);
     without.delete('segment-00000001.wal');
     expect(verify(bench(1, {}, without)).problems.map((p) => p.kind)).toContain('missing-file');
@@ -109,8 +109,8 @@ describe('verify', () => {
   });
 });
 
-describe('rot', () => {
-  it('of any one bit never makes an acknowledged op look as if it had never been here', () => {
+describe('corruption', () => {
+  it('of any single bit never makes an acknowledged op look as if it was never stored', () => {
     let faulty = 0;
     let checked = 0;
     for (const place of places()) {
@@ -135,7 +135,7 @@ describe('rot', () => {
     expect(verify(b).problems).toEqual([]);
   });
 
-  it('of a prepare is faulty with its header known, and gone once it is appended again', () => {
+  it('of a prepare leaves a faulty slot with a known header, until it is appended again', () => {
     const b = flipped({ file: 'segment-00000001.wal', offset: 4096 * 3 + 700 }, 0);
     const opened = unwrap(open(b));
     const slot = recover(opened).slots[2];
@@ -146,7 +146,7 @@ describe('rot', () => {
     expect(verify(b).problems).toEqual([]);
   });
 
-  it('an unreadable sector costs what is in it and no more', () => {
+  it('an unreadable sector loses only its own contents', () => {
     const b = bench(1, {}, contents);
     b.disk.breakSector('segment-00000001.wal', 4096 * 4);
     b.disk.breakSector('superblock', 16_384);
@@ -155,7 +155,7 @@ describe('rot', () => {
     expect(states).toEqual(['durable', 'durable', 'faulty', 'durable', 'durable', 'durable']);
   });
 
-  it('a headers file that is gone is named by verify, as it is at the start', () => {
+  it('a missing headers file is reported by verify and by open', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     append(b, opened, chain(Array.from({ length: 20 }, () => 10)));
@@ -166,7 +166,7 @@ describe('rot', () => {
     expect(verify(b).problems).toMatchObject([{ kind: 'missing-file', file: 'headers-00000002.wal' }]);
   });
 
-  it('a header and its prepare both gone: faulty, or at the head undecided', () => {
+  it('of both a header record and its prepare leaves the op faulty, or undecided at the head', () => {
     const both = (op: number): Bench => {
       const b = bench(1, {}, contents);
       const block = 1 + blocks.slice(0, op - 1).reduce((a, n) => a + n, 0);
@@ -182,7 +182,7 @@ describe('rot', () => {
     expect(last).toMatchObject({ headCertain: false, undecided: [6] });
   });
 
-  it('between the acknowledgement and the header record, and with a crash, is taken for a torn write; afterwards never', () => {
+  it('with a crash counts as a torn write only before the header record is durable', () => {
     const stateAfter = (settle: boolean): string | undefined => {
       const b = formatted();
       const opened = unwrap(open(b));
@@ -196,12 +196,12 @@ describe('rot', () => {
       b.disk.crash();
       return recover(unwrap(open(b))).slots[0]?.state;
     };
-    // The price of an acknowledgement after one sync, and its bound: nothing is left of it once the record is durable.
+    // This is the cost of acknowledging after one sync. It ends once the header record is durable.
     expect(stateAfter(false)).toBeUndefined();
     expect(stateAfter(true)).toBe('faulty');
   });
 
-  it('a misdirected or lost write is never taken for the acknowledged prepare', () => {
+  it('a misdirected or lost write is never mistaken for the acknowledged prepare', () => {
     for (const fault of ['misdirectedWriteChance', 'lostWriteChance'] as const) {
       for (let seed = 1; seed <= 30; seed++) {
         const b = formatted(seed);

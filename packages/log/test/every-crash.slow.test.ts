@@ -25,9 +25,9 @@ import { type Image, keyOf } from './crash-images.ts';
 import { inOrder, Machine, verify } from './crash-machine.ts';
 import { chain, identity, present, smallGeometry, unwrap } from './harness.ts';
 
-// A small world, and every state in which a power cut can leave its disk: two view changes that cut the log off, a new
-// segment and headers file, a checkpoint, a trim. Then every state in which a second power cut can leave it during the
-// recovery from the first. What was acknowledged is there each time, and nothing that was replaced.
+// Explores every state in which a power loss can leave the disk during a small scenario: two view changes that truncate
+// the log, a new segment and headers file, a checkpoint and a trim. Then does the same for a second power loss during
+// recovery. Every acknowledged op must survive, and no replaced op may return.
 
 /** Fills most of the first segment and of the first headers file. */
 const old = chain([700_000, 440_000, ...new Array<number>(11).fill(20)]);
@@ -36,23 +36,23 @@ const base = present(first[0]);
 const second = chain([100, 700, 900], 1, base);
 const third = chain([300, 100], 2, present(second[1]));
 
-/** What each log view wants, by op. */
+/** The log of each log view, by op. */
 const logs: readonly (readonly Prepare[])[] = [
   [...old, ...first],
   [...old, base, ...second],
   [...old, base, ...second.slice(0, 2), ...third],
 ];
 
-interface Said {
+interface SuperblockState {
   readonly view: number;
   readonly logView: number;
-  /** Ops from and to. */
+  /** The first and last op. */
   readonly suffix: readonly [number, number] | null;
   readonly hasCheckpoint: boolean;
 }
 
-/** What the superblock says, one after the other. */
-const said: readonly Said[] = [
+/** The successive contents of the superblock. */
+const superblocks: readonly SuperblockState[] = [
   { view: 0, logView: 0, suffix: null, hasCheckpoint: false },
   { view: 1, logView: 0, suffix: [13, 16], hasCheckpoint: false },
   { view: 1, logView: 1, suffix: [13, 14], hasCheckpoint: false },
@@ -62,7 +62,7 @@ const said: readonly Said[] = [
 ];
 const payload = (index: number): Uint8Array => new Uint8Array(900).fill(index + 1);
 
-function wantedBy({ view, logView, suffix, hasCheckpoint }: Said): Wanted {
+function wantedBy({ view, logView, suffix, hasCheckpoint }: SuperblockState): Wanted {
   const [low, high] = suffix ?? [1, 0];
   const ids = present(logs[logView]).slice(low - 1, high);
   return {
@@ -73,10 +73,10 @@ function wantedBy({ view, logView, suffix, hasCheckpoint }: Said): Wanted {
   };
 }
 
-/** What a crash must leave: told to somebody before, or found by a start that came to its end. */
+/** What must survive a crash: it was acknowledged, or found by a completed start. */
 interface Promised {
   readonly ids: ReadonlySet<Checksum>;
-  /** Superblocks that were written, and begun. */
+  /** The index of the last superblock that was written, and of the last that was begun. */
   readonly from: number;
   readonly to: number;
 }
@@ -100,7 +100,7 @@ function add(cases: Cases, image: Image, promised: Promised): void {
 
 let checkpoint: CheckpointRef | null = null;
 
-/** All that a replica does to its log; calls end in the order that `random` draws. */
+/** Runs the scenario. Disk calls complete in the order that `random` draws. */
 function work(start: Image, random: RandomState | null, most: number, cases: Cases): void {
   const ids = new Set(old.map(({ header }) => header.id));
   let from = 0;
@@ -115,47 +115,47 @@ function work(start: Image, random: RandomState | null, most: number, cases: Cas
   };
   const areDurable = (prepares: readonly Prepare[]) => (): boolean =>
     prepares.every(({ header }) => ids.has(header.id));
-  const say = (index: number): void => {
+  const writeSuperblock = (index: number): void => {
     to = index;
     m.await<void>((done) => log.writeSuperblock(index, payload(index), () => done()));
     from = index;
   };
   append(first);
   m.until(areDurable(first.slice(0, 2)));
-  say(1);
-  say(2);
+  writeSuperblock(1);
+  writeSuperblock(2);
   append(second);
   const content = [new Uint8Array(700).fill(5)];
   checkpoint = m.await<CheckpointRef | null>((done) =>
     log.writeCheckpoint(base.header, content[Symbol.iterator](), done),
   );
-  say(3);
+  writeSuperblock(3);
   log.trim((base.header.op + 1) as Op, [present(checkpoint)]);
   m.until(areDurable(second));
-  say(4);
-  say(5);
+  writeSuperblock(4);
+  writeSuperblock(5);
   append(third);
   m.rest();
 }
 
-/** Durable in what the superblock wants; or, where something has rotted, known for damaged. */
-function judge(index: number, recovered: RecoveredLog, promised: Promised, isRotten: boolean): string | null {
+/** Every promised op in the superblock's log must be durable or, after corruption, known to be damaged. */
+function judge(index: number, recovered: RecoveredLog, promised: Promised, isCorrupted: boolean): string | null {
   if (index < promised.from || index > promised.to) return `superblock ${index}`;
-  const { view, logView, suffix, hasCheckpoint } = present(said[index]);
+  const { view, logView, suffix, hasCheckpoint } = present(superblocks[index]);
   const log = present(logs[logView]);
   const end = view > logView ? present(suffix)[1] : log.length;
   if (recovered.head > end || (view > logView && recovered.head < end)) return `the log ends at op ${recovered.head}`;
-  if (!recovered.headCertain && !isRotten) return 'the end of the log is uncertain';
+  if (!recovered.headCertain && !isCorrupted) return 'the end of the log is uncertain';
   const slots = new Map(recovered.slots.map((slot) => [slot.op as number, slot]));
   for (const { op, id, state } of slots.values()) {
     if (id !== null && id !== log[op - 1]?.header.id) return `op ${op} is one that was replaced`;
-    if (state === 'faulty' && !isRotten) return `op ${op} is faulty`;
+    if (state === 'faulty' && !isCorrupted) return `op ${op} is faulty`;
   }
   for (const { header } of log.slice(hasCheckpoint ? base.header.op : 0, end)) {
     const slot = slots.get(header.op);
     if (!promised.ids.has(header.id) || (slot?.state === 'durable' && slot.id === header.id)) continue;
     const isKnown = slot === undefined ? !recovered.headCertain : slot.state === 'faulty';
-    if (!isRotten || !isKnown) return `op ${header.op} is ${slot?.state ?? 'not there'}`;
+    if (!isCorrupted || !isKnown) return `op ${header.op} is ${slot?.state ?? 'not there'}`;
   }
   return null;
 }
@@ -167,10 +167,10 @@ function recoverFrom(m: Machine): {
 } {
   const opened = m.open();
   const index = present(opened.superblock[0]) - 1;
-  return { index, recovered: opened.recover(wantedBy(present(said[index]))), log: opened.log };
+  return { index, recovered: opened.recover(wantedBy(present(superblocks[index]))), log: opened.log };
 }
 
-/** Before the next start: `verify` takes nothing for damage, and whoever reads the directory finds what was acknowledged. */
+/** Before the next start, `verify` must report no damage, and an offline reader must find every acknowledged op. */
 function readOffline({ image, promises }: Case): string | null {
   const m = new Machine(image);
   const [problem] = verify(m).problems;
@@ -178,7 +178,7 @@ function readOffline({ image, promises }: Case): string | null {
   const reader = unwrap(
     m.await<Result<LogReader, LogError>>((done) => openLogReader({ ...identity, disk: m.disk }, done)),
   );
-  const { logView, hasCheckpoint } = present(said[present(reader.superblock.payload[0]) - 1]);
+  const { logView, hasCheckpoint } = present(superblocks[present(reader.superblock.payload[0]) - 1]);
   for (const { header } of present(logs[logView]).slice(hasCheckpoint ? base.header.op : 0)) {
     if (!promises.some(({ ids }) => ids.has(header.id))) continue;
     const found = m.await<Prepare | null>((done) => reader.read(header.op, done));
@@ -187,7 +187,10 @@ function readOffline({ image, promises }: Case): string | null {
   return null;
 }
 
-/** Starts. `deeper` gets what a second power cut can leave meanwhile, and then: what was found durable is so from now on. */
+/**
+ * Restarts the log. `deeper` collects the images of a second power loss during and after the start. Ops that the start
+ * found durable must stay so.
+ */
 function restart({ image, promises }: Case, deeper: Cases | null): string | null {
   let found: readonly Checksum[] = [];
   const cut = (): void => {
@@ -203,16 +206,16 @@ function restart({ image, promises }: Case, deeper: Cases | null): string | null
   }
   found = recovered.slots.flatMap(({ id, state }) => (state === 'durable' && id !== null ? [id] : []));
   cut();
-  if (!present(said[index]).hasCheckpoint) return null;
+  if (!present(superblocks[index]).hasCheckpoint) return null;
   const part = m.await<Uint8Array | null>((done) => log.readCheckpointPart(present(checkpoint), 0, done));
   return part === null ? 'the checkpoint cannot be read' : null;
 }
 
-/** What the log lacks is appended, and all of it is there at the next start. */
-function goOn({ image }: Case): string | null {
+/** Appends the missing ops, and checks that the next start finds them all. */
+function appendMissing({ image }: Case): string | null {
   const m = new Machine(image);
   const { index, recovered, log } = recoverFrom(m);
-  const { view, logView } = present(said[index]);
+  const { view, logView } = present(superblocks[index]);
   if (view > logView) return null;
   const wanted = present(logs[logView]).slice(old.length);
   const isHere = ({ header }: Prepare): boolean =>
@@ -225,7 +228,7 @@ function goOn({ image }: Case): string | null {
   return judge(index, recoverFrom(after).recovered, all, false) ?? verify(after).problems[0]?.message ?? null;
 }
 
-/** Without that, damage to the prepare looks like a write that was cut off: the price of one sync an op. */
+/** Without a header record, damage to the prepare looks like a torn write. That is the cost of one sync per op. */
 function hasRecord(image: Image, op: number, promised: Promised): boolean {
   const m = new Machine(image);
   const { header } = unwrap(
@@ -235,11 +238,11 @@ function hasRecord(image: Image, op: number, promised: Promised): boolean {
 }
 
 /** One bit flips in each sector in turn, after the crash and before the start. */
-function* rot({ image, promises }: Case): Generator<string> {
+function* corrupt({ image, promises }: Case): Generator<string> {
   for (const [name, file] of image) {
     if (name.endsWith('.ckp')) continue;
     for (const [sector, bytes] of file.sectors) {
-      // Of the large prepares of before a few sectors will do.
+      // A few sectors of the large earlier prepares are enough.
       if (bytes.every((byte) => byte === 0) || (name.startsWith('segment-00000001') && sector > 16 && sector < 2240))
         continue;
       const hurt = bytes.slice();
@@ -256,7 +259,7 @@ function* rot({ image, promises }: Case): Generator<string> {
   }
 }
 
-test('whatever a power cut leaves, and a second one in the recovery from it, what was acknowledged is there', () => {
+test('acknowledged ops survive any power loss, and a second one during recovery', () => {
   const format = new Machine(new Map());
   const options = { ...identity, disk: format.disk, superblock: payload(0), geometry: smallGeometry };
   unwrap(format.await<Result<void, LogError>>((done) => formatLog(options, done)));
@@ -274,8 +277,8 @@ test('whatever a power cut leaves, and a second one in the recovery from it, wha
   for (const one of cases.values()) {
     wrong.add(restart(one, deeper));
     number += 1;
-    if (number % 8 === 0) wrong.add(readOffline(one)).add(goOn(one));
-    if (number % 100 === 0) for (const what of rot(one)) wrong.add(what);
+    if (number % 8 === 0) wrong.add(readOffline(one)).add(appendMissing(one));
+    if (number % 100 === 0) for (const what of corrupt(one)) wrong.add(what);
   }
   for (const one of deeper.values()) {
     number += 1;

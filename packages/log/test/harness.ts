@@ -20,13 +20,13 @@ import { type Geometry, type LogError, type LogIdentity, type OpenedLog, formatL
 import { createSimDisk, type DiskFaults, type SimDisk } from '../../../sim/src/environment/disk.ts';
 
 export const cluster: ClusterId = clusterId('00112233445566778899aabbccddeeff');
-/** The values of base's own hasher, faster. */
+/** Gives the same values as base's hasher, but faster. */
 export const hasher: Hasher = (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 32) as Checksum;
 export const identity: LogIdentity = { cluster, replica: replicaId(1), hasher, crc32 };
-/** Small files, so that tests cross their borders and check every byte. */
+/** Small files, so that tests cross their boundaries and can check every byte. */
 export const smallGeometry: Geometry = { segmentBytes: 1_179_648, headerSlots: 16 };
 
-/** Simulated time for one disk: completions by time, then in the order they were asked for. */
+/** Simulated time for one disk. Completions run in order of time, then of request. */
 export class Clockwork {
   private readonly queue: { at: number; sequence: number; fn: () => void }[] = [];
   private now = 0;
@@ -47,12 +47,12 @@ export class Clockwork {
     return true;
   }
 
-  /** Runs everything; bounded. */
+  /** Runs completions until none is left or `until` holds, up to a limit. */
   run(until: () => boolean = () => false): void {
     for (let i = 0; i < 1_000_000 && !until(); i++) if (!this.step()) return;
   }
 
-  /** Runs until the callback was called and returns what it was given. */
+  /** Runs until the callback is called, and returns its argument. */
   await<T>(start: (done: (value: T) => void) => void): T {
     const box: { value?: T } = {};
     start((value) => {
@@ -135,7 +135,7 @@ export const append = (b: Bench, opened: OpenedLog, prepares: readonly Prepare[]
       left -= 1;
     });
   }
-  // To the end: header records follow the completion.
+  // Run to the end, because header records are written after the append completes.
   b.clockwork.run();
   assert(left === 0, 'every append completed');
 };

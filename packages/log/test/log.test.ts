@@ -26,7 +26,7 @@ const expectRead = (b: ReturnType<typeof bench>, opened: OpenedLog, p: Prepare):
 };
 
 describe('round trip', () => {
-  it('gives back what was appended, after a close and an open', () => {
+  it('returns what was appended, after a reopen', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     expect([...opened.superblock]).toEqual([1, 2, 3]);
@@ -74,7 +74,7 @@ describe('round trip', () => {
 });
 
 describe('superblock', () => {
-  it('found new in one copy only is written to all before the open ends (pitfall 62)', () => {
+  it('a version found in only one copy is written to all copies before open completes', () => {
     for (let copy = 0; copy < 4; copy++) {
       const b = formatted();
       const opened = unwrap(open(b));
@@ -92,7 +92,7 @@ describe('superblock', () => {
 });
 
 describe('group commit', () => {
-  it('serves everything that waits with one sync of each file', () => {
+  it('serves all waiting appends with one sync per file', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     append(b, opened, chain([1]));
@@ -103,11 +103,12 @@ describe('group commit', () => {
       chain([1])[0] ?? null,
     );
     append(b, opened, more);
-    // The first starts alone, the other seven share: two syncs of bodies, two of header records; and the next segment's.
+    // The first append runs alone and the other seven together: two syncs of bodies, two of header records, and one for
+    // the next segment.
     expect((b.disk.completed['sync'] ?? 0) - before).toBeLessThanOrEqual(5);
   });
 
-  it('completes an append of what it holds already without writing it again', () => {
+  it('completes an append of a stored prepare without writing it again', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     const prepares = chain([100, 100]);
@@ -121,7 +122,7 @@ describe('group commit', () => {
       expect(bytesEqual(bytes, present(before.get(file))), file).toBe(true);
   });
 
-  it('lets two appends of one op complete in order, the later one counting', () => {
+  it('completes two appends of one op in order, and keeps the later one', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     const [first] = chain([100]);
@@ -135,13 +136,13 @@ describe('group commit', () => {
     expect(read(b, opened, 1, present(first).header.id)).toBeNull();
   });
 
-  it('never writes two header records of one op at once: the later one is there in the end (pitfall 46)', () => {
+  it('never writes two header records of one op at once, so the later one wins', () => {
     for (let seed = 1; seed <= 12; seed++) {
       const b = formatted(seed);
       const opened = unwrap(open(b));
       const first = present(chain([100])[0]);
       const [before, after] = [0, 1].map((view) => present(chain([100], view, first)[0]));
-      // The first is on its way alone; the other two share a write of bodies.
+      // The first is written alone; the other two share a write of bodies.
       append(b, opened, [first, present(before), present(after)]);
       const found = b.clockwork.await<Result<OpInspection, LogError>>((done) =>
         inspectOp({ disk: b.disk, hasher, crc32 }, 2, done),
@@ -152,26 +153,29 @@ describe('group commit', () => {
   });
 });
 
-describe('failures are final', () => {
-  it.each(['syncErrorChance', 'writeErrorChance'] as const)('%s: told once, nothing completes afterwards', (fault) => {
-    const b = formatted();
-    const opened = unwrap(open(b));
-    b.disk.faults[fault] = 1;
-    let completed = 0;
-    for (const prepare of chain([1, 2, 3])) opened.log.append(prepare, () => completed++);
-    opened.log.writeSuperblock(1, new Uint8Array(1), () => completed++);
-    b.clockwork.run();
-    b.disk.faults[fault] = 0;
-    opened.log.append(present(chain([1])[0]), () => completed++);
-    b.clockwork.run();
-    expect(completed).toBe(0);
-    expect(b.fatal).toHaveLength(1);
-  });
+describe('failures are fatal', () => {
+  it.each(['syncErrorChance', 'writeErrorChance'] as const)(
+    '%s: reported once, and nothing completes afterwards',
+    (fault) => {
+      const b = formatted();
+      const opened = unwrap(open(b));
+      b.disk.faults[fault] = 1;
+      let completed = 0;
+      for (const prepare of chain([1, 2, 3])) opened.log.append(prepare, () => completed++);
+      opened.log.writeSuperblock(1, new Uint8Array(1), () => completed++);
+      b.clockwork.run();
+      b.disk.faults[fault] = 0;
+      opened.log.append(present(chain([1])[0]), () => completed++);
+      b.clockwork.run();
+      expect(completed).toBe(0);
+      expect(b.fatal).toHaveLength(1);
+    },
+  );
 
-  it('a full disk is noted ahead of need; an append that needs the space waits for it and harms nothing', () => {
+  it('low disk space is detected early, and an append that needs the space waits for it', () => {
     const b = formatted();
-    const told: boolean[] = [];
-    const opened = unwrap(open(b, {}, (full) => told.push(full)));
+    const reported: boolean[] = [];
+    const opened = unwrap(open(b, {}, (full) => reported.push(full)));
     b.disk.faults.capacityBytes = b.disk.usedBytes() + 4096;
     const [first, fits, doesNot, behind] = chain([1000, 1000, 900_000, 900_000]);
     append(b, opened, [present(first)]);
@@ -180,30 +184,30 @@ describe('failures are final', () => {
     opened.log.append(present(fits), () => completed++);
     b.clockwork.run();
     expect(completed).toBe(1);
-    expect([opened.log.isFull(), told]).toEqual([false, []]);
+    expect([opened.log.isFull(), reported]).toEqual([false, []]);
     opened.log.append(present(doesNot), () => completed++);
     opened.log.append(present(behind), () => completed++);
     b.clockwork.run();
-    // Whichever of the two did not fit waits.
+    // The append that did not fit waits.
     expect(completed).toBe(2);
-    expect([opened.log.isFull(), told]).toEqual([true, [true]]);
+    expect([opened.log.isFull(), reported]).toEqual([true, [true]]);
     expect(opened.log.waitingBytes()).toBeGreaterThan(900_000);
     opened.log.tryAgain();
     b.clockwork.run();
-    expect([opened.log.isFull(), told]).toEqual([true, [true]]);
+    expect([opened.log.isFull(), reported]).toEqual([true, [true]]);
     expect(read(b, opened, 2, present(fits).header.id)).toEqual(present(fits));
-    // Nothing of the file that found no room is left, so that something smaller may.
+    // The file that did not fit is removed, so that a smaller one may fit.
     expect(b.disk.fileNames().filter((file) => file.startsWith('unfinished'))).toEqual([]);
     b.disk.faults.capacityBytes = Number.MAX_SAFE_INTEGER;
     opened.log.tryAgain();
     b.clockwork.run();
-    expect([completed, opened.log.isFull(), told]).toEqual([3, false, [true, false]]);
+    expect([completed, opened.log.isFull(), reported]).toEqual([3, false, [true, false]]);
     expect([opened.log.waitingBytes(), b.fatal]).toEqual([0, []]);
     close(b, opened);
     expect(states(recover(unwrap(open(b))))).toEqual(['durable', 'durable', 'durable', 'durable']);
   });
 
-  it('is low on space for as long as the next segment does not fit, whatever else does', () => {
+  it('stays low on space while the next segment does not fit, even if other files do', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     b.disk.faults.capacityBytes = b.disk.usedBytes() + 100_000;
@@ -216,7 +220,7 @@ describe('failures are final', () => {
     expect([opened.log.isFull(), opened.log.isLowOnSpace()]).toEqual([true, true]);
   });
 
-  it('a quota of which the file system does not tell is met in the middle of a file, and nothing of it stays', () => {
+  it('a file that hits a quota which the file system does not report is removed', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     b.disk.faults.capacityUntold = true;
@@ -229,7 +233,7 @@ describe('failures are final', () => {
     expect(b.fatal).toEqual([]);
   });
 
-  it('is closed while an append waits for room: it never completes, and nothing of it is there', () => {
+  it('closing while an append waits for space drops that append', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     b.disk.faults.capacityBytes = b.disk.usedBytes();
@@ -248,7 +252,7 @@ describe('opening', () => {
     return result.ok ? 'ok' : result.error.kind;
   };
 
-  it('names what is wrong with a directory', () => {
+  it('reports what is wrong with a directory', () => {
     expect(kind(bench())).toBe('not-formatted');
     const b = formatted();
     expect(kind(b)).toBe('ok');
@@ -260,7 +264,7 @@ describe('opening', () => {
     expect(kind(b)).toBe('damaged');
   });
 
-  it('refuses when a file is missing, short or of another replica', () => {
+  it('refuses a file that is missing, truncated or from another replica', () => {
     const contents = formatted().disk.snapshot();
     const without = new Map(contents);
     without.delete('headers-00000001.wal');

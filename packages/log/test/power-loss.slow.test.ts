@@ -12,8 +12,8 @@ import {
 import { expect, test } from 'vitest';
 import { append, type Bench, chain, close, formatted, identity, open, present, recover, unwrap } from './harness.ts';
 
-// A directory whose node lost its power, looked at before the next start: what the last write left behind the end of the
-// log was never acknowledged, and is no damage.
+// Inspects a directory after a power loss and before the next start. What the last write left after the end of the log
+// was never acknowledged, and is not damage.
 
 const verify = (b: Bench): VerifyReport =>
   unwrap(b.clockwork.await((done) => verifyLog({ ...identity, disk: b.disk, running: false }, done)));
@@ -23,7 +23,7 @@ const readerOf = (b: Bench): LogReader =>
 
 const sizes = [10, 5000, 9000, 300, 20_000, 64, 5000, 5000];
 
-test('whatever a crash leaves of the last write is a note, and a reader finds the log whole up to it', () => {
+test('the remains of the last write are only a note, and a reader finds the log intact before them', () => {
   let notes = 0;
   let withoutBeginning = 0;
   const prepares = chain(sizes);
@@ -39,7 +39,7 @@ test('whatever a crash leaves of the last write is a note, and a reader finds th
     expect(problems, `seed ${seed}`).toEqual([]);
     notes += unfinished.length;
     withoutBeginning += unfinished.filter(({ op }) => op === null).length;
-    // No hole below an op it names, so a restore takes the log for what it is.
+    // There is no gap below any listed op, so a restore accepts the log.
     const ops = [...readerOf(b).headers.keys()].sort((x, y) => x - y);
     expect(ops, `seed ${seed}`).toEqual(ops.map((_, i) => i + 1));
     for (const op of acknowledged) expect(ops, `seed ${seed}`).toContain(op);
@@ -48,12 +48,12 @@ test('whatever a crash leaves of the last write is a note, and a reader finds th
   expect(withoutBeginning).toBeGreaterThan(10);
 });
 
-test('what a crash leaves of a superblock that was being written is no damage', () => {
+test('a superblock write interrupted by a crash is not damage', () => {
   let torn = 0;
   for (let seed = 1; seed <= 60; seed++) {
     const b = formatted(seed);
     const { log } = unwrap(open(b));
-    // Alike for most of their length, as two states of a replica are.
+    // Mostly equal, like two successive states of a replica.
     for (const value of [1, 2]) {
       const payload = new Uint8Array(2000).fill(7).fill(value, 400, 1200);
       log.writeSuperblock(value, payload, () => {});
@@ -71,7 +71,7 @@ test('what a crash leaves of a superblock that was being written is no damage', 
   expect(torn).toBeGreaterThan(20);
 });
 
-test('a header record that is gone is damage where no crash can have taken it', () => {
+test('a missing header record is damage if no crash can explain it', () => {
   const b = formatted();
   const opened = unwrap(open(b));
   append(b, opened, chain(new Array<number>(30).fill(700_000)));
@@ -84,7 +84,7 @@ test('a header record that is gone is damage where no crash can have taken it', 
   expect(verify(b).problems).toMatchObject([{ kind: 'header-missing', op: 2 }]);
 });
 
-test('a reader takes an old gap for no sign of a write that was cut off', () => {
+test('a reader does not mistake an old gap for a torn write', () => {
   for (const hides of ['trimmed', 'rotten'] as const) {
     const b = formatted(7);
     const prepares = chain([...sizes, ...new Array<number>(9).fill(10)]);
@@ -92,7 +92,7 @@ test('a reader takes an old gap for no sign of a write that was cut off', () => 
     for (const prepare of prepares.slice(0, sizes.length)) first.append(prepare, () => {});
     for (let i = 0; i < 7; i++) b.clockwork.step();
     b.disk.crash();
-    // Op 4 lies behind a gap, and the opening gives it its header record.
+    // Op 4 follows a gap, and opening writes its header record.
     const { log } = unwrap(open(b));
     expect([...readerOf(b).headers.keys()]).toEqual([1, 4]);
     if (hides === 'trimmed') log.trim(toOp(17), []);
@@ -108,7 +108,7 @@ test('a reader takes an old gap for no sign of a write that was cut off', () => 
   }
 });
 
-test('a copy of the superblock that a running node was just writing is looked at again', () => {
+test('a superblock copy that a running node is writing is read again', () => {
   const b = formatted();
   const opened = unwrap(open(b));
   b.clockwork.await<void>((done) => opened.log.writeSuperblock(1, new Uint8Array(9000).fill(9), () => done()));
@@ -117,7 +117,7 @@ test('a copy of the superblock that a running node was just writing is looked at
     read: {
       value: (...[file, offset, lengthBytes, done]: Parameters<Disk['read']>) =>
         b.disk.read(file, offset, lengthBytes, (read) => {
-          // The owner is read before. Of the copy half is there yet.
+          // Earlier reads identify the owner. This one sees a half-written copy.
           if (read.ok && file === 'superblock' && ++reads === 5) read.value.fill(1, 4096, 8192);
           done(read);
         }),

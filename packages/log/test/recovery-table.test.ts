@@ -4,7 +4,7 @@ import { recoverLog } from '../src/recovery/recovery.ts';
 import { aboveRows, type Seen, type SeenAbove, wantedRows } from '../src/recovery/recovery-table.ts';
 import { append, chain, formatted, open, present, read, recover, states, unwrap } from './harness.ts';
 
-describe('table D', () => {
+describe('log slot recovery (Table D)', () => {
   it('has exactly one row for each pair of header record and body', () => {
     const seen: readonly Seen[] = ['none', 'bad', 'wanted', 'other'];
     const above: readonly SeenAbove[] = ['none', 'bad', 'current', 'other'];
@@ -33,7 +33,7 @@ describe('table D', () => {
     return b;
   };
 
-  it('goes past a hole: ops above a damaged one are still the log', () => {
+  it('continues past a gap: ops above a damaged one stay in the log', () => {
     const recovered = recover(unwrap(open(cutAt(3 * 4096 + 100))));
     expect(states(recovered)).toEqual(['durable', 'durable', 'faulty', 'durable', 'durable']);
     expect(recovered.head).toBe(5);
@@ -61,7 +61,7 @@ describe('table D', () => {
     expect(states(recovered)).toEqual(['durable', 'durable', 'durable']);
   });
 
-  it('what the suffix wants and another view wrote over is missing, and may be nacked', () => {
+  it('a suffix op that another view overwrote is missing, and may be nacked', () => {
     const b = formatted();
     const old = chain([1, 1, 1]);
     append(b, unwrap(open(b)), old);
@@ -76,7 +76,7 @@ describe('table D', () => {
     expect(read(b, again, 2, present(old[1]).header.id)).toBeNull();
   });
 
-  it('below a broken chain nothing is claimed', () => {
+  it('ops below a break in the chain are faulty, with unknown ids', () => {
     const b = formatted();
     append(b, unwrap(open(b)), chain([1, 1, 1, 1]));
     b.disk.flipBit('segment-00000001.wal', 3 * 4096 + 5, 0);
@@ -89,7 +89,7 @@ describe('table D', () => {
       [false, 'faulty'],
       [false, 'durable'],
     ]);
-    // What is intact there is told all the same, for when links lead to it.
+    // Intact prepares there are still reported, in case a repaired chain leads to them.
     expect(recovered.slots.map((slot) => slot.found?.id ?? null)).toEqual([
       prepares[0]?.header.id,
       prepares[1]?.header.id,
@@ -98,7 +98,7 @@ describe('table D', () => {
     ]);
   });
 
-  it('between a suffix far ahead and the last op that is here nothing is looked for', () => {
+  it('skips the ops between the last stored one and a suffix far ahead', () => {
     const [one, two] = chain([1, 1]);
     const far = chain([1, 1], 3, { ...present(two), header: { ...present(two).header, op: 1_000_000 as Op } });
     let looked = 0;
@@ -125,7 +125,7 @@ describe('table D', () => {
     expect(looked).toBeLessThan(50);
   });
 
-  it('a suffix entry without header or id, and an op 0, are taken as they come', () => {
+  it('accepts suffix entries without a header or id, and op 0', () => {
     const b = formatted();
     const prepares = chain([1, 1]);
     append(b, unwrap(open(b)), prepares);

@@ -230,7 +230,7 @@ describe('a repair', () => {
     expect(cuts).toBeGreaterThan(harmless.length);
   });
 
-  test('spares what is appended into the damaged space at any moment', () => {
+  test('preserves a prepare that is appended into the damaged space at any moment', () => {
     const more = chain(sizes(4), 1, present(wanted.at(-1)));
     for (let steps = 0, isOver = false; !isOver; steps++) {
       const b = bench(steps, {}, contents);

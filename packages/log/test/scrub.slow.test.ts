@@ -33,7 +33,7 @@ function filled(): { readonly b: Bench; readonly opened: OpenedLog } {
   return { b, opened };
 }
 
-/** From the next step to the end of the pass after the one under way: everything was read in between. */
+/** Scrubs to the end of the pass after the current one, so that everything is read at least once. */
 function scrub(b: Bench, opened: OpenedLog, checkpoints: readonly CheckpointRef[] = []): readonly Found[] {
   const found: Found[] = [];
   let passes = 0;
@@ -67,7 +67,7 @@ function placeOf(opened: Bench, prepare: Prepare): { readonly file: string; read
 }
 
 describe('a record that reads as zeros', () => {
-  it('is not taken for room when the log is opened, nor cleared away with what lies there', () => {
+  it('is not treated as free space on open, and its repair does not erase later appends', () => {
     const { b, opened } = filled();
     const last = present(prepares.at(-1));
     const { file, offset } = placeOf(b, last);
@@ -86,7 +86,7 @@ describe('a record that reads as zeros', () => {
 });
 
 describe('a scrub', () => {
-  it('finds nothing where nothing is wrong, also while the log is appended to', () => {
+  it('finds nothing in an intact log, also during appends', () => {
     const { b, opened } = filled();
     expect(scrub(b, opened)).toEqual([]);
     const more = chain(
@@ -110,7 +110,7 @@ describe('a scrub', () => {
     expect([steps, found]).toEqual([60, []]);
   });
 
-  it('makes no ids of what is not damaged: with a long log that would hold the node up', () => {
+  it('computes no ids for intact prepares, which would stall a node with a long log', () => {
     const { b, opened } = filled();
     const id = vi.spyOn(LocationIndex.prototype, 'id');
     expect(scrub(b, opened)).toEqual([]);
@@ -118,7 +118,7 @@ describe('a scrub', () => {
     id.mockRestore();
   });
 
-  it('a header record that was written while those around it were read is not damaged', () => {
+  it('does not report a header record that was written while its block was being read', () => {
     const b = formatted();
     const [first, second] = prepares.map((prepare) => present(prepare));
     let onRead = (deliver: () => void): void => deliver();
@@ -133,7 +133,7 @@ describe('a scrub', () => {
     });
     const opened = unwrap(open({ ...b, disk }));
     append(b, opened, [present(first)]);
-    // The first sectors are there long before the last ones.
+    // Deliver the read long after its first sectors were taken from the disk.
     onRead = (deliver) => {
       onRead = (again) => again();
       opened.log.append(present(second), () => {});
@@ -142,13 +142,13 @@ describe('a scrub', () => {
     expect(scrub(b, opened)).toEqual([]);
   });
 
-  it('writes damaged copies of the superblock, file headers and header records again', () => {
+  it('rewrites damaged superblock copies, file headers and header records', () => {
     const { b, opened } = filled();
     b.disk.flipBit('superblock', copyBytes + 50, 3);
     b.disk.flipBit('superblock', 3 * copyBytes + 200, 3);
     b.disk.flipBit(segment, 9, 1);
     b.disk.flipBit(headers, 20, 1);
-    // Of op 3.
+    // The header record of op 3.
     b.disk.flipBit(headers, 4096 + 2 * 256 + 100, 5);
     const found = scrub(b, opened);
     expect(found).toMatchObject([
@@ -162,7 +162,7 @@ describe('a scrub', () => {
     expect(verified(b).problems).toEqual([]);
   });
 
-  it('a header record of another op is put right', () => {
+  it('repairs a header record that belongs to another op', () => {
     const { b, opened } = filled();
     const other = present(b.disk.bytesAt(headers, 4096 + 5 * 256, 256));
     b.disk.replaceBytes(headers, 4096 + 2 * 256, other);
@@ -172,7 +172,7 @@ describe('a scrub', () => {
   });
 
   for (const how of ['bit', 'torn', 'zeros', 'unreadable', 'misdirected'] as const) {
-    it(`finds a prepare that is damaged (${how}), takes it anew, and leaves nothing of the damage`, () => {
+    it(`finds a damaged prepare (${how}), accepts its repair, and leaves no damage`, () => {
       const { b, opened } = filled();
       const damaged = present(prepares[18]);
       const { file, offset } = placeOf(b, damaged);
@@ -200,7 +200,7 @@ describe('a scrub', () => {
     });
   }
 
-  it('leaves a prepare alone that was mended while an earlier read of it went on', () => {
+  it('ignores a stale read of a prepare that was repaired meanwhile', () => {
     const { b, opened } = filled();
     const damaged = present(prepares[18]);
     const { op, id } = damaged.header;
@@ -221,7 +221,7 @@ describe('a scrub', () => {
     expect(read(b, opened, op, id)).toEqual(damaged);
   });
 
-  it('tells of a prepare that a read has found damaged, which it does not meet any more', () => {
+  it('reports once a prepare that an earlier read found damaged', () => {
     const { b, opened } = filled();
     const { header } = present(prepares[5]);
     const { file, offset } = placeOf(b, present(prepares[5]));
@@ -231,13 +231,13 @@ describe('a scrub', () => {
     expect(scrub(b, opened)).toEqual([]);
   });
 
-  it('a prepare that is found damaged while it is appended again is written anew', () => {
+  it('a prepare found damaged while it is being appended again is rewritten', () => {
     const { b, opened } = filled();
     const damaged = present(prepares[18]);
     const { op, id } = damaged.header;
     const { file, offset } = placeOf(b, damaged);
     b.disk.flipBit(file, offset + 1000, 2);
-    // Its append finds it in the log, and waits for a sync; the read is sooner.
+    // The append finds it in the log and waits for a sync. The read completes first.
     let appended = false;
     opened.log.append(damaged, () => (appended = true));
     expect(read(b, opened, op, id)).toBeNull();
@@ -246,7 +246,7 @@ describe('a scrub', () => {
     expect(read(b, opened, op, id)?.header).toEqual(damaged.header);
   });
 
-  it('leaves nothing of what the opening found damaged, once it is here again', () => {
+  it('clears damage that open found, once the prepare is appended again', () => {
     const { b, opened } = filled();
     close(b, opened);
     const damaged = present(prepares[18]);
@@ -261,7 +261,7 @@ describe('a scrub', () => {
     expect(verified(b).problems).toEqual([]);
   });
 
-  it('names the damaged part of a checkpoint, and the manifest; writes its header block again', () => {
+  it('reports a damaged checkpoint part or manifest, and rewrites a damaged header block', () => {
     const { b, opened } = filled();
     const content = Array.from({ length: 5 }, (_, i) => new Uint8Array(200_000).fill(i + 1));
     const ref = present(
@@ -284,7 +284,7 @@ describe('a scrub', () => {
     expect(scrub(b, opened, [ref])).toContainEqual(expect.objectContaining({ kind: 'checkpoint', part: 4 }));
   });
 
-  it('a crash at any moment of it takes nothing away', () => {
+  it('loses nothing in a crash at any step', () => {
     for (let steps = 0; steps < 60; steps++) {
       const { b, opened } = filled();
       b.disk.flipBit('superblock', copyBytes + 50, 3);

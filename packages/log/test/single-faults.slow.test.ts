@@ -16,8 +16,8 @@ import {
   unwrap,
 } from './harness.ts';
 
-// One fault in a log that has been trimmed and is half used, wherever it strikes: the log opens, knows where it ends, has lost one
-// prepare at most, and is whole again once that one is back.
+// One fault anywhere in a trimmed, half-used log. The log must open, know its head, lose at most one prepare, and be
+// intact once that prepare is appended again.
 
 const headerSlots = 64;
 const low = 6;
@@ -35,7 +35,7 @@ const contents = ((): ReadonlyMap<string, Uint8Array> => {
 })();
 
 const blockBytes = 4096;
-/** Behind the last prepare, where a write was cut off. */
+/** The block after the last prepare, where a write was torn. */
 const tornAt = 75;
 
 interface Fault {
@@ -46,10 +46,10 @@ interface Fault {
 function* faults(): Generator<Fault> {
   for (const [file, bytes] of contents) {
     for (let block = 0; block < bytes.length / blockBytes; block++) {
-      // Far behind the last prepare all blocks are alike.
+      // Far beyond the last prepare, all blocks are alike.
       if (file.startsWith('segment') && block > tornAt + 2 && block % 97 !== 0) continue;
       const at = block * blockBytes;
-      // Of a header record that cannot be read nothing tells that there was none: then the others say where the log ends.
+      // An unreadable header block beyond the head leaves the head uncertain until peers confirm it, so skip that case.
       const isFull = file === 'headers-00000001.wal' && block * 16 <= head;
       if (!file.startsWith('headers') || isFull)
         yield { name: `unreadable: ${file} ${block}`, hurt: (b) => b.disk.breakSector(file, at + 600) };
@@ -73,7 +73,7 @@ function scrub(b: Bench, { log }: OpenedLog): void {
 
 const whole = { head, headCertain: true, lost: [], unread: [], problems: [] };
 
-/** What is left of the log, and what is still wrong when all that was lost has come back. */
+/** What remains of the log, and the problems left after the lost prepares are appended again. */
 function after(b: Bench) {
   const opened = unwrap(open(b));
   const recovered = recover(opened);

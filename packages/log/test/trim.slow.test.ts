@@ -41,7 +41,7 @@ const prepares = chain(Array.from({ length: 40 }, (_, i) => 300_000 + i));
 const idOf = (op: number): Prepare['header']['id'] => present(prepares[op - 1]).header.id;
 const trimmedAt = 21;
 
-/** A prepare to go on from, as if it was of that op. */
+/** A prepare that poses as this op, to start a chain from. */
 const asOp = (op: number): Prepare => ({
   ...present(prepares[0]),
   header: { ...present(prepares[0]).header, op: op as Op },
@@ -77,7 +77,7 @@ function filled(seed = 1, count = prepares.length): { b: Bench; opened: OpenedLo
   return { b, opened };
 }
 
-/** Everything from `from` on is there, as it was appended. */
+/** Checks that every op from `from` on reads back as it was appended. */
 function checkKept(b: Bench, opened: OpenedLog, from: number, to = prepares.length): void {
   for (let op = from; op <= to; op++) {
     const found = read(b, opened, op, idOf(op));
@@ -86,7 +86,7 @@ function checkKept(b: Bench, opened: OpenedLog, from: number, to = prepares.leng
 }
 
 describe('trimming', () => {
-  it('is not needed to know where a log begins that has a gap below its checkpoint', () => {
+  it('is not needed to find the start of a log with a gap below its checkpoint', () => {
     const { b, opened } = filled(1, 10);
     append(b, opened, prepares.slice(29));
     close(b, opened);
@@ -96,7 +96,7 @@ describe('trimming', () => {
     expect(recoverAbove(unwrap(open(b)), 10).missingTo).toBeUndefined();
   });
 
-  it('removes whole files below the op, lowest first, and goes on', () => {
+  it('removes whole files below the op, lowest first, and the log continues', () => {
     const { b, opened } = filled();
     const before = opened.log.usedBytes();
     expect(segmentsOf(b)[0]).toBe(1);
@@ -123,7 +123,7 @@ describe('trimming', () => {
     checkKept(b, again, trimmedAt);
   });
 
-  it('gives what it trimmed as faulty to whoever starts below it, never as missing', () => {
+  it('makes recovery from below it report trimmed ops as faulty, never as missing', () => {
     const { b, opened } = filled();
     opened.log.trim(trimmedAt as Op, []);
     b.clockwork.run();
@@ -134,7 +134,7 @@ describe('trimming', () => {
     expect(recovered.head).toBe(40);
   });
 
-  it('keeps a segment in which a prepare lies that is still wanted', () => {
+  it('keeps a segment that holds a prepare which is still needed', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     // Op 30 came early, as a repaired one does.
@@ -149,7 +149,7 @@ describe('trimming', () => {
     expect(segmentsOf(b)[0]).toBe(10);
   });
 
-  it('keeps a segment in which prepares lie that could not be read for a while', () => {
+  it('keeps a segment whose prepares were temporarily unreadable', () => {
     const { b, opened } = filled();
     b.disk.faults.readErrorChance = 1;
     for (let passEnded = false; !passEnded; ) {
@@ -164,7 +164,7 @@ describe('trimming', () => {
     checkKept(b, again, trimmedAt);
   });
 
-  it('never passes what is still being written, and ends appends of what is below', () => {
+  it('never passes a pending write, and completes appends of trimmed ops', () => {
     const { b, opened } = filled(1, 20);
     const ended: number[] = [];
     for (const prepare of prepares.slice(20, 30)) {
@@ -180,14 +180,14 @@ describe('trimming', () => {
     b.clockwork.run();
     expect(ended.at(-1)).toBe(5);
     expect(trimOf(b).op).toBe(29);
-    // Going back is no going back.
+    // A trim to a lower op has no effect.
     opened.log.trim(3 as Op, []);
     b.clockwork.run();
     expect(trimOf(b).op).toBe(29);
     expect(b.fatal).toEqual([]);
   });
 
-  it('goes beyond everything the log has, and appends go on there', () => {
+  it('can pass the end of the log, and appends continue from there', () => {
     const far = 1_000_000_000;
     const { b, opened } = filled(1, 20);
     opened.log.trim(far as Op, []);
@@ -202,7 +202,7 @@ describe('trimming', () => {
     close(b, again);
     expect(headersOf(b)[0]).toBe(far / 16);
     expect(verify(b)).toMatchObject({ problems: [], highest: far + 2, intact: 3 });
-    // Opening looks at what is there, not at a thousand million ops before it.
+    // Opening scans only the stored ops, not the billion before them.
     const last = unwrap(open(b));
     const recovered = last.recover({
       base: { op: (far - 1) as Op, id: from.header.id },
@@ -217,7 +217,7 @@ describe('trimming', () => {
     ]);
   });
 
-  it('beyond the highest headers file while one is being made and appends wait, at every step', () => {
+  it('can pass the highest headers file while one is being created and appends wait, at any step', () => {
     const at = 16 * 5 + 1;
     const from = asOp(at - 1);
     const later = chain([10, 20, 30], 0, from);
@@ -235,7 +235,7 @@ describe('trimming', () => {
       opened.log.trim(at as Op, []);
       for (const prepare of later) opened.log.append(prepare, count);
       b.clockwork.run();
-      // The sixth and the seventh, and none of those in between.
+      // Only the sixth and seventh headers files are created.
       expect((b.disk.completed['create'] ?? 0) - made, `after ${steps}`).toBeLessThanOrEqual(2);
       expect(ended, `after ${steps}`).toBe(7);
       expect(headersOf(b), `after ${steps}`).toEqual([6, 7]);
@@ -245,7 +245,7 @@ describe('trimming', () => {
     }
   });
 
-  it('removes checkpoints that are not kept, and none that comes meanwhile', () => {
+  it('removes checkpoints that are not kept, but none that is written meanwhile', () => {
     const { b, opened } = filled();
     const write = (op: number, bytes: number): CheckpointRef =>
       present(
@@ -262,7 +262,7 @@ describe('trimming', () => {
     b.clockwork.run();
     const checkpoints = (): readonly string[] => b.disk.fileNames().filter((file) => file.endsWith('.ckp'));
     expect(checkpoints()).toEqual([checkpointFile(10), checkpointFile(15)]);
-    // The tenth is written anew while it is being removed: the new one stays.
+    // Checkpoint 10 is rewritten while it is being removed. The new file must stay.
     let ref: CheckpointRef | null = null;
     opened.log.writeCheckpoint(present(prepares[9]).header, [new Uint8Array(10)][Symbol.iterator](), (found) => {
       ref = found;
@@ -277,7 +277,7 @@ describe('trimming', () => {
     expect(checkpoints()).toEqual([checkpointFile(15)]);
   });
 
-  it('makes room: a log that was low on space goes on by itself', () => {
+  it('frees space, so that a log that was low on space continues', () => {
     const { b, opened } = filled(1, 20);
     b.disk.faults.capacityBytes = b.disk.usedBytes();
     append(b, opened, prepares.slice(20, 21));
@@ -298,7 +298,7 @@ describe('a crash while trimming', () => {
   const end = 24;
 
   for (const how of ['crash', 'kill'] as const) {
-    it(`${how} after every step: nothing that was kept is lost, nothing that went is missed`, () => {
+    it(`${how} after any step: no kept op is lost, and no trimmed op is reported missing`, () => {
       const seen = new Set<string>();
       let quiet = false;
       for (let steps = 0; !quiet; steps++) {
@@ -336,12 +336,12 @@ describe('a crash while trimming', () => {
         expect(b.fatal).toEqual([]);
       }
       expect(seen).toContain(`${at} 6`);
-      // What a kill leaves is what was written, and the one sector that changes is written at once.
+      // A kill keeps every write, and the one changed sector is written atomically, so only a crash can lose the trim.
       if (how === 'crash') expect(seen).toContain('1 1');
     });
   }
 
-  it('leftovers below the low end are told apart from damage above it', () => {
+  it('leftovers below the trim point are distinguished from damage above it', () => {
     const { b, opened } = filled();
     const before = b.disk.snapshot();
     opened.log.trim(trimmedAt as Op, []);
@@ -370,7 +370,7 @@ describe('a crash while trimming', () => {
     expect(!refused.ok && refused.error.kind).toBe('damaged');
   });
 
-  it('a superblock of before, which says nothing of a trim, still opens', () => {
+  it('an older superblock without a trim record still opens', () => {
     const { b, opened } = filled(1, 20);
     close(b, opened);
     const contents = new Map(b.disk.snapshot());
@@ -395,8 +395,8 @@ describe('a crash while trimming', () => {
   });
 });
 
-describe('over years', () => {
-  it('the disk stays flat: forty turns of a log', () => {
+describe('in the long run', () => {
+  it('disk use stays flat over forty rounds of appending and trimming', () => {
     const b = formatted();
     const opened = unwrap(open(b));
     let last: Prepare | null = null;
@@ -418,7 +418,7 @@ describe('over years', () => {
   it('the memory of the index stays flat', () => {
     const index = new LocationIndex();
     const id = idOf(1);
-    // Counted and not weighed: when the engine gives memory back is its own affair.
+    // Count chunks instead of measuring the heap, which depends on when the garbage collector runs.
     const chunks = (): number => Object.values(index).reduce((n, kept) => n + (kept instanceof Map ? kept.size : 0), 0);
     let most = 0;
     for (let op = 1; op < 1_500_000; op++) {
@@ -427,7 +427,7 @@ describe('over years', () => {
       index.dropBelow(op - 10_000);
       most = Math.max(most, chunks());
     }
-    // Of 8192 ops each; kept whole there would be 183.
+    // A chunk holds 8,192 ops. Without trimming there would be 183.
     expect(most).toBeGreaterThan(0);
     expect(most).toBeLessThanOrEqual(3);
     expect(index.holds(1_499_999, id)).toBe(true);

@@ -3,9 +3,9 @@ import { type LogError, verifyLog, type VerifyReport } from '@kimberlite/log';
 import { expect, test } from 'vitest';
 import { append, bench, chain, close, formatted, identity, open, present, recover, states, unwrap } from './harness.ts';
 
-// More of something than the stack of a call has room for.
+// Lists too long to pass as the arguments of one call.
 
-test('a segment full of garbage is named by verify, and read over at the start', () => {
+test('a segment full of garbage is reported by verify, and its ops are faulty on open', () => {
   const b = formatted(1, { segmentBytes: 33_554_432, headerSlots: 16 });
   const prepares = chain([700_000, 20, 700_000]);
   const opened = unwrap(open(b));
@@ -24,7 +24,7 @@ test('a segment full of garbage is named by verify, and read over at the start',
   expect(states(recover(unwrap(open(hurt))))).toEqual(['faulty', 'faulty', 'faulty']);
 });
 
-test('the log is trimmed while very many small prepares wait for room', () => {
+test('the log is trimmed while very many small prepares wait for space', () => {
   const b = formatted();
   const { log } = unwrap(open(b));
   const prepares = chain(new Array<number>(130_000).fill(100));
@@ -35,7 +35,7 @@ test('the log is trimmed while very many small prepares wait for room', () => {
   for (const prepare of prepares.slice(20)) log.append(prepare, ignored);
   b.clockwork.run();
   expect(log.isFull()).toBe(true);
-  // What a replica lets wait at most.
+  // The most that a replica keeps waiting.
   expect(log.waitingBytes()).toBeLessThan(33_554_432);
   log.trim(10 as Op, []);
   b.clockwork.run();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isZero, zerosFrom } from '../src/format/layout.ts';
 
-test('zeros are counted up to the first other byte, wherever it is and wherever one begins', () => {
+test('zeros are counted up to the first non-zero byte, for any start and position', () => {
   const whole = new Uint8Array(80);
   for (let start = 0; start < 9; start++) {
     const bytes = whole.subarray(start, start + 67);
