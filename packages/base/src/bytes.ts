@@ -139,8 +139,8 @@ export class FixedWriter {
 }
 
 /**
- * Reads what `FixedWriter` wrote. Never throws on short or strange input: reads past the end give zero
- * and `failed` becomes true, so a decoder checks once at its end.
+ * Reads what `FixedWriter` wrote. Never throws on short or malformed input: reads past the end return zero and set
+ * `failed`, so a decoder checks once at its end.
  */
 export class FixedReader {
   readonly bytes: Uint8Array;

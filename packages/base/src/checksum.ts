@@ -10,7 +10,7 @@ export type Hasher = (bytes: Uint8Array) => Checksum;
 
 export const sha256Hasher: Hasher = (bytes) => toHex(sha256(bytes).subarray(0, 16)) as Checksum;
 
-/** Signed, as what `^` gives: no step of the loop leaves 32-bit integers. */
+/** Signed, like the result of `^`, so that the loop stays in 32-bit integers. */
 const crcTable: Int32Array = new Int32Array(256);
 for (let n = 0; n < 256; n++) {
   let c = n;
@@ -18,12 +18,12 @@ for (let n = 0; n < 256; n++) {
   crcTable[n] = c;
 }
 
-/** CRC-32 (IEEE 802.3, as zlib has it): finds damage in frames. Never an identity. */
+/** CRC-32 (IEEE 802.3, as in zlib). It detects damage in frames, and must never serve as an identity. */
 export type Crc32 = (bytes: Uint8Array, seed?: number) => number;
 
 /**
- * Only the loop. V8 compiles a function whose first calls are long in the middle of the loop, when it has not seen yet
- * what follows, and then leaves that code at this very place in every call and never compiles the whole.
+ * The loop has its own function. If the first calls are long, V8 optimizes in the middle of the loop, without type
+ * feedback for any code after it. It would then deoptimize at that code on every call.
  */
 function foldCrc(bytes: Uint8Array, before: number): number {
   let c = before;

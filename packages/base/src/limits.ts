@@ -1,7 +1,7 @@
 import { assert } from './assert.ts';
 
-// Bounds shared by several rooms. Each has its unit in its name and its reason beside it; those that can
-// change an outcome are constants of the protocol version, never configuration of one node.
+// Limits shared by several packages, each with its unit and reason. Those that can change an outcome are constants of
+// the protocol version, never a node's configuration.
 
 /**
  * The newest version of frames, prepares and state that this release supports. Raise it when any of them changes

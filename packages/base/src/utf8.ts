@@ -44,17 +44,17 @@ export function encodeUtf8Into(text: string, target: Uint8Array, offset: number)
 }
 
 export function encodeUtf8(text: string): Uint8Array {
-  // Three bytes a UTF-16 unit is the most there can be; the slice gives the excess back.
+  // A UTF-16 unit takes at most three bytes. The final slice drops the excess.
   const target = new Uint8Array(text.length * 3);
   return target.slice(0, encodeUtf8Into(text, target, 0));
 }
 
-/** Bytes below 0x80 that become text at once. More in one call take a list of arguments, which costs more than the text. */
+/** ASCII bytes converted per call. More would need an argument array, which costs more than the text. */
 const asciiBlock = 16;
 
 /**
- * The text that these bytes begin with, as far as they are below 0x80, in whole blocks. Put together from pieces and
- * made one string at once: a tree of pieces would take several times the memory for as long as it is kept.
+ * Decodes the leading ASCII bytes, in whole blocks. The result is a rope, which `decodeUtf8` flattens because a rope
+ * takes several times the memory.
  */
 function asciiText(b: Uint8Array, start: number, end: number): string {
   let text = '';
@@ -69,7 +69,7 @@ function asciiText(b: Uint8Array, start: number, end: number): string {
   return text;
 }
 
-/** UTF-16 units that become text at once: arguments of one call. */
+/** UTF-16 units converted per call. Bounds the number of arguments. */
 const unitsMax = 1_024;
 const units = new Array<number>(unitsMax).fill(0);
 
@@ -110,7 +110,7 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
     i += extra + 1;
   }
   if (count > 0) text += Reflect.apply(String.fromCharCode, null, units.slice(0, count));
-  // A tree of pieces becomes one string when it is asked for one of its units; this is true of all there are.
+  // Reading a unit flattens the rope. The comparison never fails; it only keeps the read from being optimized away.
   return isPieces && text.charCodeAt(0) !== bytes[start] ? undefined : text;
 }
 

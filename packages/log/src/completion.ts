@@ -10,7 +10,7 @@ export function inTurn<E>(tasks: readonly Task<E>[], done: Done<E>): void {
   let hasEnded = false;
   const advance = (): void => {
     hasEnded = true;
-    // Ended before its call has returned: the loop below goes on, or very many such tasks would fill the stack.
+    // The task completed synchronously. The loop below continues, because recursion could overflow the stack.
     if (isCalling) return;
     while (hasEnded) {
       const task = tasks[next++];
@@ -24,7 +24,7 @@ export function inTurn<E>(tasks: readonly Task<E>[], done: Done<E>): void {
   advance();
 }
 
-/** Runs the tasks at once and ends when all have; the first error wins. */
+/** Runs the tasks concurrently and completes when all have, with the first error if any. */
 export function together<E>(tasks: readonly Task<E>[], done: Done<E>): void {
   let waiting = tasks.length;
   let failed: { readonly error: E } | null = null;
@@ -38,7 +38,7 @@ export function together<E>(tasks: readonly Task<E>[], done: Done<E>): void {
   }
 }
 
-/** The same step for each item, one after another. */
+/** Runs a step for each item, one after another. */
 export function eachInTurn<T, E>(items: readonly T[], step: (item: T, done: Done<E>) => void, done: Done<E>): void {
   inTurn(
     items.map((item) => (finished: Done<E>) => step(item, finished)),

@@ -10,7 +10,7 @@ export const logMarks = [
   'torn-write-cleared',
   'damage-left-alone',
   'unfinished-file-removed',
-  // Table D.
+  // Log slot recovery (Table D).
   'slot-faulty',
   'slot-torn',
   'stray-bits-cleared',
@@ -24,7 +24,7 @@ export const logMarks = [
   'prepare-there-already',
   'headers-of-one-op-kept-apart',
   'read-found-damage',
-  // Checkpoints and the low end of the log.
+  // Checkpoints and trimming.
   'checkpoint-written',
   'checkpoint-no-space',
   'checkpoint-damaged',

@@ -27,7 +27,7 @@ export interface FormatOptions extends LogIdentity {
   readonly geometry?: Geometry;
 }
 
-/** The error of the disk as one of the log. */
+/** Converts a task's disk error to a log error. */
 export const withDisk =
   (task: Task<DiskError>): Task<LogError> =>
   (done) =>
@@ -35,7 +35,7 @@ export const withDisk =
 
 const scanBytes = 1_048_576;
 
-/** True when nothing was ever written behind the file header. */
+/** Whether nothing was ever written after the file header. */
 function isUntouched(
   disk: Disk,
   file: string,

@@ -1,7 +1,7 @@
 import type { Checksum } from '@kimberlite/base';
 import { blockBytes, type Location } from './format/layout.ts';
 
-// Seven 32-bit words an op (28 bytes): segment, block, prepare length, and the id's 128 bits.
+// Seven 32-bit words per op (28 bytes): segment, block, prepare length, and the id's 128 bits.
 const wordsPerOp = 7;
 const opsPerChunk = 8192;
 
@@ -15,7 +15,7 @@ function wordOf(id: Checksum, index: number): number {
   return word >>> 0;
 }
 
-/** Where the intact prepare of each op is. Only what is durable is entered. */
+/** The location of each op's intact prepare. Only durable prepares are added. */
 export class LocationIndex {
   private readonly chunks = new Map<number, Uint32Array>();
   /** Nothing below it is kept. */
@@ -47,7 +47,7 @@ export class LocationIndex {
     this.chunkOf(op)?.fill(0, at, at + wordsPerOp);
   }
 
-  /** Lets go of everything below `op`. */
+  /** Removes all entries below `op`. */
   dropBelow(op: number): void {
     if (op <= this.lowest) return;
     this.lowest = op;
@@ -66,17 +66,17 @@ export class LocationIndex {
     return lowest;
   }
 
-  /** What lies in one segment, ascending by op. Clearing an entry meanwhile is fine. */
+  /** Yields the entries in one segment, ascending by op. Entries may be cleared meanwhile. */
   *inSegment(segment: number): Generator<{ readonly op: number; readonly place: Location }> {
     for (let op = this.lowest; op <= this.highest; op++) {
-      // Looked at first: all else takes far longer, and most lie elsewhere.
+      // Test the segment first: it is cheap, and rules out most ops.
       if (this.chunkOf(op)?.[(op % opsPerChunk) * wordsPerOp] !== segment) continue;
       const place = this.place(op);
       if (place !== null) yield { op, place };
     }
   }
 
-  /** Of an op that has a place. */
+  /** The op must be in the index. */
   id(op: number): Checksum {
     const chunk = this.chunkOf(op);
     const at = (op % opsPerChunk) * wordsPerOp;

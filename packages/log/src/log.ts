@@ -16,7 +16,7 @@ import { CheckpointWriter } from './checkpoint/checkpoint-writer.ts';
 import { inTurn } from './completion.ts';
 import { FileAllocator, type FileAllocatorOptions } from './write/file-allocator.ts';
 import { GroupCommit } from './write/group-commit.ts';
-import { fileName, isBehind, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
+import { fileName, isAfter, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
 import type { LocationIndex } from './location-index.ts';
 import type { LostPrepares } from './recovery/lost-prepares.ts';
 import { decodeRecord } from './format/record.ts';
@@ -120,12 +120,12 @@ export interface OpenLogOptions extends MarkPort {
   readonly existing: FileAllocatorOptions['existing'];
   /** Checkpoint files and their sizes. */
   readonly checkpoints: ReadonlyMap<string, number>;
-  /** Appends wait for room; or go on again. */
+  /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
   readonly onFatal: (error: Error) => void;
 }
 
-/** What a person has to do about a failed write or sync. What was acknowledged is on the other replicas as well. */
+/** Advice to the operator after a failed write or sync. Other replicas also hold what was acknowledged. */
 function afterFailure(code: DiskError['code']): string {
   const lost = 'If the directory is no longer readable, replace this replica with `kimberlite recover`.';
   switch (code) {
@@ -184,7 +184,7 @@ export class OpenLog implements Log {
     this.erasure = new Erasure({ ...shared, trimming: this.trimming, read: (op, id, done) => this.read(op, id, done) });
   }
 
-  /** A failed write or sync is final: what the disk holds now is unknown (pitfall 27). */
+  /** A failed write or sync is fatal, because the disk's contents are then unknown (pitfall 27). */
   private fail(error: DiskError): void {
     if (this.state === 'dead') return;
     this.state = 'dead';
@@ -194,7 +194,7 @@ export class OpenLog implements Log {
     this.options.onFatal(new Error(`${what}. ${afterFailure(error.code)}`));
   }
 
-  /** Asks the disk for something small, so that an answer that is known already comes after the call has returned. */
+  /** Makes a cheap disk call, so that a known answer is delivered after the call has returned. */
   private later(answer: () => void): void {
     this.options.disk.size(superblockFile, this.alive(answer));
   }
@@ -214,7 +214,7 @@ export class OpenLog implements Log {
     assert(prepare.header.op >= 1, 'the root is never appended');
     assert(prepare.header.cluster === this.options.identity.cluster, 'a prepare belongs to this cluster');
     if (this.state !== 'open') return;
-    // Its checkpoint is durable, which is more than a prepare could be here.
+    // A trimmed op needs no write, because a durable checkpoint covers it.
     if (prepare.header.op < this.trimming.lowest) return this.later(done);
     this.writer.noteLogged(prepare.header.bodyLengthBytes);
     this.commit.append(prepare, done);
@@ -230,12 +230,12 @@ export class OpenLog implements Log {
       const prepare = read.ok ? decodeRecord(read.value, place, identity) : null;
       const intact = prepare !== null && prepare.header.id === id;
       const now = index.place(op);
-      // Appended anew meanwhile: what is damaged here is of no account any more.
-      if (!intact && now !== null && isBehind(now, place)) return this.read(op, id, done);
+      // The op was appended again meanwhile, so damage to the old record does not matter.
+      if (!intact && now !== null && isAfter(now, place)) return this.read(op, id, done);
       // It may have been trimmed meanwhile, and its file removed.
       const isDamaged = !intact && index.holds(op, id);
       if (isDamaged) this.options.mark?.('read-found-damage');
-      // The next append of this prepare writes it anew, behind everything else.
+      // The next append of this prepare writes it again at the end of the log.
       if (isDamaged) this.options.lost.add(op, id, place);
       finish(intact ? prepare : null);
     });
@@ -320,7 +320,7 @@ export class OpenLog implements Log {
 
   tryAgain(): void {
     if (this.state !== 'open') return;
-    this.trimming.goOn();
+    this.trimming.retry();
     this.files.freed();
   }
 

@@ -8,7 +8,7 @@ import { type InspectOptions, listLog, readOwner } from './integrity/inspect.ts'
 import {
   blockBytes,
   fileName,
-  isBehind,
+  isAfter,
   type Location,
   type LogIdentity,
   parseFileName,
@@ -69,8 +69,9 @@ export function openLogReader(options: InspectOptions, done: (result: Result<Log
 }
 
 /**
- * A prepare is acknowledged before its header record is durable, so a crash leaves acknowledged ones without. Opening a log
- * writes those records; a reader adds them for itself. They lie in the last segments: the records follow in milliseconds.
+ * A prepare is acknowledged before its header record is durable, so a crash can leave acknowledged prepares without
+ * one. Opening a log writes those records; a reader adds them in memory. Such prepares are in the last segments,
+ * because records follow within milliseconds.
  */
 function completeHeaders(
   disk: Disk,
@@ -88,14 +89,14 @@ function completeHeaders(
   };
   const scan = (segment: number, next: Done<DiskError>): void =>
     scanSegment({ disk, segment, sizeBytes: geometry.segmentBytes, identity, visitor }, (scanned) => {
-      // Trimmed meanwhile, or cut off: what is missing is seen when it is read.
+      // The segment was trimmed meanwhile, or is truncated. Reading an op from it will report the loss.
       const isGone = !scanned.ok && (scanned.error.code === 'missing' || scanned.error.code === 'short');
       next(isGone ? ok(undefined) : scanned);
     });
   const finish = (tail: Tail): void => {
     for (const { header, place } of found.slice(0, found.length - tail.cutOff.length)) {
       const known = headers.get(header.op);
-      const isNewer = known === undefined || (known.state === 'header' && isBehind(place, known.place));
+      const isNewer = known === undefined || (known.state === 'header' && isAfter(place, known.place));
       if (header.op >= trim.op && isNewer) headers.set(header.op, { state: 'header', header, place });
     }
     done(ok(tail));
@@ -108,12 +109,12 @@ function completeHeaders(
       if (!isEndKnown(headers, found, last)) return finish({ cutOff: [], damagedGaps: [] });
       // A trimmed prepare had a header record, which may be gone.
       const trimmed = found.findLast(({ header }) => header.op < trim.op)?.place;
-      inspectTail({ disk, identity }, found, trimmed !== undefined && isBehind(trimmed, last) ? trimmed : last, finish);
+      inspectTail({ disk, identity }, found, trimmed !== undefined && isAfter(trimmed, last) ? trimmed : last, finish);
     });
   });
 }
 
-/** Whether `last` is the last named place: a damaged record may have named a later one. */
+/** Whether `last` is certainly the last recorded location. A damaged record may have named a later one. */
 function isEndKnown(
   headers: ReadonlyMap<number, HeaderRecord>,
   found: readonly FoundPrepare[],
@@ -123,18 +124,18 @@ function isEndKnown(
   let highest = 0;
   for (const { header, place } of found) {
     highest = Math.max(highest, header.op);
-    if (isBehind(place, last)) earlier.delete(header.op);
+    if (isAfter(place, last)) earlier.delete(header.op);
     else earlier.add(header.op);
   }
-  // Not so where its prepare was found before `last`, or where no op has come near its slot.
+  // A damaged record is harmless if its prepare was found before `last`, or if its slot is far beyond every op.
   return [...headers].every(([op, { state }]) => state !== 'bad' || earlier.has(op) || op > highest + pipelineMax);
 }
 
-/** The last place a header record names; the beginning of the lowest segment when none does. */
+/** The last location that a header record names, or the start of the lowest segment if there is none. */
 function lastNamed(headers: ReadonlyMap<number, HeaderRecord>, lowestSegment: number): Location {
   let last: Location = { segment: lowestSegment, offset: 0, lengthBytes: 0 };
   for (const record of headers.values()) {
-    if (record.state === 'header' && isBehind(record.place, last)) last = record.place;
+    if (record.state === 'header' && isAfter(record.place, last)) last = record.place;
   }
   return last;
 }

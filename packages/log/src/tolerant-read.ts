@@ -3,12 +3,12 @@ import { type Done, eachInTurn } from './completion.ts';
 import type { Disk, DiskError } from './disk.ts';
 import { blockBytes } from './format/layout.ts';
 
-/** Stands for what cannot be read: no checksum matches it, and it is not zero. */
+/** Fills unreadable blocks. It matches no checksum, and is not zero. */
 const unreadable = 0xff;
 
 /**
- * Reads a range in which some blocks may be unreadable; those come back filled with a pattern that checks as damage,
- * so that one bad sector costs what is in it and no more. `offset` and `lengthBytes` are multiples of a block.
+ * Reads a range in which some blocks may be unreadable. Those are filled with a pattern that checks as damage, so a bad
+ * sector loses only its own block. `offset` and `lengthBytes` are multiples of a block.
  */
 export function readTolerant(
   disk: Disk,

@@ -60,7 +60,7 @@ const readPart = (reader: LogReader, ref: CheckpointRef, part: number): Promise<
   new Promise((resolve) => reader.readCheckpointPart(ref, part, resolve));
 /* oxlint-enable no-restricted-globals */
 
-/** Begins at that checkpoint; says what is wrong with it. */
+/** Restores the replay from a checkpoint. Returns the problem, or null on success. */
 async function restoreFrom(replay: Replay, reader: LogReader, ref: CheckpointRef): Promise<string | null> {
   const restoring = replay.restore(ref);
   for (let part = 0; part < checkpointParts(ref.contentBytes); part++) {
@@ -74,8 +74,8 @@ async function restoreFrom(replay: Replay, reader: LogReader, ref: CheckpointRef
 }
 
 /**
- * The checkpoints a replay may begin at, ascending. Of those on the disk only the ones that the superblock names count:
- * another may be half written, or about to be removed.
+ * The checkpoints that a replay may start from, ascending. Only those that the superblock names count: any other may be
+ * half written, or about to be removed.
  */
 const namedIn = (durable: DurableState): readonly CheckpointRef[] => [...durable.checkpoints].reverse();
 

@@ -8,7 +8,7 @@ export type Until =
   /** Microseconds since 1970. */
   | { readonly type: 'timestamp'; readonly timestamp: number };
 
-/** The same state machine, for which nothing comes behind that position: an op may hold commands on both sides of it. */
+/** Wraps a state machine to ignore commands after `position`, which may fall in the middle of an op. */
 export function stopAt<S>(machine: StateMachine<S>, position: number): StateMachine<S> {
   return {
     ...machine,

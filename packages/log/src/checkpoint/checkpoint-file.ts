@@ -15,8 +15,9 @@ import {
 import { alignToBlock, blockBytes, isZero, type LogIdentity } from '../format/layout.ts';
 
 // A checkpoint file: a header block, the content, zeros to the next block, the manifest, zeros to the next block. All
-// places follow from the length of the content, so whoever has the ref finds and checks everything without believing
-// the header block, and a checkpoint of which that is damaged can still be read.
+// offsets follow from the content's length, so a reader with the ref can find and check everything even if the header
+// block is damaged.
+//
 // Header block, little-endian: crc32 u32 over the rest of the block · magic u32 · version u16 · zero u16 · cluster 16 ·
 // replica u32 · zero u32 · content length u64 · manifest checksum 16 · prepare header 128 · zeros.
 const magic = 0x4b43_4d4b;
@@ -29,7 +30,7 @@ export const manifestOffset = (contentBytes: number): number => blockBytes + ali
 export const checkpointFileBytes = (contentBytes: number): number =>
   manifestOffset(contentBytes) + alignToBlock(manifestBytes(contentBytes));
 
-/** With zeros up to the next block. */
+/** Pads with zeros to the next block. */
 export function padded(bytes: Uint8Array): Uint8Array {
   if (bytes.length % blockBytes === 0) return bytes;
   const whole = new Uint8Array(alignToBlock(bytes.length));
@@ -46,7 +47,7 @@ export function encodeCheckpointHeader(ref: CheckpointRef, identity: LogIdentity
   return bytes;
 }
 
-/** What the header block says; null when it is damaged, of another place, or of another replica or cluster. */
+/** Decodes the header block. Null if it is damaged, or belongs to another op, replica or cluster. */
 export function decodeCheckpointHeader(bytes: Uint8Array, op: number, identity: LogIdentity): CheckpointRef | null {
   assert(bytes.length === blockBytes, 'the header of a checkpoint is one block');
   const reader = new FixedReader(bytes);
@@ -64,7 +65,7 @@ export function decodeCheckpointHeader(bytes: Uint8Array, op: number, identity: 
   return { header: header.value, contentBytes, checksum };
 }
 
-/** Checks a part against the bytes of an intact manifest, without taking all of that apart. */
+/** Checks a part against an intact manifest, without decoding the whole manifest. */
 export function isPart(
   manifest: Uint8Array,
   ref: CheckpointRef,

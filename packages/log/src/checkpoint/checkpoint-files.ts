@@ -13,10 +13,10 @@ import type { MarkPort } from '../coverage.ts';
 import type { Disk, DiskError } from '../disk.ts';
 import { checkpointFile, type LogIdentity, parseFileName, superblockFile } from '../format/layout.ts';
 
-/** How much larger than the last one the next checkpoint is taken to be. */
+/** The assumed size of the next checkpoint, relative to the largest existing one. */
 const checkpointGrowth = 1.25;
 
-/** One file of a checkpoint, whole or not. An object of its own for each file that ever had the name. */
+/** A checkpoint file, complete or not. A new file with the same name gets a new entry. */
 export interface CheckpointEntry {
   readonly sizeBytes: number;
 }
@@ -24,15 +24,15 @@ export interface CheckpointEntry {
 export interface CheckpointFilesOptions extends MarkPort {
   readonly disk: Disk;
   readonly identity: LogIdentity;
-  /** Names and sizes as the directory was found. */
+  /** The names and sizes found when the log was opened. */
   readonly found: ReadonlyMap<string, number>;
 }
 
-/** The checkpoint files of a directory, and reading them. Nothing here is fatal: what cannot be read is not there. */
+/** Tracks and reads a directory's checkpoint files. No read error is fatal: an unreadable file counts as absent. */
 export class CheckpointFiles {
   private readonly options: CheckpointFilesOptions;
   private readonly entries = new Map<string, CheckpointEntry>();
-  /** The last manifest that was read and found intact: parts of one checkpoint are read one after another. */
+  /** The last intact manifest, cached because the parts of a checkpoint are read in sequence. */
   private manifest: { readonly ref: CheckpointRef; readonly bytes: Uint8Array } | null = null;
 
   constructor(options: CheckpointFilesOptions) {
@@ -47,8 +47,8 @@ export class CheckpointFiles {
   }
 
   /**
-   * What the next checkpoint will need, going by the largest there is: it and the trim after it are what frees space, so
-   * the log leaves that much. What is being written has taken its share already.
+   * Free space that the log must leave for the next checkpoint, since only a checkpoint and its trim free space. It is
+   * estimated from the largest existing checkpoint, less what an unfinished one has already written.
    */
   reserveBytes(): number {
     let largest = 0;
@@ -93,7 +93,7 @@ export class CheckpointFiles {
     });
   }
 
-  /** Takes the place of a file of that name. Durable with the next sync of the directory. */
+  /** Replaces any file of the new name. Durable after the next sync of the directory. */
   rename(from: string, to: string, done: Done<DiskError>): void {
     this.options.disk.rename(from, to, (renamed) => {
       if (renamed.ok) this.renamed(from, to);
@@ -107,7 +107,7 @@ export class CheckpointFiles {
 
   readPart(ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void): void {
     const file = checkpointFile(ref.header.op);
-    // Asks the disk for something small, so that this answer too comes after the call has returned.
+    // Makes a cheap disk call, so that this callback also runs after the call has returned.
     const isThere = number >= 0 && number < checkpointParts(ref.contentBytes) && this.entries.has(file);
     if (!isThere) return this.options.disk.size(superblockFile, () => done(null));
     const known = this.manifest;
@@ -145,7 +145,7 @@ export class CheckpointFiles {
   }
 }
 
-/** Sizes of the checkpoint files in a directory; none is looked into. */
+/** Lists the sizes of a directory's checkpoint files, without reading them. */
 export function listCheckpointFiles(
   disk: Disk,
   files: readonly string[],
@@ -160,7 +160,7 @@ export function listCheckpointFiles(
     names.map(
       (file) => (next: Done<DiskError>) =>
         disk.size(file, (size) => {
-          // Beside a running node it may have been removed since.
+          // A running node may have removed the file since it was listed.
           if (!size.ok && size.error.code !== 'missing') return next(err(size.error));
           if (size.ok) sizes.set(file, size.value);
           next(ok(undefined));

@@ -43,26 +43,26 @@ export interface CheckpointReceiverOptions extends MarkPort {
 interface Receiving {
   readonly ref: CheckpointRef;
   readonly manifest: Uint8Array;
-  /** Either of the checkpoint's two names: its own when damaged parts are replaced. */
+  /** The checkpoint's temporary name, or its final name if damaged parts are being replaced. */
   readonly file: string;
   readonly missing: Set<number>;
-  /** Parts being written, and who waits for each. */
+  /** The callbacks of each part that is being written. */
   readonly flying: Map<number, ((stored: boolean) => void)[]>;
 }
 
 type Missing = readonly number[] | null;
 
 /**
- * Stores a checkpoint that comes from peers, its parts in any order. The file has its full size, its header block and
- * its manifest before it gets a name, so parts never lack room and what is there can be told after a restart: whatever
- * has the right checksum. A part is durable when it is called stored.
+ * Stores a checkpoint from peers, with its parts in any order. The file gets its full size, header block and manifest
+ * before it is named, so parts never run out of space, and after a restart their checksums show which are present. A
+ * part is durable when it is reported as stored.
  */
 export class CheckpointReceiver {
   private readonly options: CheckpointReceiverOptions;
   private receiving: Receiving | null = null;
-  /** Counts what was asked to be received, and the end. */
-  private turn = 0;
-  /** Preparing to receive, one at a time; and what waits for the disk to be quiet. */
+  /** Increases with each `receive` and on close, so that a superseded request can be recognized. */
+  private generation = 0;
+  /** Only one transfer is prepared at a time. `waiting` holds the tasks that need the disk to be idle. */
   private preparing = false;
   private waiting: (() => void)[] = [];
   private flights = 0;
@@ -75,9 +75,9 @@ export class CheckpointReceiver {
   receive(ref: CheckpointRef, manifest: Uint8Array, done: (missing: Missing) => void): void {
     if (!this.isManifestOf(ref, manifest)) return this.later(() => done(null));
     this.receiving = null;
-    this.turn += 1;
-    const { turn } = this;
-    this.whenQuiet(() => this.prepare({ ref, manifest, turn, done }));
+    this.generation += 1;
+    const { generation } = this;
+    this.whenQuiet(() => this.prepare({ ref, manifest, generation, done }));
   }
 
   store(ref: CheckpointRef, number: number, bytes: Uint8Array, done: (stored: boolean) => void): void {
@@ -101,7 +101,7 @@ export class CheckpointReceiver {
     });
   }
 
-  /** Removes a file while nothing is stored in it, or looked at to go on with. */
+  /** Removes a file once no part is being written and no transfer is being prepared. */
   remove(file: string, remove: Task<DiskError>, done: Done<DiskError>): void {
     if (this.receiving?.file === file) this.receiving = null;
     this.whenQuiet(() => {
@@ -116,14 +116,14 @@ export class CheckpointReceiver {
     });
   }
 
-  /** Nothing completes any more. */
+  /** After this, no callback runs. */
   stop(): void {
     this.stopped = true;
   }
 
   close(done: () => void): void {
     this.receiving = null;
-    this.turn += 1;
+    this.generation += 1;
     this.whenQuiet(done);
   }
 
@@ -158,10 +158,10 @@ export class CheckpointReceiver {
   private prepare(wanted: {
     readonly ref: CheckpointRef;
     readonly manifest: Uint8Array;
-    readonly turn: number;
+    readonly generation: number;
     readonly done: (missing: Missing) => void;
   }): void {
-    const { ref, manifest, turn, done } = wanted;
+    const { ref, manifest, generation, done } = wanted;
     const { files, onFailure } = this.options;
     const { op } = ref.header;
     this.preparing = true;
@@ -205,16 +205,16 @@ export class CheckpointReceiver {
       (result) => {
         if (this.stopped) return;
         if (!result.ok && result.error.code !== 'no-space') return onFailure(result.error);
-        if (!result.ok) return this.discard(op, () => this.prepared(null, turn, done));
-        this.prepared(prepared, turn, done);
+        if (!result.ok) return this.discard(op, () => this.prepared(null, generation, done));
+        this.prepared(prepared, generation, done);
       },
     );
   }
 
-  private prepared(prepared: Receiving | null, turn: number, done: (missing: Missing) => void): void {
+  private prepared(prepared: Receiving | null, generation: number, done: (missing: Missing) => void): void {
     this.preparing = false;
-    // Another receive, or the end, that came meanwhile goes first; a file that waits to be removed is no reason.
-    if (turn === this.turn && prepared !== null && prepared.missing.size > 0) this.receiving = prepared;
+    // A later `receive` or a close supersedes this transfer. A pending file removal does not.
+    if (generation === this.generation && prepared !== null && prepared.missing.size > 0) this.receiving = prepared;
     done(prepared === null ? null : [...prepared.missing].sort((a, b) => a - b));
     this.pump();
   }
@@ -228,7 +228,7 @@ export class CheckpointReceiver {
     });
   }
 
-  /** A file that is there already, if it is one of this checkpoint: what is intact in it need not come again. */
+  /** Reuses an existing file of this checkpoint, so that its intact parts need not be fetched again. */
   private adopt(
     file: string,
     ref: CheckpointRef,
@@ -254,7 +254,7 @@ export class CheckpointReceiver {
     });
   }
 
-  /** Whether header block or manifest say that it is this checkpoint's file; the other one is then written again. */
+  /** Whether the header block or the manifest identifies this checkpoint. If only one does, rewrites the other. */
   private adoptHead({ file, ref, manifest }: Receiving, done: (result: Result<boolean, DiskError>) => void): void {
     const { disk, files, identity } = this.options;
     const header = encodeCheckpointHeader(ref, identity);
@@ -262,14 +262,14 @@ export class CheckpointReceiver {
       (offset: number, bytes: Uint8Array): Task<DiskError> =>
       (next) =>
         disk.writeDurable(file, offset, padded(bytes), next);
-    // After a kill there are writes that can be read and are not durable.
+    // A killed process can leave writes that are readable but not durable.
     disk.sync(file, (synced) => {
       if (!synced.ok) return done(err(synced.error));
       readTolerant(disk, file, 0, blockBytes, (read) => {
         if (!read.ok) return done(err(read.error));
         const found = decodeCheckpointHeader(read.value, ref.header.op, identity);
         const headerIntact = found !== null && sameCheckpoint(found, ref);
-        // Whole and of another one: not to be written into, whatever else it holds.
+        // An intact header of another checkpoint: never write into that file.
         if (found !== null && !headerIntact) return done(ok(false));
         files.readManifestOf(file, ref, (bytes) => {
           if (bytes === null && !headerIntact) return done(ok(false));
@@ -292,7 +292,7 @@ export class CheckpointReceiver {
       [
         (next) => files.remove(file, next),
         (next) => files.remove(unfinished, next),
-        // Asked first, so that a disk that has no room for it is not filled to its last byte at every attempt.
+        // Check first, so that each failing attempt does not fill the disk completely.
         (next) =>
           disk.free((free) => {
             if (!free.ok || free.value >= sizeBytes) return next(free.ok ? ok(undefined) : free);
@@ -331,7 +331,7 @@ export class CheckpointReceiver {
     if (!isLast) return answer(isStored);
     this.finish(receiving, (finished) => {
       if (this.stopped) return;
-      // The new name may need room too. Then the last part comes once more.
+      // The rename may need space too. The last part must then be stored again.
       if (!finished.ok && finished.error.code === 'no-space') {
         this.options.mark?.('checkpoint-no-space');
         receiving.missing.add(number);
@@ -343,7 +343,7 @@ export class CheckpointReceiver {
     });
   }
 
-  /** All parts are durable. */
+  /** Gives the file its final name, once all parts are durable. */
   private finish({ file, ref }: Receiving, done: Done<DiskError>): void {
     const { disk, files, mark } = this.options;
     const name = checkpointFile(ref.header.op);
@@ -351,11 +351,11 @@ export class CheckpointReceiver {
     mark?.('checkpoint-received');
     const tasks: readonly Task<DiskError>[] = [
       (next) => (file === name ? next(ok(undefined)) : files.rename(file, name, next)),
-      // In any case: who gave it its name may not have come to that yet.
+      // Sync even without a rename: an earlier process may have renamed the file but not synced the directory.
       (next) =>
         disk.syncDirectory((synced) => {
           if (synced.ok || synced.error.code !== 'no-space' || file === name) return next(synced);
-          // A second sync of the same name proves nothing (pitfall 27): it is given anew, and that is synced.
+          // Retrying a failed sync proves nothing (pitfall 27). Undo the rename, so that the next attempt repeats both.
           files.rename(name, file, (back) => next(back.ok ? synced : err({ ...back.error, code: 'io' })));
         }),
     ];

@@ -17,7 +17,7 @@ import type { MarkPort } from '../coverage.ts';
 import type { Disk, DiskError } from '../disk.ts';
 import { alignToBlock, blockBytes, checkpointFile, type LogIdentity, unfinishedName } from '../format/layout.ts';
 
-/** Parts appended between two syncs: what waits to reach the disk stays small, and so do the appends' own syncs. */
+/** Parts appended between two syncs. Keeps the unsynced data small, so that the log's own syncs stay fast. */
 const partsPerSync = 4;
 /**
  * Bytes of checkpoint written per byte appended to the log meanwhile. The state keeps the old version of every row that
@@ -26,7 +26,7 @@ const partsPerSync = 4;
 const bytesPerLoggedByte = 8;
 /** Maximum parts encoded at once. Bounds the buffer, and how long encoding blocks the event loop. */
 const partsPerAppendMax = 32;
-/** Empty pieces drawn before the event loop gets a turn. Each stands for about a millisecond of work without output. */
+/** Empty pieces drawn before yielding to the event loop. Each stands for about a millisecond of work without output. */
 const emptyPiecesMax = 8;
 
 export interface CheckpointWriterOptions extends MarkPort {
@@ -39,7 +39,7 @@ export interface CheckpointWriterOptions extends MarkPort {
 /** Cuts pieces of any length into parts. */
 class PartCutter {
   private readonly content: Iterator<Uint8Array>;
-  /** Grows as it is needed: the checkpoint of a small state is far shorter than a part. */
+  /** Grows on demand, because the checkpoint of a small state is far shorter than a part. */
   private part: Uint8Array = new Uint8Array(0);
   private rest: Uint8Array = new Uint8Array(0);
   private ended = false;
@@ -96,8 +96,8 @@ interface Writing {
 }
 
 /**
- * Writes a checkpoint of this replica's own state: under another name until all of it is synced, so that a file of its
- * name is whole but for damage. It grows as it is written, since its length is known only at the end.
+ * Writes a checkpoint of this replica's own state. The file keeps a temporary name until it is synced, so a file with
+ * the final name is always complete. It is not preallocated, because its length is known only at the end.
  */
 export class CheckpointWriter {
   private readonly options: CheckpointWriterOptions;
@@ -131,7 +131,7 @@ export class CheckpointWriter {
         // Left behind by an attempt that ran out of space.
         (next) => files.remove(file, this.step(next)),
         (next) => disk.create(file, 0, this.step(next)),
-        // The header block is written last, when all it says is known.
+        // The header block is written last, when its fields are known.
         (next) => this.append(file, new Uint8Array(blockBytes), next),
         (next) => this.appendParts(writing, next),
         (next) =>
@@ -154,12 +154,12 @@ export class CheckpointWriter {
     this.loggedBytes += bytes;
   }
 
-  /** Nothing completes any more. */
+  /** After this, no callback runs. */
   stop(): void {
     this.stopped = true;
   }
 
-  /** Gives up what is being written; the next start removes it. */
+  /** Abandons the current write. The next start removes its file. */
   close(done: () => void): void {
     if (this.busy) this.closing = done;
     else done();
@@ -173,7 +173,7 @@ export class CheckpointWriter {
     then();
   }
 
-  /** The place where a writing that is closed, or whose log is dead, ends. */
+  /** Wraps a step's callback, so that the write ends here if the log was closed or has failed. */
   private step(next: Done<DiskError>): Done<DiskError> {
     return (result) => {
       if (this.stopped) return;
@@ -215,11 +215,11 @@ export class CheckpointWriter {
       writing.unsyncedParts += 1;
     }
     writing.contentBytes += bytes.length;
-    const goOn: Done<DiskError> = (result) => (result.ok ? this.appendParts(writing, done) : done(result));
+    const proceed: Done<DiskError> = (result) => (result.ok ? this.appendParts(writing, done) : done(result));
     this.append(writing.file, padded(bytes), (appended) => {
-      if (!appended.ok || writing.unsyncedParts < partsPerSync) return goOn(appended);
+      if (!appended.ok || writing.unsyncedParts < partsPerSync) return proceed(appended);
       writing.unsyncedParts = 0;
-      disk.sync(writing.file, this.step(goOn));
+      disk.sync(writing.file, this.step(proceed));
     });
   }
 
@@ -250,7 +250,10 @@ export class CheckpointWriter {
     );
   }
 
-  /** Nobody relies on a file that has not got its name for certain: that there is no room for it costs the checkpoint alone. */
+  /**
+   * Removes a file that ran out of space. Nothing relies on it before its name is durable, so only this checkpoint is
+   * lost.
+   */
   private discard(file: string, done: (ref: CheckpointRef | null) => void): void {
     this.options.mark?.('checkpoint-no-space');
     const { files, onFailure } = this.options;

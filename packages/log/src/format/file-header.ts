@@ -28,8 +28,8 @@ export function encodeFileHeader(header: FileHeader, identity: LogIdentity): Uin
 export type FileHeaderVerdict = 'intact' | 'bad' | 'foreign' | 'version';
 
 /**
- * bad: damaged, and may be written again since everything in it is known otherwise. foreign: whole, but of another
- * cluster, replica, file or size: somebody copied files about.
+ * `bad`: damaged. It may be rewritten, because all its fields are known from elsewhere. `foreign`: intact, but of
+ * another cluster, replica, file or size, so the file was copied or renamed.
  */
 export function checkFileHeader(bytes: Uint8Array, expected: FileHeader, identity: LogIdentity): FileHeaderVerdict {
   assert(bytes.length === blockBytes, 'a file header is one block');

@@ -7,9 +7,9 @@ import {
 } from '@kimberlite/base';
 import { blockBytes, headerRecordBytes, isZero, type Location, type LogIdentity } from './layout.ts';
 
-// A header record, kept apart from the prepare so that a torn write can be told from rot (pitfall 63).
-// Little-endian, 256 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 · segment u32 ·
-// block u32 · prepare length u32 · zero u32 · op u64 · zeros to 64 · prepare header 128 · zeros.
+// A header record is stored apart from its prepare, so that recovery can distinguish a torn write from corruption
+// (pitfall 63). Little-endian, 256 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 ·
+// segment u32 · block u32 · prepare length u32 · zero u32 · op u64 · zeros to 64 · prepare header 128 · zeros.
 const magic = 0x4852_4d4b;
 const version = 1;
 const prepareHeaderAt = 64;
@@ -55,12 +55,12 @@ export function encodeHeaderRecordInto(
   new FixedWriter(target, at).u32(identity.crc32(target.subarray(at + 4, at + headerRecordBytes)));
 }
 
-/** Of a record with two hashes in it more is left, whatever befell it. So there was none, and this is damage to zeros. */
+/** Whether this is a corrupted empty slot. A damaged record, which holds two hashes, has more non-zero bytes. */
 export const isNearlyZero = (bytes: Uint8Array): boolean => bytes.filter((byte) => byte !== 0).length <= 4;
 
 /**
- * The record in the slot of `op`. Zeros are none. Slots are not shared by ops here, so a whole record of another op
- * is a misdirected write and counts as bad, which claims less than none would.
+ * Decodes the slot of `op`. Zeros mean no record. Slots are never reused, so an intact record of another op is a
+ * misdirected write. It counts as `bad`, which claims less than `none` would.
  */
 export function decodeHeaderRecord(bytes: Uint8Array, op: number, identity: LogIdentity): HeaderRecord {
   if (isZero(bytes)) return none;

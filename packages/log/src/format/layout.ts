@@ -25,15 +25,15 @@ export interface Geometry {
 }
 
 /**
- * Unit in which bodies are placed. A page and the physical sector of current disks: no two prepares that were
- * synced apart share one, so a torn write cannot reach what was acknowledged before it.
+ * The unit in which bodies are placed: a page, and the physical sector of current disks. Prepares that were synced
+ * separately never share a block, so a torn write cannot damage an acknowledged one.
  */
 export const blockBytes = 4096;
 
-/** A header record. Two fit a 512-byte sector, the smallest unit a disk writes whole, so none is ever torn. */
+/** Bytes of a header record. Two fit a 512-byte sector, which a disk writes atomically, so none is ever torn. */
 export const headerRecordBytes = 256;
 
-/** In front of a prepare in a segment. */
+/** Bytes of the frame before each prepare in a segment. */
 export const frameBytes = 64;
 
 export const alignToBlock = (sizeBytes: number): number => Math.ceil(sizeBytes / blockBytes) * blockBytes;
@@ -87,8 +87,8 @@ export interface Location {
   readonly lengthBytes: number;
 }
 
-/** Orders places by time: segments are only ever appended to. */
-export const isBehind = (a: Location, b: Location): boolean =>
+/** Whether `a` is after `b`, and so was written later: segments are append-only. */
+export const isAfter = (a: Location, b: Location): boolean =>
   a.segment === b.segment ? a.offset > b.offset : a.segment > b.segment;
 
 export type FileKind = 'segment' | 'headers';
@@ -107,25 +107,25 @@ export function fileName(kind: FileKind, sequence: number): string {
   return latest.name;
 }
 
-/** Name a file has until it is complete and synced; a crash leaves it behind and the next open removes it. */
+/** A file's name until it is complete and synced. After a crash, the next open removes such files. */
 export const unfinishedName = (file: string): string => unfinishedPrefix + file;
 
 export type KnownFile =
   | { readonly type: 'superblock' }
   | { readonly type: 'unfinished' }
   | { readonly type: 'numbered'; readonly kind: FileKind; readonly sequence: number }
-  /** `receiving`: parts of it may not be there yet. */
+  /** `receiving`: some parts may still be missing. */
   | { readonly type: 'checkpoint' | 'receiving'; readonly op: number };
 
 export const checkpointFile = (op: number): string => `checkpoint-${`${op}`.padStart(16, '0')}.ckp`;
 
-/** Name a checkpoint has while its parts come from peers. Unlike an unfinished one it is gone on with after a restart. */
+/** A checkpoint's name while its parts arrive from peers. Unlike an unfinished file, it is resumed after a restart. */
 export const receivingFile = (op: number): string => `receiving-${`${op}`.padStart(16, '0')}.ckp`;
 
 const checkpoint = /^(checkpoint|receiving)-([0-9]{16})\.ckp$/;
 const numbered = /^(segment|headers)-([0-9]{8})\.wal$/;
 
-/** What a name in the directory stands for; null for files of others, which are left alone. */
+/** Parses a file name. Null for unknown files, which the log leaves alone. */
 export function parseFileName(file: string): KnownFile | null {
   if (file === superblockFile) return { type: 'superblock' };
   if (file.startsWith(unfinishedPrefix)) return { type: 'unfinished' };
@@ -146,7 +146,7 @@ export function sequencesOf(files: readonly string[], kind: FileKind): number[] 
   return sequences.sort((a, b) => a - b);
 }
 
-/** What lies below the low end of the log was left by a trim that was cut off, and is no part of it. */
+/** Whether a file lies before the start of the log, where an interrupted trim left it. */
 export function isTrimmed(
   file: string,
   geometry: Geometry,
@@ -157,7 +157,7 @@ export function isTrimmed(
   return known.sequence < (known.kind === 'segment' ? trim.segment : headerPlace(geometry, trim.op).sequence);
 }
 
-/** Index of the first word that is not zero, or their number. Eight at a time, since files are mostly zeros. */
+/** Index of the first non-zero word, or the length. Tests eight at a time, because files are mostly zeros. */
 function zeroWords(words: Int32Array): number {
   const w = words;
   let i = 0;
@@ -170,7 +170,7 @@ function zeroWords(words: Int32Array): number {
   return i;
 }
 
-/** How many zeros there are from `from` on, before `to`. */
+/** The number of consecutive zeros from `from`, up to `to`. */
 export function zerosFrom(bytes: Uint8Array, from = 0, to: number = bytes.length): number {
   let at = from;
   while (at < to && bytes[at] === 0 && (bytes.byteOffset + at) % 4 !== 0) at++;

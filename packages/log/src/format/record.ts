@@ -1,10 +1,10 @@
 import { type Checksum, decodePrepare, FixedReader, FixedWriter, type Op, type Prepare } from '@kimberlite/base';
 import { blockBytes, frameBytes, isZero, type Location, type LogIdentity, prepareBytesMax } from './layout.ts';
 
-// A record of a segment: a frame, then the prepare's bytes exactly as they travel, then zeros to the next block.
-// Frame, little-endian, 64 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 ·
-// segment u32 · block u32 · prepare length u32 · zero u32 · op u64 · prepare id 16 · zeros.
-// The frame names its own place, so that valid bytes in the wrong place are seen for what they are (pitfall 26).
+// A record of a segment: a frame, then the prepare's bytes exactly as they are sent, then zeros to the next block.
+// Frame, little-endian, 64 bytes: crc32 u32 over the rest · magic u32 · version u16 · zero u16 · replica u32 · segment
+// u32 · block u32 · prepare length u32 · zero u32 · op u64 · prepare id 16 · zeros. The frame includes its own
+// location, so that a misdirected write is detected (pitfall 26).
 const magic = 0x4452_4d4b;
 const version = 1;
 
@@ -33,7 +33,7 @@ export function encodeRecordInto(
   target.set(prepare.bytes, at + frameBytes);
 }
 
-/** The frame at the start of `bytes`, or null unless it is whole and belongs to exactly this place. */
+/** The frame at the start of `bytes`, or null unless it is intact and names exactly this location. */
 export function decodeFrame(
   bytes: Uint8Array,
   place: { readonly segment: number; readonly offset: number },
@@ -56,7 +56,7 @@ export function decodeFrame(
   return { op, id, lengthBytes };
 }
 
-/** The prepare behind an intact frame, or null when it is not the one the frame names. Keeps a view of `bytes`. */
+/** The prepare after an intact frame, or null if it is not the one that the frame names. Keeps a view of `bytes`. */
 export function decodeRecordBody(bytes: Uint8Array, frame: Frame, identity: LogIdentity): Prepare | null {
   const decoded = decodePrepare(bytes.subarray(frameBytes, frameBytes + frame.lengthBytes), identity.hasher);
   if (!decoded.ok) return null;
@@ -65,7 +65,7 @@ export function decodeRecordBody(bytes: Uint8Array, frame: Frame, identity: LogI
   return decoded.value;
 }
 
-/** Whole record at its place. Null when anything about it is damaged. */
+/** Decodes the record at this location. Null if any part of it is damaged. */
 export function decodeRecord(bytes: Uint8Array, place: Location, identity: LogIdentity): Prepare | null {
   const frame = decodeFrame(bytes, place, identity);
   if (frame === null || frame.lengthBytes !== place.lengthBytes) return null;

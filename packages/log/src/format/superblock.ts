@@ -15,9 +15,9 @@ import { type Geometry, isGeometry, isZero, type LogIdentity, superblockFile } f
 import { diskFailure, type LogError } from '../log-error.ts';
 
 // Four copies in one file, 16 KiB each. A copy, little-endian: id 16 over the rest of its 128-byte header · magic u32 ·
-// version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 ·
-// segment bytes u64 · header slots u32 · trimmed to u64 · lowest segment u32 · zeros; the payload; zeros. Version 1 ends
-// behind the header slots: nothing was trimmed.
+// version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 · segment
+// bytes u64 · header slots u32 · trimmed to u64 · lowest segment u32 · zeros; the payload; zeros. Version 1 ends after
+// the header slots, and means that nothing was trimmed.
 const magic = 0x4253_4d4b;
 const version = 2;
 const versionWithoutTrim = 1;
@@ -28,7 +28,7 @@ export const superblockBytes: number = superblockCopies * superblockCopyBytes;
 /** Maximum bytes of the replica's payload, which exceeds `pipelineMax` + 1 headers. */
 export const superblockPayloadBytesMax: number = superblockCopyBytes - headerBytes;
 
-/** A half is written and synced before the other is touched, so that one whole copy exists at every moment. */
+/** Each half is written and synced before the other, so that an intact copy exists at every moment. */
 const halves: readonly (readonly number[])[] = [
   [0, 1],
   [2, 3],
@@ -107,17 +107,17 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   return { state: 'intact', superblock: { cluster, replica, sequence, geometry, trim, payload } };
 }
 
-/** Where the sequence lies in a copy. */
+/** Offset of the sequence in a copy. */
 const sequenceAt = 48;
 
 /**
- * What a write leaves of a copy that was cut off in it: a header that is whole, for it lies in one sector, of that write or of
- * the one before, and behind it some of both. Rot is a bit that differs from what the others have.
+ * Whether a damaged copy looks like a torn write. Its header fits one sector, so it is intact and from that write or
+ * the previous one, while the payload mixes both. A single bit that differs from the newest copy is corruption instead.
  */
 export function isCutOff(bytes: Uint8Array, newest: Superblock, hasher: LogIdentity['hasher']): boolean {
   const sequence = new FixedReader(bytes, sequenceAt).u64();
-  const isHeaderWhole = hasher(bytes.subarray(16, headerBytes)) === new FixedReader(bytes).hex128();
-  if (!isHeaderWhole || Math.abs(sequence - newest.sequence) > 1) return false;
+  const isHeaderIntact = hasher(bytes.subarray(16, headerBytes)) === new FixedReader(bytes).hex128();
+  if (!isHeaderIntact || Math.abs(sequence - newest.sequence) > 1) return false;
   const changes = bytes.subarray(headerBytes).map((byte, i) => byte ^ (newest.payload[i] ?? 0));
   const [first = 0, ...others] = changes.filter((change) => change !== 0);
   return sequence !== newest.sequence || others.length > 0 || (first & (first - 1)) !== 0;
@@ -201,7 +201,7 @@ function writeCopies(
   eachInTurn(halves, writeHalf, done);
 }
 
-/** Half the copies, sync, the other half, sync. */
+/** Writes and syncs one half of the copies, then the other. */
 export function writeSuperblock(
   disk: Disk,
   hasher: LogIdentity['hasher'],
@@ -215,7 +215,9 @@ export function writeSuperblock(
 export const isStale = (copy: SuperblockCopy | undefined, chosen: Superblock): boolean =>
   copy === undefined || copy.state !== 'intact' || copy.superblock.sequence !== chosen.sequence;
 
-/** Writes again every copy that is not the chosen one, before anybody acts on it (pitfall 62). */
+/**
+ * Rewrites every copy that differs from the chosen one. This must happen before the replica acts on it (pitfall 62).
+ */
 export function rewriteStaleCopies(
   disk: Disk,
   hasher: LogIdentity['hasher'],

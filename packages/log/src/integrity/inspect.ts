@@ -18,8 +18,8 @@ import { decodeRecord } from '../format/record.ts';
 import { chooseSuperblock, readSuperblockCopies, type Superblock, type SuperblockCopy } from '../format/superblock.ts';
 import { readTolerant } from '../tolerant-read.ts';
 
-// Reading a directory without opening it: nothing is written, repaired or locked, so all of this also works beside a
-// running node. Whose directory it is comes from its superblock.
+// Reads a directory without opening the log. Nothing is written, repaired or locked, so this also works beside a
+// running node. The directory's identity comes from its superblock.
 
 export interface InspectOptions {
   readonly disk: Disk;

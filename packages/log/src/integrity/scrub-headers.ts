@@ -12,7 +12,7 @@ export function scrubHeaders(scrub: Scrub, first: number, count: number, done: R
   const { sequence, offset } = headerPlace(scrub.geometry, first);
   const file = fileName('headers', sequence);
   const ops = Array.from({ length: count }, (_, i) => first + i);
-  // What is written during the read may be in its bytes or not.
+  // The read may or may not include records that are written meanwhile.
   const recorded = ops.filter((op) => isRecorded(scrub, op));
   readTolerant(scrub.disk, file, offset, count * headerRecordBytes, (read) => {
     if (scrub.isStopped()) return;
@@ -33,12 +33,12 @@ export function scrubHeaders(scrub: Scrub, first: number, count: number, done: R
   });
 }
 
-/** Its record is durable and should say what the index says. */
+/** Whether the op's header record is durable, and so must agree with the index. */
 function isRecorded(scrub: Scrub, op: number): boolean {
   return scrub.index.place(op) !== null && !scrub.commit.isPending(op);
 }
 
-/** The record says what the index says; or nothing is known, or the record is being written. */
+/** Also true if the index has no entry for the op, or the record is being written. */
 function agreesWithIndex(scrub: Scrub, op: number, bytes: Uint8Array): boolean {
   const { index, identity } = scrub;
   const place = index.place(op);
@@ -48,7 +48,7 @@ function agreesWithIndex(scrub: Scrub, op: number, bytes: Uint8Array): boolean {
   return record.place.segment === place.segment && record.place.offset === place.offset;
 }
 
-/** From the prepare, which is read for it and may turn out damaged itself: then its own turn in the next pass finds it. */
+/** Rewrites a header record from its prepare. If the prepare is damaged too, the next pass finds that. */
 function rewriteRecord(scrub: Scrub, op: number, done: (mended: boolean) => void): void {
   const { index, disk, identity, commit } = scrub;
   const place = index.place(op);

@@ -20,7 +20,7 @@ export function scrubRecords(
   readTolerant(disk, fileName('segment', segment), offset, lengthBytes, (read) => {
     if (scrub.isStopped()) return;
     if (!read.ok) {
-      // Trimmed meanwhile, or cut off by another process.
+      // Trimmed meanwhile, or truncated by another process.
       const rest = { offset, lengthBytes: geometry.segmentBytes - offset };
       if (read.error.code === 'short' || read.error.code === 'missing') noteLost(scrub, segment, rest, new Set());
       return done(rest.lengthBytes, []);
@@ -63,7 +63,7 @@ function checkWindow(
   return { checkedBytes, unwanted, relocated };
 }
 
-/** Prepares of the index that begin in the range and were not found intact there. */
+/** Records as lost the indexed prepares that begin in the range and were not found intact there. */
 function noteLost({ index, lost }: Scrub, segment: number, range: Range, intact: ReadonlySet<number>): void {
   for (const { op, place } of index.inSegment(segment)) {
     const isInRange = place.offset >= range.offset && place.offset < range.offset + range.lengthBytes;

@@ -43,7 +43,7 @@ export interface ScrubStep {
   readonly found: readonly Found[];
   /** Whether this step completed a pass over all files. */
   readonly passEnded: boolean;
-  /** The low end of the log. Damaged prepares below it need no repair any more. */
+  /** The start of the log. Damaged prepares below it need no repair any more. */
   readonly lowestOp: number;
 }
 
@@ -60,7 +60,7 @@ export interface ScrubberOptions extends MarkPort {
   readonly onFailure: (error: DiskError) => void;
 }
 
-/** What the checks of each kind of file work with. */
+/** The context shared by the checks of each kind of file. */
 export interface Scrub extends ScrubberOptions {
   /** After a fatal error nothing more is written or completed. */
   readonly isStopped: () => boolean;
@@ -70,7 +70,7 @@ export interface Scrub extends ScrubberOptions {
 
 export type Repaired = (found: readonly Found[]) => void;
 
-/** Overwrites bytes durably. A file that was trimmed meanwhile is no failure. */
+/** Overwrites bytes durably. It is not an error if the file was trimmed meanwhile. */
 export function overwrite(scrub: Scrub, file: string, offset: number, bytes: Uint8Array, done: () => void): void {
   scrub.disk.writeDurable(file, offset, bytes, (written) => {
     if (scrub.isStopped()) return;

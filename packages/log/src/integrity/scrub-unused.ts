@@ -79,7 +79,7 @@ function clear(scrub: Scrub, file: string, unitBytes: number, select: () => read
   });
 }
 
-/** Joins neighbours, which also makes one write of an unreadable block: a write of a part of it would fail. */
+/** Merges adjacent ranges. An unreadable block then gets a single write; a partial write to it would fail. */
 function runsOf(offsets: readonly number[], unitBytes: number): readonly Range[] {
   const runs: { offset: number; lengthBytes: number }[] = [];
   for (const offset of offsets) {

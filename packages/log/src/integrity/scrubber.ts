@@ -46,7 +46,7 @@ export class Scrubber {
     this.scrub = { isStopped: () => this.stopped, unusedAbove: () => this.unusedAbove(), ...options };
   }
 
-  /** The next piece. `checkpoints` are those that the replica relies on. One at a time. */
+  /** Scrubs the next piece. One call at a time. `checkpoints` are those that the replica relies on. */
   step(checkpoints: readonly CheckpointRef[], unusedAbove: () => number, done: (step: ScrubStep) => void): void {
     assert(!this.busy, 'one piece is scrubbed at a time');
     this.busy = true;
@@ -54,7 +54,7 @@ export class Scrubber {
     this.clearReplaced(() => this.readOn(checkpoints, false, done));
   }
 
-  /** Nothing completes any more. */
+  /** After this, no callback runs. */
   stop(): void {
     this.stopped = true;
   }
@@ -71,7 +71,7 @@ export class Scrubber {
     clearBlocks(this.scrub, place.segment, blocksOf(rangeOf(place)), done);
   }
 
-  /** Up to the next piece that was really read: each takes a turn of the disk, so a step ends after its call has returned. */
+  /** Continues until a piece needs a disk call, so that a step always completes after its call has returned. */
   private readOn(checkpoints: readonly CheckpointRef[], ended: boolean, done: (step: ScrubStep) => void): void {
     const { lost, commit, index, mark } = this.scrub;
     this.read(checkpoints, (readBytes, scrubbed, next) => {

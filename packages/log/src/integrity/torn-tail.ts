@@ -5,7 +5,7 @@ import {
   blockBytes,
   fileName,
   frameBytes,
-  isBehind,
+  isAfter,
   type Location,
   type LogIdentity,
   recordBytes,
@@ -47,7 +47,7 @@ export function inspectTail(
   durableEnd: Location,
   done: (tail: Tail) => void,
 ): void {
-  const tail = found.filter(({ place }) => isBehind(place, durableEnd));
+  const tail = found.filter(({ place }) => isAfter(place, durableEnd));
   const last = tail.at(-1)?.place ?? durableEnd;
   const gaps = tail.flatMap(({ header, place }, index) => {
     const previous = tail[index - 1]?.place ?? durableEnd;

@@ -48,13 +48,13 @@ interface Checking {
   ref: CheckpointRef | null;
 }
 
-/** Where the manifest lies in a file of that size, whose header block cannot say it. Null for sizes no checkpoint has. */
+/** Locates the manifest from the file's size, if the header block is damaged. Null if no checkpoint has that size. */
 function findManifest(sizeBytes: number): { readonly offset: number; readonly lengthBytes: number } | null {
   const blocks = sizeBytes / blockBytes - 1;
   for (let manifestBlocks = 1; manifestBlocks <= blocks; manifestBlocks++) {
     const content = (blocks - manifestBlocks) * blockBytes;
     const lengthBytes = manifestBytes(content);
-    // The last block of the content may be partly padding, which changes the number of parts no more than this does.
+    // `content` includes the padding of its last block, which does not change the number of parts.
     if (alignToBlock(lengthBytes) === manifestBlocks * blockBytes) return { offset: blockBytes + content, lengthBytes };
   }
   return null;

@@ -6,7 +6,7 @@ import {
   blockBytes,
   fileName,
   type Geometry,
-  isBehind,
+  isAfter,
   type Location,
   type LogIdentity,
   recordBytes,
@@ -32,28 +32,28 @@ export interface StrayOptions {
   readonly found: SlotScan;
   /** The last place that a header record names. */
   readonly end: Location;
-  /** The last whole prepare the scan met: beside a running node it may lie behind the durable end as first read. */
-  readonly lastWhole: Location;
+  /** The last intact prepare that the scan found. Beside a running node it may lie after `end`. */
+  readonly lastIntact: Location;
   /** A node has the directory open. */
   readonly running: boolean;
 }
 
 export interface JudgedStrays {
   readonly problems: readonly StrayProblem[];
-  /** Pieces of writes under way, or cut off: never acknowledged. */
+  /** Parts of writes that are in progress or torn, and were never acknowledged. */
   readonly unfinished: readonly Damage[];
 }
 
-/** Two groups of bodies: what lies further apart was not being written at the same time. */
+/** Two groups of bodies. Locations further apart were not being written at the same time. */
 const underWayBytesMax = 2 * 8_388_608 + recordBytesMax;
 
 type Place = Pick<Location, 'segment' | 'offset'>;
 
-/** Whether a write there may have been under way together with one behind it. */
+/** Whether writes at `from` and at the later `to` may have been in progress together. */
 export const isNear = (from: Place, to: Place, { segmentBytes }: Geometry): boolean =>
   (to.segment - from.segment) * segmentBytes + to.offset - from.offset <= underWayBytesMax;
 
-/** Each piece that is neither a record nor zero: damage, or a write under way or cut off behind the durable end. */
+/** Classifies bytes that are neither a record nor zero: as damage, or as an unfinished write after the durable end. */
 export function judgeStrays(
   options: StrayOptions,
   strays: readonly Damage[],
@@ -67,15 +67,15 @@ export function judgeStrays(
     if (segment === covered.segment && offset < covered.end) return finished(ok(undefined));
     const conclude = (isUnfinished: boolean): void => {
       if (isUnfinished) unfinished.push(damage);
-      else if (!options.found.isLetGo(damage)) problems.push(problemOf(options.found, damage));
+      else if (!options.found.isBeforeRetained(damage)) problems.push(problemOf(options.found, damage));
       finished(ok(undefined));
     };
     const mayBeUnfinished = isWithinReach(options, damage);
     if (!options.running) {
       if (!mayBeUnfinished || damage.op !== null) return conclude(mayBeUnfinished);
-      return isRot(options, damage, (rot) => (rot.ok ? conclude(!rot.value) : finished(rot)));
+      return isCorruption(options, damage, (rot) => (rot.ok ? conclude(!rot.value) : finished(rot)));
     }
-    wholeRecordAt(options, damage, (wholeBytes) => {
+    intactRecordAt(options, damage, (wholeBytes) => {
       if (wholeBytes === 0) return conclude(mayBeUnfinished);
       covered = { segment, end: offset + wholeBytes };
       finished(ok(undefined));
@@ -85,21 +85,21 @@ export function judgeStrays(
 }
 
 /**
- * Behind the durable end, where bodies are written one group after another: what is not whole there belongs to the last
- * one, of which nothing was acknowledged. Unless a header record is damaged: it may be the one that named this place.
+ * Whether the bytes may belong to the last group of bodies, which lies after the durable end and was never
+ * acknowledged. This cannot be assumed if a header record is damaged, because it may have named this location.
  */
-function isWithinReach({ found, geometry, end, lastWhole, running }: StrayOptions, damage: Damage): boolean {
+function isWithinReach({ found, geometry, end, lastIntact, running }: StrayOptions, damage: Damage): boolean {
   const { segment, offset } = damage;
-  if (found.claim(segment, offset) !== null || !isBehind({ segment, offset, lengthBytes: 0 }, end)) return false;
+  if (found.claim(segment, offset) !== null || !isAfter({ segment, offset, lengthBytes: 0 }, end)) return false;
   if (found.hasBadHeaders && !running) return false;
-  return isNear(isBehind(lastWhole, end) ? lastWhole : end, damage, geometry);
+  return isNear(isAfter(lastIntact, end) ? lastIntact : end, damage, geometry);
 }
 
 /**
- * A write that was cut off leaves whole sectors, with or without its first one. A lone bit among zeros is none of a
- * write, and a block that cannot be read a matter of the drive: harmless here, and a sign of what may happen elsewhere.
+ * A torn write leaves whole sectors. A single bit among zeros, or an unreadable block, is a fault of the drive instead:
+ * harmless here, but a warning of damage elsewhere.
  */
-function isRot(
+function isCorruption(
   { disk }: StrayOptions,
   { segment, offset }: Damage,
   done: (result: Result<boolean, LogError>) => void,
@@ -111,8 +111,8 @@ function isRot(
   });
 }
 
-/** Bytes of the record that is whole there by now; 0 for none. */
-function wholeRecordAt(
+/** The size of the record at this location if it is intact by now, otherwise 0. */
+function intactRecordAt(
   { disk, geometry, identity }: StrayOptions,
   { segment, offset }: Damage,
   done: (wholeBytes: number) => void,

@@ -10,7 +10,7 @@ import {
   fileName,
   headerPlace,
   headerRecordBytes,
-  isBehind,
+  isAfter,
   isTrimmed,
   parseFileName,
   type Location,
@@ -73,7 +73,7 @@ export interface VerifyReport {
   readonly needsErasure: (point: OpInView) => boolean;
 }
 
-/** Problems beyond this many are counted as one: a report is for people. */
+/** Further problems are reported as one, to keep the report readable. */
 const problemsMax = 10_000;
 
 interface Verification {
@@ -87,8 +87,10 @@ interface Verification {
   readonly strays: Damage[];
   unfinished: readonly Damage[];
   readonly checkpoints: CheckpointInspection[];
-  /** The last whole prepare the scan met: beside a running node it may lie behind the durable end as first read. */
-  lastWhole: Location;
+  /**
+   * The last intact prepare that the scan found. Beside a running node it may lie after the durable end as first read.
+   */
+  lastIntact: Location;
 }
 
 /**
@@ -115,7 +117,7 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
         confirmed: new Set(),
         strays: [],
         unfinished: [],
-        lastWhole: { segment: trim.segment, offset: 0, lengthBytes: 0 },
+        lastIntact: { segment: trim.segment, offset: 0, lengthBytes: 0 },
       };
       inTurn<LogError>(
         [
@@ -143,7 +145,7 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
   });
 }
 
-/** What a running node let go of meanwhile is no loss. */
+/** Drops the problems in files and ops that a running node has trimmed meanwhile. */
 function withoutTrimmed({ options, problems }: Verification, done: (problems: readonly LogProblem[]) => void): void {
   if (!options.running || problems.length === 0) return done(problems);
   readOwner(options, (owner) => {
@@ -156,7 +158,7 @@ function withoutTrimmed({ options, problems }: Verification, done: (problems: re
   });
 }
 
-/** A file that was listed and is gone now costs what was in it: the rest can still be looked at. */
+/** A file that has disappeared since it was listed is a problem, but does not stop the verification. */
 function checkRead(v: Verification, file: string, read: Result<unknown, DiskError>, done: Done<LogError>): void {
   if (read.ok) return done(ok(undefined));
   if (read.error.code !== 'missing') return done(err(diskFailure(read.error)));
@@ -191,7 +193,7 @@ function verifySuperblock(v: Verification, done: Done<LogError>): void {
     if (!inspected.ok) return done(inspected);
     const { copies, chosen } = inspected.value;
     const newest = chosen.ok ? chosen.value.sequence : 0;
-    // One behind is a write between its halves, or cut off there; the next start writes it again.
+    // A copy that is one sequence behind is from a write in progress or interrupted. The next start rewrites it.
     const isUpToDate = (copy: SuperblockCopy): boolean =>
       copy.state === 'intact' && copy.superblock.sequence >= newest - 1;
     const verifyCopy = (copy: number, next: Done<LogError>): void => {
@@ -232,7 +234,7 @@ function verifySize(v: Verification, file: string, sizeBytes: number, done: (sam
   });
 }
 
-/** Reads again what looked damaged beside a running node, which may have been writing it just then. */
+/** Rereads what looked damaged, because a running node may have been writing it. */
 function readSettled(
   v: Verification,
   file: string,
@@ -258,7 +260,7 @@ const headerProblems = {
   unreadable: 'is unreadable',
 } as const;
 
-/** Size and file header; false when the rest of the file cannot be looked at. */
+/** Checks the size and file header. Completes with false if the rest of the file cannot be checked. */
 function verifyFile(v: Verification, kind: FileKind, sequence: number, done: (usable: boolean) => void): void {
   const file = fileName(kind, sequence);
   const { geometry, identity } = v.owner;
@@ -287,7 +289,7 @@ function reportGaps(v: Verification, kind: FileKind): readonly number[] {
   const { geometry, superblock } = v.owner;
   const { trim } = superblock;
   const lowest = kind === 'segment' ? trim.segment : headerPlace(geometry, trim.op).sequence;
-  // The headers file of an op that was never appended is made when it is, should a trim have gone beyond the others.
+  // After a trim beyond the highest headers file, none exists until the next append.
   const expected = kind === 'headers' && trim.op > 1 ? lowest - 1 : lowest;
   for (let sequence = lowest; sequence <= Math.max(expected, sequences.at(-1) ?? 0); sequence++) {
     if (sequences.includes(sequence)) continue;
@@ -315,7 +317,7 @@ function verifySlots(v: Verification, sequence: number, done: Done<LogError>): v
   const { geometry } = v.owner;
   const first = (sequence - 1) * geometry.headerSlots + 1;
   const bad: number[] = [];
-  // Records below the low end lead nowhere any more, and nobody mends them.
+  // Records before the start of the log are unused, and are not repaired.
   for (let op = Math.max(first, v.found.lowest); op < first + geometry.headerSlots; op++) {
     if (v.found.header(op).state === 'bad') bad.push(op);
   }
@@ -353,7 +355,7 @@ function verifySegments(v: Verification, done: Done<LogError>): void {
   eachInTurn(reportGaps(v, 'segment'), verifyOne, done);
 }
 
-/** It is there before anything of its ops is written, and without it the log does not open. */
+/** An op's headers file is created before the op is written, and the log does not open without it. */
 function checkHeadersFile(v: Verification, op: number): void {
   const file = fileName('headers', headerPlace(v.owner.geometry, op).sequence);
   if (op < v.found.lowest || v.options.running || v.found.hasHeadersFor(op)) return;
@@ -366,13 +368,13 @@ function verifyRecord(v: Verification, prepare: Prepare, place: Location, paddin
   const { op } = prepare.header;
   const file = fileName('segment', place.segment);
   const record = v.found.header(op);
-  if (isBehind(place, v.lastWhole)) v.lastWhole = place;
+  if (isAfter(place, v.lastIntact)) v.lastIntact = place;
   v.found.ages.note(place.segment, prepare.header);
   checkHeadersFile(v, op);
   if (record.state === 'header' && record.place.segment === place.segment && record.place.offset === place.offset) {
     if (op >= v.found.lowest && record.header.id === prepare.header.id) v.confirmed.add(op);
   } else if (op >= v.found.lowest && record.state === 'none' && !isNear(place, end, v.owner.geometry)) {
-    // Near the end a crash may have left some records of a group and not others; the next start writes them.
+    // Near the end, a crash may have lost some header records of a group. The next start writes them.
     const message = `op ${op} is intact, but its header record is missing`;
     report(v, { file, offset: place.offset, op, kind: 'header-missing', message });
   }
@@ -387,8 +389,8 @@ function verifyStrays(v: Verification, done: Done<LogError>): void {
   const { found } = v;
   // An erasure leaves a segment early. An intact frame at the start of the next one shows that the log continues there.
   const begun = v.strays.findLast(({ op, offset }) => op !== null && offset === blockBytes);
-  const lastWhole = begun !== undefined && isBehind(begun, v.lastWhole) ? begun : v.lastWhole;
-  judgeStrays({ disk, identity, geometry, found, end: lastNamed(v), lastWhole, running }, v.strays, (judged) => {
+  const lastIntact = begun !== undefined && isAfter(begun, v.lastIntact) ? begun : v.lastIntact;
+  judgeStrays({ disk, identity, geometry, found, end: lastNamed(v), lastIntact, running }, v.strays, (judged) => {
     if (!judged.ok) return done(judged);
     for (const problem of judged.value.problems) report(v, problem);
     v.unfinished = judged.value.unfinished;
@@ -396,7 +398,7 @@ function verifyStrays(v: Verification, done: Done<LogError>): void {
   });
 }
 
-/** Every header record must lead to its prepare; what lies damaged there was named already. */
+/** Checks that every header record leads to its prepare. Skips prepares already reported as damaged. */
 function checkBodies(v: Verification): void {
   const named = new Set(v.problems.flatMap((problem) => (problem.kind === 'prepare' ? [problem.op] : [])));
   const segments = new Set(sequencesOf(v.files, 'segment'));
@@ -404,7 +406,7 @@ function checkBodies(v: Verification): void {
     const record = v.found.header(op);
     if (record.state !== 'header' || v.confirmed.has(op) || named.has(op)) continue;
     const { segment, offset } = record.place;
-    // Made since the directory was listed.
+    // Created since the directory was listed.
     if (v.options.running && !segments.has(segment)) continue;
     const file = fileName('segment', segment);
     report(v, { file, offset, op, kind: 'prepare', message: `op ${op} is not at the location in its header record` });

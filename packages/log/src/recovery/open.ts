@@ -52,18 +52,18 @@ export interface OpenedLog {
   readonly recover: (wanted: Wanted) => ReturnType<typeof recoverLog>;
 }
 
-/** A log while it is opened: each step leaves here what the next ones need. */
+/** The state that the steps of opening a log pass on to each other. */
 interface Opening {
   readonly options: OpenOptions;
-  /** Without what lies below the low end of the log. */
+  /** Excludes the files before the start of the log. */
   readonly files: readonly string[];
-  /** Left below it by a trim that was cut off. */
+  /** Files before the start of the log, left by an interrupted trim. */
   readonly trimmed: readonly string[];
   readonly superblock: Superblock;
   readonly found: SlotScan;
-  /** Header records that are known again, and written last. */
+  /** Reconstructed header records, which are written last. */
   repairs: readonly HeaderRepair[];
-  /** Ops whose header record becomes zeros again. */
+  /** Ops whose header slot is reset to zeros. */
   emptied: readonly number[];
   mended: number;
   checkpoints: ReadonlyMap<string, number>;
@@ -90,7 +90,8 @@ export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, L
           (next) => readHeaders(opening, next),
           (next) => scanSegments(opening, next),
           (next) => repairHeaders(opening, next),
-          // Before a record names what lies behind them: cut off in between, they would look like damage in the middle of the log.
+          // Clear torn writes before recording later prepares. After a crash in between, they would look like damage in
+          // the middle of the log.
           (next) => clearTornWrites(opening, next),
           (next) => writeHeaders(opening, next),
         ],
@@ -170,7 +171,7 @@ function removeLeftovers({ options, files, trimmed }: Opening, done: Done<LogErr
   if (unfinished.length > 0) options.mark?.('unfinished-file-removed');
   if (trimmed.length > 0) options.mark?.('trimmed-file-removed');
   const leftovers = [...unfinished, ...trimmed];
-  // Also without leftovers: a name that was not synced yet may be all there is of a file in use.
+  // Sync the directory even without leftovers, because the name of a file in use may not be durable yet.
   inTurn<LogError>(
     [
       (next) => eachInTurn(leftovers, (file, finished) => withDisk((end) => disk.remove(file, end))(finished), next),
@@ -180,7 +181,7 @@ function removeLeftovers({ options, files, trimmed }: Opening, done: Done<LogErr
   );
 }
 
-/** By name and size; whether they are intact is seen when they are read. */
+/** Lists names and sizes only. A checkpoint is checked when it is read. */
 function listCheckpoints(opening: Opening, done: Done<LogError>): void {
   listCheckpointFiles(opening.options.disk, opening.files, (listed) => {
     if (!listed.ok) return done(err(diskFailure(listed.error)));
@@ -192,7 +193,7 @@ function listCheckpoints(opening: Opening, done: Done<LogError>): void {
 const numberedFiles = (files: readonly string[]): { readonly kind: FileKind; readonly sequence: number }[] =>
   (['headers', 'segment'] as const).flatMap((kind) => sequencesOf(files, kind).map((sequence) => ({ kind, sequence })));
 
-/** A killed process leaves writes that can be read and are not durable: nothing is believed before it is synced. */
+/** Syncs the files before trusting them: a killed process can leave writes that are readable but not durable. */
 function syncFiles({ options, files }: Opening, done: Done<LogError>): void {
   const sync = ({ kind, sequence }: { kind: FileKind; sequence: number }, finished: Done<LogError>): void =>
     withDisk((end) => options.disk.sync(fileName(kind, sequence), end))(finished);
@@ -201,7 +202,7 @@ function syncFiles({ options, files }: Opening, done: Done<LogError>): void {
 
 const damaged = (file: string, message: string): LogError => ({ kind: 'damaged', message, file });
 
-/** Size and file header. A damaged header is written again, since all it says is known otherwise. */
+/** Checks the size and file header. A damaged header is rewritten, because its fields are known from elsewhere. */
 function openNumbered(opening: Opening, kind: FileKind, sequence: number, done: Done<LogError>): void {
   const { options, superblock } = opening;
   const { disk } = options;
@@ -254,7 +255,7 @@ function readHeaders(opening: Opening, done: Done<LogError>): void {
   const { geometry, trim } = superblock;
   const lowest = headerPlace(geometry, trim.op).sequence;
   const gap = sequences.findIndex((sequence, i) => sequence !== lowest + i);
-  // A trim beyond the highest headers file leaves none; should there be prepares, their scan says that it is missing.
+  // A trim beyond the highest headers file leaves none. If prepares exist, their scan reports the missing file.
   const isMissing = sequences.length === 0 ? trim.op === 1 : gap >= 0;
   if (isMissing) {
     const file = fileName('headers', lowest + Math.max(0, gap));
@@ -292,7 +293,7 @@ function scanSegments(opening: Opening, done: Done<LogError>): void {
         found.noteUsed(segment, place.offset + recordBytes(place.lengthBytes));
         found.ages.note(segment, header);
         if (op < found.lowest) return;
-        if (found.hasHeadersFor(op)) return found.noteWhole(header, place);
+        if (found.hasHeadersFor(op)) return found.noteIntact(header, place);
         const file = fileName('headers', headerPlace(superblock.geometry, op).sequence);
         orphan = damaged(file, `${file} is missing, and op ${op} is in the log. Restore it, or replace this replica.`);
       },
@@ -329,8 +330,8 @@ function repairHeader(opening: Opening, repair: HeaderRepair, done: Done<LogErro
 }
 
 /**
- * The block of header records that the first op has its own in; `changed` are those of them that are written anew. A whole
- * block: where the drive cannot read one, the system cannot write a part of it either.
+ * Writes the block that holds the header records of `ops`, with new records for those in `changed`. It writes the whole
+ * block, because a partial write to an unreadable block fails.
  */
 function writeRecords(
   { options, superblock, found }: Opening,
@@ -344,7 +345,7 @@ function writeRecords(
   disk.read(file, offset, blockBytes, (read) => {
     const own = ops.filter((op) => changed.has(op));
     if (read.ok && own.length === 0) return done(ok(undefined));
-    // What could not be read before may be readable now, and is worth more than what stood for it.
+    // A block that was unreadable may be readable now. Prefer its real contents to the placeholder.
     const block = read.ok ? read.value.slice() : bytes;
     for (const op of own) {
       const at = headerPlace(superblock.geometry, op).offset - offset;
@@ -362,7 +363,7 @@ function repairHeaders(opening: Opening, done: Done<LogError>): void {
 function writeHeaders(opening: Opening, done: Done<LogError>): void {
   const { options, superblock, found, repairs } = opening;
   const changed = new Set([...repairs.map(({ op }) => op), ...opening.emptied]);
-  // Also those with damage that stays: were the block unreadable, the next record could not be written into it.
+  // Include blocks whose damage remains: if one is unreadable, the next record could not be written into it.
   const blocks = new Map<string, [number, ...number[]]>();
   for (const op of new Set([...changed, ...found.damagedRecords()])) {
     const { sequence, offset } = headerPlace(superblock.geometry, op);
@@ -407,16 +408,16 @@ function clearTornWrites({ options, found }: Opening, done: Done<LogError>): voi
 
 function openedLog({ options, files, superblock, found, mended, checkpoints }: Opening): OpenedLog {
   const { geometry, trim } = superblock;
-  // A record that reads as zeros looks like room; its header record says that it is none.
+  // A damaged record that reads as zeros looks like free space, but its header record shows that it is used.
   const segments = sequencesOf(files, 'segment');
   const damaged = found.damagedPlaces();
   for (const { segment, offset, lengthBytes } of damaged.values()) {
-    // In a segment that is missing nothing is used: it may be made anew.
+    // A missing segment has no used space, and may be created again.
     if (segments.includes(segment)) found.noteUsed(segment, offset + recordBytes(lengthBytes));
   }
   const unplaced = found.damagedRecords().map((op) => [op, null] as const);
   const lost = new LostPrepares(found.index, new Map<number, Location | null>([...damaged, ...unplaced]));
-  // Appends go on where no segment up to the highest is missing, or they would run into the gap.
+  // Resume appends after the last missing segment, or they would run into the gap.
   const unbroken = segments.findLast((sequence) => !segments.includes(sequence - 1)) ?? trim.segment;
   const segment = Math.max(unbroken, ...found.usedEnd.keys());
   const headers = sequencesOf(files, 'headers');

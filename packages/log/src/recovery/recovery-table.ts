@@ -1,10 +1,11 @@
 import { assert } from '@kimberlite/base';
 
-// Table D as data. H is the header record of an op, B its body: the newest intact prepare of this op, or what is left
-// of it. Row 0 (H bad and B intact: H is written again from B) was done when the log was opened, so `bad` with a whole
-// body occurs only where other damage might hide a newer one: B is bad then, unless that body is the very one that is asked for.
+// The rules for log slot recovery (Table D in docs/internals/protocol.md), as data. H is an op's header record, and B
+// its body: the newest intact prepare of the op, or its remains. Step 0, which rewrites a bad H from an intact B, ran
+// when the log was opened. A bad H with an intact body therefore remains only if other damage might hide a newer body.
+// B then counts as bad, unless it is exactly the wanted prepare.
 
-/** Seen from an id that is wanted at this op. */
+/** A record's state, compared with the id that is wanted at this op. */
 export type Seen = 'none' | 'bad' | 'wanted' | 'other';
 export type WantedVerdict = 'durable' | 'faulty' | 'missing';
 
@@ -15,7 +16,7 @@ interface Row<Kind, Verdict> {
   readonly why: string;
 }
 
-/** Row 1: the wanted id is known. */
+/** Step 1: the wanted id is known. */
 export const wantedRows: readonly Row<Seen, WantedVerdict>[] = [
   {
     header: ['none', 'bad', 'wanted', 'other'],
@@ -49,11 +50,11 @@ export const wantedRows: readonly Row<Seen, WantedVerdict>[] = [
   },
 ];
 
-/** Seen above the suffix while view = log view: `current` has the log view as its view. */
+/** A record's state above the suffix, while view = log view. `current` means that it is from the log view. */
 export type SeenAbove = 'none' | 'bad' | 'current' | 'other';
 export type AboveVerdict = 'durable' | 'faulty' | 'undecidable' | 'empty';
 
-/** Row 2: above the suffix. */
+/** Step 2: above the suffix. */
 export const aboveRows: readonly Row<SeenAbove, AboveVerdict>[] = [
   {
     header: ['none', 'bad', 'current', 'other'],

@@ -19,7 +19,7 @@ export interface Wanted {
   readonly suffix: readonly { readonly op: Op; readonly id: Checksum | null; readonly header: PrepareHeader | null }[];
 }
 
-/** B of Table D. `intact` is the prepare the header record names. */
+/** The body (B) in log slot recovery. `intact` means the prepare that the header record names. */
 export type BodyState = 'none' | 'bad' | 'intact';
 
 /** What opening the log found, by op from 1. */
@@ -46,17 +46,17 @@ function seenWanted(header: HeaderRecord, id: Checksum): Seen {
   return header.header.id === id ? 'wanted' : 'other';
 }
 
-/** Row 2 and the head: the highest op in the log, and what above it stays undecided. */
+/** Steps 2 and 3: finds the highest op in the log, and the undecided slots above it. */
 function findHead(source: SlotSource, wanted: Wanted): { readonly head: number; readonly undecided: readonly Op[] } {
   const suffixHead = wanted.suffix.reduce((highest, entry) => Math.max(highest, entry.op), 0);
-  // An unsettled log ends where its suffix was frozen; what lies higher belongs to nobody (pitfall 52).
+  // During a view change the log ends at its frozen suffix. Higher ops belong to no view (pitfall 52).
   if (wanted.view > wanted.logView) return { head: Math.max(suffixHead, wanted.base?.op ?? 0), undecided: [] };
   let head = Math.max(suffixHead, wanted.base?.op ?? 0);
   const undecidable: Op[] = [];
   // Never stops at a hole: an acknowledged op may lie above it (pitfall 47).
   for (let at = head + 1; at <= source.highest; at++) {
     const header = seenAbove(source.header(at), wanted.logView);
-    // A view has one prepare an op, so there is no newer one of it.
+    // A view has one prepare per op, so a prepare of the log view cannot have a newer one.
     const isCurrent = source.aside?.(at)?.view === wanted.logView;
     const verdict = decideAbove(header, isCurrent ? 'current' : seenBody(source.body(at), header));
     if (verdict === 'durable' || verdict === 'faulty') head = at;
@@ -69,7 +69,7 @@ function recoverSlot(source: SlotSource, at: number, id: Checksum | null, known:
   const record = source.header(at);
   const op = at as Op;
   if (id === null) {
-    // Blank. Only a slot that is certainly empty may be nacked (Table A.4).
+    // The id is unknown. Only a slot that is certainly empty may be nacked (Table A, entering a view).
     const intact = source.body(at) === 'intact';
     if (record.state === 'none' && !intact) return { op, id, header: null, state: 'missing' };
     const found = intact && record.state === 'header' ? { found: record.header } : {};
@@ -83,7 +83,7 @@ function recoverSlot(source: SlotSource, at: number, id: Checksum | null, known:
   return { op, id, header, state: decideWanted(seen, isAside ? 'wanted' : seenBody(source.body(at), seen)) };
 }
 
-/** Whether all up to the base is here too. Asked only of a log that nothing was let go of, so of a short one. */
+/** Whether the log also has every op up to the base. It scans only a log that was never trimmed, which is short. */
 function isWhole(source: SlotSource, base: number): boolean {
   if ((source.lowest ?? 1) > 1) return false;
   for (let op = 1; op <= base; op++) if (source.header(op).state !== 'header') return false;
@@ -91,8 +91,8 @@ function isWhole(source: SlotSource, base: number): boolean {
 }
 
 /**
- * A replica that has fetched a checkpoint has a gap below it, until the log is trimmed and after. What is damaged was here, and
- * can be mended.
+ * The highest op up to the base that has no record. State sync leaves such a gap below the fetched checkpoint. A
+ * damaged record is not a gap, because it can be repaired.
  */
 function missingTo(source: SlotSource, base: number): Op {
   let op = base;
@@ -100,7 +100,7 @@ function missingTo(source: SlotSource, base: number): Op {
   return op as Op;
 }
 
-/** Above the base, from the head down: what the log wants there is linked from above. */
+/** Recovers the slots above the base from the head down, so that each parent link gives the next wanted id. */
 function recoverSlots(source: SlotSource, wanted: Wanted, head: number): readonly RecoveredSlot[] {
   const suffix = new Map(wanted.suffix.map((entry) => [entry.op as number, entry]));
   const suffixHead = Math.max(0, ...suffix.keys());
@@ -111,15 +111,15 @@ function recoverSlots(source: SlotSource, wanted: Wanted, head: number): readonl
   for (let at = head; at > (wanted.base?.op ?? 0); at--) {
     const entry = suffix.get(at);
     const record = source.header(at);
-    // Above the suffix the log view's own records count by themselves: a view has one prepare an op.
+    // Above the suffix, a record of the log view needs no link, because a view has one prepare per op.
     const header = record.state === 'header' ? record.header : (source.aside?.(at) ?? null);
     const own: Checksum | null = at > suffixHead && header?.view === wanted.logView ? header.id : null;
     const found = recoverSlot(source, at, entry?.id ?? link ?? own, entry?.header ?? null);
-    // Trimmed, because a checkpoint covered it: that it is not here is no sign that it never was.
+    // A trimmed op may have been acknowledged, so it must not count as missing.
     const slot = at < lowest && found.state === 'missing' ? { ...found, state: 'faulty' as const } : found;
     link = slot.header === null ? null : slot.header.parent;
     if (slot.id !== null || slot.state !== 'missing') slots.push(slot);
-    // Far behind, and without the state yet that it fetches: there may be millions of ops down to the next that is here.
+    // A replica that is waiting for state sync may lack millions of ops. Skip to the next stored one.
     else if (at <= suffixLow) at = Math.min(at, Math.max(source.highest + 1, lowest));
   }
   return slots.reverse();

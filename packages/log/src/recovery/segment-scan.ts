@@ -21,7 +21,7 @@ export interface Damage {
   readonly segment: number;
   readonly offset: number;
   readonly lengthBytes: number;
-  /** Op of the frame when that is whole, so that only the prepare behind it is damaged. */
+  /** The frame's op if the frame is intact and only its prepare is damaged. */
   readonly op: number | null;
 }
 
@@ -41,8 +41,8 @@ export interface ScanOptions {
 }
 
 /**
- * The record at `at` of the window, or a block there that is none and not zero. Returns how far to go on, or 0 when the
- * record leaves the window.
+ * Visits the record, or the damaged block, at `at` in the window. Returns the bytes to advance, or 0 if the record
+ * extends beyond the window.
  */
 function scanAt(options: ScanOptions, window: Uint8Array, at: number, windowOffset: number): number {
   const { segment, identity, visitor } = options;
@@ -70,11 +70,11 @@ function scanAt(options: ScanOptions, window: Uint8Array, at: number, windowOffs
   return extent;
 }
 
-/** Visits what lies whole in a window that begins at a record or block. Returns how far that went. */
+/** Visits everything that lies fully in a window, which starts at a block. Returns the bytes consumed. */
 export function scanWindow(options: ScanOptions, window: Uint8Array, windowOffset: number): number {
   let at = 0;
   for (;;) {
-    // Most of a segment that is being filled: passed in one go.
+    // Skip zeros in one step: they are most of a segment that is being filled.
     at += Math.floor(zerosFrom(window, at) / blockBytes) * blockBytes;
     if (at >= window.length) break;
     const step = scanAt(options, window, at, windowOffset);
@@ -84,7 +84,7 @@ export function scanWindow(options: ScanOptions, window: Uint8Array, windowOffse
   return at;
 }
 
-/** Visits everything in a segment behind its file header, in order. Bytes handed out are views that do not last. */
+/** Visits everything after a segment's file header, in order. The bytes are views, valid only during the visit. */
 export function scanSegment(options: ScanOptions, done: (result: Result<void, DiskError>) => void): void {
   const file = fileName('segment', options.segment);
   const scanFrom = (offset: number): void => {

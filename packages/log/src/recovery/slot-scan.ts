@@ -6,7 +6,7 @@ import {
   type Geometry,
   headerPlace,
   headerRecordBytes,
-  isBehind,
+  isAfter,
   type Location,
   type LogIdentity,
 } from '../format/layout.ts';
@@ -23,8 +23,8 @@ export interface HeaderRepair {
 
 const none = new Uint8Array(headerRecordBytes);
 
-/** A whole prepare, and where it is. */
-export interface Whole {
+/** An intact prepare and its location. */
+export interface IntactPrepare {
   readonly header: PrepareHeader;
   readonly place: Location;
 }
@@ -35,29 +35,29 @@ interface Claim {
 }
 
 /**
- * What opening a log finds out about every op: the header records as they are on the disk, the newest intact prepare
- * of each op, and the damage between them. Lives until the log is recovered.
+ * What opening a log learns about each op: the header records on disk, the newest intact prepare, and the damage. It is
+ * kept until the log is recovered.
  */
 export class SlotScan {
-  /** The newest intact prepare of each op; after `planRepairs` only where its header record is, or will be, its own. */
+  /** The newest intact prepare of each op. After `planRepairs`, only those that a header record names or will name. */
   readonly index = new LocationIndex();
   readonly ages = new SegmentAges();
   readonly damage: Damage[] = [];
-  /** Whole prepares whose header record is damaged: the newest of each op. */
-  private readonly unrecorded = new Map<number, Whole>();
-  /** Offset behind the last used byte of each segment. */
+  /** The newest intact prepare of each op whose header record is damaged. */
+  private readonly unrecorded = new Map<number, IntactPrepare>();
+  /** Offset after the last used byte of each segment. */
   readonly usedEnd = new Map<number, number>();
   private readonly geometry: Geometry;
   private readonly identity: LogIdentity;
   private readonly mark: Required<MarkPort>['mark'];
   private readonly records = new Map<number, Uint8Array>();
-  /** Each record is checked once: restarts look at every one several times. */
+  /** Caches decoded records, because a restart reads each several times. */
   private readonly decoded = new Map<number, (HeaderRecord | undefined)[]>();
-  /** The lowest op the log still holds; of what lies below, records and prepares may be left that mean nothing. */
+  /** The lowest retained op. Leftover records and prepares below it are ignored. */
   readonly lowest: number;
   private highestHeader = 0;
   private badHeaders = 0;
-  /** Places that header records name in one segment, made when the scan of that segment meets damage. */
+  /** The locations that header records name in one segment. Built when the scan finds damage there. */
   private claims: { readonly segment: number; readonly byOffset: ReadonlyMap<number, Claim> } | null = null;
 
   constructor(geometry: Geometry, identity: LogIdentity, lowest: number, { mark }: MarkPort = {}) {
@@ -73,37 +73,37 @@ export class SlotScan {
     return this.lowest - ((this.lowest - 1) % this.geometry.headerSlots);
   }
 
-  /** Highest op with a header record, whole or damaged. */
+  /** Highest op with a header record, intact or damaged. */
   get highest(): number {
     return this.highestHeader;
   }
 
-  /** A record is damaged, so what its prepare was, and where, is not known. */
+  /** Whether a header record is damaged, so that the id and location of its prepare are unknown. */
   get hasBadHeaders(): boolean {
     return this.badHeaders > 0;
   }
 
-  /** The last place a header record names, or the beginning: all before it was synced before that record was written. */
+  /** The last location that a header record names, or the start of the log. Everything before it is synced. */
   lastNamed(lowestSegment: number): Location {
     let last: Location = { segment: lowestSegment, offset: 0, lengthBytes: 0 };
     for (let op = this.lowestRecorded; op <= this.highestHeader; op++) {
       const record = this.header(op);
-      if (record.state === 'header' && isBehind(record.place, last)) last = record.place;
+      if (record.state === 'header' && isAfter(record.place, last)) last = record.place;
     }
     return last;
   }
 
-  /** Whether the place lies before all that the log still holds, in a file that is kept for what is behind it. */
-  isLetGo(place: Pick<Location, 'segment' | 'offset'>): boolean {
+  /** Whether the location precedes all retained prepares, in a file that is kept for later ones. */
+  isBeforeRetained(place: Pick<Location, 'segment' | 'offset'>): boolean {
     for (let op = this.lowest; op <= this.highestHeader; op++) {
       const record = this.header(op);
-      if (record.state !== 'none' && (record.state === 'bad' || !isBehind(record.place, { ...place, lengthBytes: 0 })))
+      if (record.state !== 'none' && (record.state === 'bad' || !isAfter(record.place, { ...place, lengthBytes: 0 })))
         return false;
     }
     return this.lowest > 1;
   }
 
-  /** The records of one headers file, without its file header. Kept and written to. */
+  /** Adds the records of one headers file, without its file header. The scan keeps and modifies `bytes`. */
   addHeaders(sequence: number, bytes: Uint8Array): void {
     assert(bytes.length === this.geometry.headerSlots * headerRecordBytes, 'a headers file has its full size');
     this.records.set(sequence, bytes);
@@ -150,7 +150,7 @@ export class SlotScan {
     this.claims = null;
   }
 
-  /** Takes what a second reading of one record gave; returns its state. */
+  /** Replaces one record with the result of reading it again, and returns its state. */
   replace(op: number, bytes: Uint8Array): HeaderRecord['state'] {
     const before = this.header(op).state;
     this.setSlot(op, bytes);
@@ -159,18 +159,20 @@ export class SlotScan {
     return state;
   }
 
-  /** The scan has met it. Later ones of the same op are newer. */
-  noteWhole(header: PrepareHeader, place: Location): void {
+  /** Records an intact prepare. A later one of the same op supersedes it. */
+  noteIntact(header: PrepareHeader, place: Location): void {
     this.index.set(header.op, place, header.id);
     if (this.header(header.op).state === 'bad') this.unrecorded.set(header.op, { header, place });
   }
 
-  /** A whole prepare that may not be the newest of its op: damage might hide that. After `planRepairs`. */
-  aside(op: number): Whole | null {
+  /**
+   * An intact prepare that may not be the newest of its op, because damage might hide one. Valid after `planRepairs`.
+   */
+  aside(op: number): IntactPrepare | null {
     return this.index.place(op) === null ? (this.unrecorded.get(op) ?? null) : null;
   }
 
-  /** B of Table D, after `planRepairs`. */
+  /** The body (B) in log slot recovery. Valid after `planRepairs`. */
   body(op: number): BodyState {
     if (this.index.place(op) !== null) return 'intact';
     return this.header(op).state === 'none' ? 'none' : 'bad';
@@ -209,14 +211,14 @@ export class SlotScan {
     return this.damage.some((damage) => {
       if (damage.op !== null && damage.op !== op) return false;
       if (damage.op === null && this.isClaimed(damage)) return false;
-      return isBehind({ ...damage }, place);
+      return isAfter({ ...damage }, place);
     });
   }
 
   /**
-   * Brings header records and prepares into step: row 0 of Table D (damaged record, whole prepare), the record that a
-   * crash cut off after the prepare's sync, and a record whose prepare is whole only elsewhere. Afterwards every op in
-   * the index is one whose record names exactly that place, so that a later loss of the prepare is seen as one.
+   * Plans the header records to rewrite from intact prepares (step 0 of log slot recovery): those that are damaged,
+   * were lost in a crash after the prepare's sync, or name the wrong location. Afterwards each indexed op has a record
+   * that names exactly its location, so a later loss of the prepare is detected.
    */
   planRepairs(): readonly HeaderRepair[] {
     const repairs: HeaderRepair[] = [];
@@ -228,8 +230,8 @@ export class SlotScan {
         const same = this.index.holds(op, record.header.id);
         const samePlace = record.place.segment === place.segment && record.place.offset === place.offset;
         if (same && samePlace) continue;
-        // Of another id and older than the record: the record's own prepare is damaged, and stays the one wanted here.
-        if (!same && isBehind(record.place, place)) this.index.clear(op);
+        // An older prepare with another id: the recorded prepare is damaged, and remains the wanted one.
+        if (!same && isAfter(record.place, place)) this.index.clear(op);
         else repairs.push({ op, place });
         this.mark('header-record-moved');
       } else if (record.state === 'bad' && this.mayHideNewer(op, place)) {
@@ -243,7 +245,10 @@ export class SlotScan {
     return repairs;
   }
 
-  /** Slots that were never used and have a few bits in them: they count as empty from now on. Before the segments are scanned. */
+  /**
+   * Treats unused slots with a few corrupted bits as empty, and returns their ops. Call it before scanning the
+   * segments.
+   */
   emptyStray(): readonly number[] {
     const ops = this.damagedRecords().filter((op) => isNearlyZero(this.slot(op) ?? none));
     for (const op of ops) this.replace(op, none);
@@ -261,7 +266,7 @@ export class SlotScan {
     return ops;
   }
 
-  /** Takes a repair into the records kept here. */
+  /** Applies a repair to the records in memory. */
   repair(repair: HeaderRepair, prepareHeader: Uint8Array): void {
     const { op, place } = repair;
     assert(prepareHeader.length >= prepareHeaderBytes, 'a prepare starts with its header');
@@ -272,8 +277,8 @@ export class SlotScan {
   }
 
   /**
-   * The block of its headers file that the record of this op lies in, as it is known here. Written whole: where the drive
-   * cannot read a block, a write of a part of it fails as well.
+   * The block that holds this op's header record, as it is in memory. It must be written whole, because a partial write
+   * to an unreadable block fails.
    */
   recordsBlock(op: number): { readonly sequence: number; readonly offset: number; readonly bytes: Uint8Array } {
     const { sequence, offset } = headerPlace(this.geometry, op);
@@ -284,14 +289,14 @@ export class SlotScan {
   }
 
   /**
-   * What torn writes left and nothing names: zeros again, so that every byte of the log can be accounted for. While a
-   * header record is damaged nothing is cleared, since this may be the only trace of its prepare.
+   * The remains of torn writes that no record names. They are zeroed, so that every byte of the log is accounted for.
+   * Nothing is cleared while a header record is damaged, because it may be the only trace of that prepare.
    */
   clearable(): readonly Damage[] {
     return this.hasBadHeaders ? [] : this.damage.filter((damage) => !this.isClaimed(damage));
   }
 
-  /** Where prepares lie that their header records name and that are not intact, by op. After `planRepairs`. */
+  /** The locations of recorded prepares that are not intact, by op. Valid after `planRepairs`. */
   damagedPlaces(): ReadonlyMap<number, Location> {
     const places = new Map<number, Location>();
     for (let op = this.lowest; op <= this.highestHeader; op++) {

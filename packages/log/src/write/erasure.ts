@@ -24,7 +24,7 @@ export class Erasure {
     this.options = options;
   }
 
-  /** Nothing starts or completes any more. */
+  /** After this, no work starts and no callback runs. */
   stop(): void {
     this.stopped = true;
   }

@@ -17,27 +17,27 @@ export interface FileAllocatorOptions extends MarkPort {
   readonly disk: Disk;
   readonly identity: LogIdentity;
   readonly geometry: Geometry;
-  /** Sequence of the segment that is appended to, and where. */
+  /** Sequence of the current segment, and the offset of the next append. */
   readonly segment: number;
   readonly offset: number;
   /** Lowest and highest sequence of each kind that exists; the highest is one below the lowest when there is none. */
   readonly existing: Readonly<Record<FileKind, { readonly lowest: number; readonly highest: number }>>;
-  /** Bytes that new files leave free: the next checkpoint, which is what frees space, must find room. */
+  /** Bytes that new files must leave free for the next checkpoint, which is what frees space. */
   readonly reserveBytes: () => number;
   /** A file became ready. */
   readonly onReady: () => void;
-  /** An append waits for a file for which there is no space; or none does any more. */
+  /** Called with true when an append waits for a file that does not fit, and with false when none does any more. */
   readonly onFull: (full: boolean) => void;
   readonly onFailure: (error: DiskError) => void;
 }
 
-/** Failed attempts to make a file ahead of need are repeated no sooner than after this many appends. */
+/** Appends before a failed preallocation is tried again. */
 const retryAppends = 1024;
 
 /**
- * Hands out space and makes the next segment and headers file before they are needed, so that an append does not wait.
- * Want of space is met here, before anything of a record is written: ahead of need it is only noted (`lowOnSpace`); an
- * append that needs the file waits until there is room, which is looked for again when files went and when told to.
+ * Allocates space, and creates the next segment and headers file early so that appends do not wait. A full disk is
+ * detected here, before any part of a record is written. A failed preallocation only sets `lowOnSpace`. An append that
+ * needs the file waits until `freed` is called and the file fits.
  */
 export class FileAllocator {
   private readonly options: FileAllocatorOptions;
@@ -48,13 +48,13 @@ export class FileAllocator {
   private readonly making: Record<FileKind, boolean> = { segment: false, headers: false };
   private readonly needed: Record<FileKind, boolean> = { segment: false, headers: false };
   private readonly restAppends: Record<FileKind, number> = { segment: 0, headers: 0 };
-  /** Needed, and there was no space for it. */
+  /** Whether an append needs the file and it did not fit. */
   private readonly lacking: Record<FileKind, boolean> = { segment: false, headers: false };
   private stopped = false;
-  /** No headers file is asked for: the low end of the log is about to pass the highest one. */
+  /** Suspends the creation of headers files, because a trim is about to pass the highest one. */
   private headersHeld = false;
   private onIdle: (() => void)[] = [];
-  /** The last attempt to make a file of that kind ran out of space: where a small one fits, a large one may not. */
+  /** Whether the last attempt to create a file ran out of space. By kind, because a small file may still fit. */
   private readonly low: Record<FileKind, boolean> = { segment: false, headers: false };
 
   constructor(options: FileAllocatorOptions) {
@@ -86,7 +86,7 @@ export class FileAllocator {
     return this.offset + extentBytes <= this.options.geometry.segmentBytes;
   }
 
-  /** Space for a record, or null while the next segment is being made. */
+  /** Reserves space for a record. Null while the next segment is being created. */
   reserveBody(extentBytes: number, lengthBytes: number): Location | null {
     if (!this.fits(extentBytes)) {
       if (this.existing.segment === this.segment) return this.require('segment');
@@ -96,7 +96,7 @@ export class FileAllocator {
     assert(this.fits(extentBytes), 'the largest record fits an empty segment');
     const place = { segment: this.segment, offset: this.offset, lengthBytes };
     this.offset += extentBytes;
-    // Making a segment takes longer than filling the rest of one at full speed would, if it began late.
+    // Start on the next segment at once: creating it can take longer than filling the rest of this one.
     if (this.existing.segment === this.segment) this.prepare('segment');
     return place;
   }
@@ -137,14 +137,17 @@ export class FileAllocator {
   }
 
   /**
-   * The low end is going to move up to that headers file. When it passes the highest one, those in between are never
-   * made; and none is made above a gap before the superblock says where the log begins.
+   * Announces a trim up to this headers file. If that passes the highest one, the files in between are never created,
+   * and none may be created above the gap until the superblock records the trim.
    */
   holdHeaders(sequence: number): void {
     if (sequence > this.existing.headers + 1) this.headersHeld = true;
   }
 
-  /** The superblock says so now, and no file is being made. Returns the files that may go, lowest first. */
+  /**
+   * Call it once the superblock records the trim and no file is being created. Returns the files to remove, lowest
+   * first.
+   */
   moveLowEnd(lowest: Readonly<Record<FileKind, number>>): readonly string[] {
     assert(!this.making.segment && !this.making.headers, 'the low end moves while no file is being made');
     assert(lowest.segment <= this.segment, 'the segment that is appended to stays');
@@ -160,17 +163,17 @@ export class FileAllocator {
     return files;
   }
 
-  /** The next file could not be made ahead of need. */
+  /** Whether preallocating the next file ran out of space. */
   get lowOnSpace(): boolean {
     return this.low.segment || this.low.headers;
   }
 
-  /** An append waits for a file for which there is no space. */
+  /** Whether an append is waiting for a file that does not fit. */
   get isFull(): boolean {
     return this.lacking.segment || this.lacking.headers;
   }
 
-  /** There may be room again: the next file is tried without waiting. */
+  /** Space may have been freed: retries the next file at once. */
   freed(): void {
     for (const kind of ['segment', 'headers'] as const) {
       this.restAppends[kind] = 0;
@@ -190,7 +193,7 @@ export class FileAllocator {
 
   private require(kind: FileKind): null {
     this.needed[kind] = true;
-    // Not at each append that comes to wait: an attempt may cost as much as the file.
+    // Do not retry for each waiting append: a failed attempt may cost as much as creating the file.
     if (this.lacking[kind]) return null;
     this.restAppends[kind] = 0;
     this.prepare(kind);
@@ -228,7 +231,7 @@ export class FileAllocator {
     this.restAppends[kind] = retryAppends;
     if (!this.needed[kind]) return;
     this.setLacking(kind, true);
-    // A log that is being closed waits no longer for it.
+    // Wake a log that is closing, so that it stops waiting for this file.
     this.options.onReady();
   }
 

@@ -19,7 +19,7 @@ import { encodeRecordInto } from '../format/record.ts';
 import type { SegmentAges } from './segment-ages.ts';
 import { WriteBuffer } from './write-buffer.ts';
 
-/** Bytes of bodies in one write. Holds several of the largest prepares; what is over waits for the next sync. */
+/** Maximum bytes of bodies in one write. It holds several of the largest prepares; the rest waits for the next sync. */
 export const groupBytesMax = 8_388_608;
 
 interface Append {
@@ -30,7 +30,7 @@ interface Append {
 interface Placed {
   readonly prepare: Prepare;
   readonly place: Location;
-  /** The header record is durable; for those who ask for it alone. */
+  /** Called once the header record is durable. */
   readonly recorded?: () => void;
 }
 
@@ -48,18 +48,20 @@ export interface GroupCommitOptions extends MarkPort {
   readonly index: LocationIndex;
   readonly files: FileAllocator;
   readonly ages: SegmentAges;
-  /** Where appends go on after the opening. */
+  /** Where appends resume after opening. */
   readonly segment: number;
   readonly offset: number;
   readonly onFailure: (error: DiskError) => void;
 }
 
 /**
- * Two loops, each with at most one durable write under way: bodies into the segment, then header records. Whatever
- * waits when one ends shares the next. An append is complete when its body is durable (pitfall 20); its header record
- * is begun at once and never before, so that a torn body is never taken for one that was acknowledged (pitfall 63).
- * Damage to a body that strikes before its header record is durable, a few milliseconds, and together with a crash,
- * looks like a torn write: the price of one sync less in every acknowledgement, stated in the fault model.
+ * Runs two loops, each with at most one durable write in progress: bodies into the segment, then header records. All
+ * that waits when a write ends shares the next one.
+ *
+ * An append completes when its body is durable (pitfall 20). Its header record is written right after that and never
+ * before, so a torn body is never mistaken for an acknowledged one (pitfall 63). This saves a sync per acknowledgement,
+ * at a cost that the fault model states: if a body is damaged and the node crashes in the few milliseconds before its
+ * header record is durable, the damage looks like a torn write.
  */
 export class GroupCommit {
   private readonly options: GroupCommitOptions;
@@ -67,11 +69,11 @@ export class GroupCommit {
   private headers: Placed[] = [];
   private readonly bodyBuffer = new WriteBuffer();
   private readonly headerBuffer = new WriteBuffer();
-  /** Appends under way of what is in the log already. */
+  /** Appends in progress whose prepare is already in the log. */
   private known = 0;
-  /** How many appends of each op are not over, their header records included. */
+  /** By op, the number of appends that are unfinished, including their header records. */
   private readonly pending = new Map<number, number>();
-  /** Of bodies that wait or are being written. */
+  /** Bytes of the bodies that wait or are being written. */
   private bytesWaiting = 0;
   private bodiesBusy = false;
   private headersBusy = false;
@@ -83,7 +85,7 @@ export class GroupCommit {
   private hasSkipped = false;
   private onIdle: (() => void) | null = null;
 
-  /** All bodies before this place are durable, or nothing; behind it they are being written. */
+  /** Everything before this location is durable or unused. Bodies after it may be partly written. */
   durableEnd: { readonly segment: number; readonly offset: number };
 
   constructor(options: GroupCommitOptions) {
@@ -106,7 +108,7 @@ export class GroupCommit {
     this.pump();
   }
 
-  /** What waits to be written below `op` ends unwritten: the log is about to begin above it. */
+  /** Completes the waiting appends below `op` without writing them, because those ops are about to be trimmed. */
   dropWaiting(op: number): void {
     const dropped = this.bodies.filter(({ prepare }) => prepare.header.op < op);
     if (dropped.length === 0) return;
@@ -123,7 +125,7 @@ export class GroupCommit {
     return this.bytesWaiting;
   }
 
-  /** An append of the op is not over yet, its header record included. */
+  /** Whether an append of the op is unfinished, including its header record. */
   isPending(op: number): boolean {
     return this.pending.has(op);
   }
@@ -184,10 +186,10 @@ export class GroupCommit {
     });
   }
 
-  /** The lowest op that something is being written for, or waits to be. */
+  /** The lowest op with a write that is waiting or in progress. */
   lowestPending(): number {
     let lowest = Number.MAX_SAFE_INTEGER;
-    // One by one: while the disk is full there may be more of them than a call takes arguments.
+    // No spread: while the disk is full, there may be too many ops to pass as arguments.
     for (const op of this.pending.keys()) lowest = Math.min(lowest, op);
     return lowest;
   }
@@ -199,7 +201,7 @@ export class GroupCommit {
     else this.pending.set(op, left);
   }
 
-  /** An intact prepare is never written again: it is durable, or it would not be in the index. */
+  /** Completes an append of an indexed prepare without writing it again. Only durable prepares are in the index. */
   private confirm(append: Append, place: Location): void {
     const { op } = append.prepare.header;
     const { index, disk, mark, onFailure } = this.options;
@@ -219,7 +221,7 @@ export class GroupCommit {
     });
   }
 
-  /** Nothing completes any more. */
+  /** After this, no callback runs. */
   stop(): void {
     this.stopped = true;
   }
@@ -229,7 +231,7 @@ export class GroupCommit {
     this.pump();
   }
 
-  /** Starts what can start. Also called when a file became ready. */
+  /** Starts any writes that can start. Also called when a file becomes ready. */
   pump(): void {
     const { paused } = this;
     if (this.stopped || paused === 'running') return;
@@ -237,7 +239,7 @@ export class GroupCommit {
     if (!this.headersBusy && this.headers.length > 0) this.writeHeaders();
     if (paused !== null && !this.bodiesBusy && !this.headersBusy) return this.runPaused(paused);
     const busy = this.bodiesBusy || this.headersBusy || this.known > 0;
-    // What waits for room when the log is closed was promised to nobody.
+    // Closing does not wait for appends that lack disk space. They were never acknowledged.
     const waits = this.bodies.length > 0 && !this.options.files.isFull;
     const idle = !busy && !waits && this.headers.length === 0;
     if (idle && this.onIdle !== null) {
@@ -270,7 +272,7 @@ export class GroupCommit {
     const { disk, identity } = this.options;
     const { group, sizeBytes } = this.takeBodies();
     const first = group[0];
-    // The next file is being made; the allocator calls `pump` when it is there.
+    // The next file is being created. The allocator calls `pump` when it is ready.
     if (first === undefined) return this.options.mark?.('append-waits-for-file');
     const bytes = this.bodyBuffer.take(sizeBytes);
     for (const { prepare, place } of group) {
@@ -312,12 +314,15 @@ export class GroupCommit {
       this.options.index.set(prepare.header.op, place, prepare.header.id);
       this.headers.push({ prepare, place });
     }
-    // The next group is on its way before anybody is told of this one.
+    // Start the next group before running this group's callbacks.
     this.pump();
     for (const { done } of group) done();
   }
 
-  /** Everything that waits, up to the second append of one op: two writes to one slot never share a group (pitfall 46). */
+  /**
+   * Takes the waiting records, up to a second one of the same op. Two writes to a slot never share a group (pitfall
+   * 46).
+   */
   private takeHeaders(): readonly Placed[] {
     if (this.headers.length === 1) return this.headers.splice(0);
     const ops = new Set<number>();
@@ -358,7 +363,7 @@ export class GroupCommit {
     this.pump();
   }
 
-  /** Encodes header records as few writes: neighbouring slots become one. */
+  /** Encodes header records, merging adjacent slots into one write. */
   private encodeRuns(group: readonly Placed[]): readonly HeaderRun[] {
     const { geometry, identity } = this.options;
     const ordered = group.length === 1 ? group : [...group].sort((a, b) => a.prepare.header.op - b.prepare.header.op);

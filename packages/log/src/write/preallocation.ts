@@ -8,14 +8,14 @@ export interface PreallocationOptions {
   readonly disk: Disk;
   readonly identity: LogIdentity;
   readonly geometry: Geometry;
-  /** Bytes that must stay free beside the file. Left out: none. */
+  /** Bytes that must stay free after the file is created. @default 0 */
   readonly reserveBytes?: () => number;
 }
 
 /**
- * Makes a numbered file ready for use: zeros really written, its header, a sync, and only then its name, followed by a
- * sync of the directory (pitfall 27). A crash leaves a file of another name that the next open removes. Where there is
- * no space for all of it nothing of it stays: what is left of the disk may be just what a checkpoint needs.
+ * Creates a numbered file: writes its zeros and header, syncs it, and only then renames it and syncs the directory
+ * (pitfall 27). A crash leaves a temporary file, which the next open removes. A file that does not fit is removed,
+ * because a checkpoint may need the remaining space.
  */
 export function createNumberedFile(
   options: PreallocationOptions,
@@ -32,8 +32,8 @@ export function createNumberedFile(
     disk.remove(unfinished, (r) => next(r.ok || r.error.code === 'missing' ? ok(undefined) : err(r.error)));
   inTurn<DiskError>(
     [
-      // Asked first, so that a disk that is nearly full is not filled to its last byte at every attempt.
-      (next) => checkRoom(options, file, sizeBytes, next),
+      // Check first, so that each failing attempt does not fill the disk completely.
+      (next) => checkFreeSpace(options, file, sizeBytes, next),
       // Left behind by an attempt whose sync of the directory ran out of space.
       clear,
       (next) => disk.create(unfinished, sizeBytes, next),
@@ -49,7 +49,7 @@ export function createNumberedFile(
   );
 }
 
-function checkRoom(options: PreallocationOptions, file: string, sizeBytes: number, done: Done<DiskError>): void {
+function checkFreeSpace(options: PreallocationOptions, file: string, sizeBytes: number, done: Done<DiskError>): void {
   options.disk.free((free) => {
     if (!free.ok) return done(free);
     const wanted = sizeBytes + (options.reserveBytes?.() ?? 0);

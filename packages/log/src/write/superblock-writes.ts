@@ -13,7 +13,7 @@ import {
   writeSuperblock,
 } from '../format/superblock.ts';
 
-/** What a write changes; the rest stays. */
+/** The fields that a write changes. The others keep their values. */
 interface Change {
   readonly payload?: Uint8Array;
   readonly trim?: Trim;
@@ -27,8 +27,8 @@ export interface SuperblockWritesOptions {
 }
 
 /**
- * The replica's writes and the log's own, one at a time: two at once could leave no whole copy behind. What waits
- * shares the next.
+ * Serializes the superblock writes of the replica and the log, because two at once could leave no intact copy. Waiting
+ * changes share the next write.
  */
 export class SuperblockWrites {
   private readonly options: SuperblockWritesOptions;
@@ -53,13 +53,13 @@ export class SuperblockWrites {
     this.pump();
   }
 
-  /** Reads all copies, and writes those again that are not what was written last. `copies`: how many those were. */
+  /** Reads all copies and rewrites those that differ from the last write. Completes with their number. */
   mend(done: (copies: number) => void): void {
     this.mending.push(done);
     this.pump();
   }
 
-  /** Nothing completes any more. */
+  /** After this, no callback runs. */
   stop(): void {
     this.stopped = true;
   }

@@ -28,8 +28,8 @@ export interface TrimmingOptions extends MarkPort {
 }
 
 /**
- * Moves the low end of the log up. The superblock says so, durably, before a file is removed: from then on one that is
- * missing below is no loss, one that is left there no part of the log. Files go lowest first.
+ * Advances the start of the log. The superblock records the trim durably before any file is removed, so below that
+ * point a missing file is not damage and a leftover file is ignored. Files are removed lowest first.
  */
 export class Trimming {
   private readonly options: TrimmingOptions;
@@ -51,13 +51,13 @@ export class Trimming {
     this.asked = Math.max(this.asked, op);
     this.doom(op, keep);
     this.isAsked = true;
-    // Or the trim would wait for the room that it is to make.
+    // Otherwise the trim would wait for appends that need the space which it is to free.
     if (this.options.files.isFull) this.options.commit.dropWaiting(op);
     this.pump();
   }
 
-  /** What held a trim back may be over, and the room it makes be what everybody waits for. */
-  goOn(): void {
+  /** Retries a delayed trim. Waiting appends may need the space that it frees. */
+  retry(): void {
     if (this.asked <= this.lowest) return;
     this.isAsked = true;
     if (this.options.files.isFull) this.options.commit.dropWaiting(this.asked);
@@ -80,13 +80,13 @@ export class Trimming {
     this.pump();
   }
 
-  /** As the files are now: one that gets such a name later is another one. */
+  /** Marks checkpoint files for removal by their entries, so that a later file of the same name is kept. */
   private doom(op: number, keep: readonly CheckpointRef[]): void {
     const kept = new Set(keep.map(({ header }) => header.op as number));
     const newest = Math.max(0, ...kept);
     this.doomed.clear();
     for (const { file, entry, ...known } of this.checkpointFiles()) {
-      // Written, and whoever asks for the trim has not been told yet; or received, or to be gone on with.
+      // Keep a checkpoint that is newer than the caller knows of, or that is still being received.
       const isComing = known.op > newest || (known.type === 'receiving' && known.op >= op);
       if (!kept.has(known.op) && !isComing) this.doomed.set(file, entry);
     }

@@ -19,7 +19,7 @@ import {
 import { type CheckedEffect, type CommandRun, parseInput, runCommand } from './run-command.ts';
 import { nextTimer, withoutTimer, withTimer } from './timers.ts';
 
-/** Tells the host that a channel has new messages. */
+/** Notifies the host that a channel has new messages. */
 export interface ChannelNews {
   readonly type: 'BroadcastMessage';
   readonly topic: string;
