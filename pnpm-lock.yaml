@@ -48,6 +48,36 @@ importers:
         specifier: ^4.6.7
         version: 4.6.7
 
+  packages/backup:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/log':
+        specifier: workspace:*
+        version: link:../log
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../machine
+      '@kimberlite/node':
+        specifier: workspace:*
+        version: link:../node
+      '@kimberlite/replay':
+        specifier: workspace:*
+        version: link:../replay
+      '@kimberlite/tooling':
+        specifier: workspace:*
+        version: link:../tooling
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
+
   packages/base: {}
 
   packages/cli:
@@ -55,6 +85,9 @@ importers:
       '@kimberlite/auth':
         specifier: workspace:*
         version: link:../auth
+      '@kimberlite/backup':
+        specifier: workspace:*
+        version: link:../backup
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base

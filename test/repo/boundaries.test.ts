@@ -43,6 +43,11 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
     may: ['base', 'kernel', 'wire', 'client', 'tooling'],
     pure: false,
   },
+  backup: {
+    path: 'packages/backup',
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'machine', 'replay', 'tooling', 'node'],
+    pure: false,
+  },
   cli: {
     path: 'packages/cli',
     may: [
@@ -62,6 +67,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
       'dashboard',
       'drill',
       'import-export',
+      'backup',
     ],
     pure: false,
   },

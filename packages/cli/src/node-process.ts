@@ -1,14 +1,12 @@
 import {
   explainProblems,
   formatNode as formatDirectory,
-  formatRestored,
-  type LoadedConfig,
   loadConfig,
+  type LoadedConfig,
   type NodeConfig,
   StartError,
 } from '@kimberlite/node';
 import { CliFailure, fail } from '@kimberlite/tooling';
-import type { Foundation } from '@kimberlite/vsr';
 import type { Context } from './context.ts';
 
 /** Flags of `start` and `format` by key, and the file. */
@@ -31,16 +29,6 @@ export async function formatNode(config: NodeConfig): Promise<void> {
     await formatDirectory(config);
   } catch (error) {
     if (error instanceof StartError) throw fail('CannotFormat', error.message);
-    throw error;
-  }
-}
-
-/** A node of another cluster, which goes on from there. */
-export async function formatFrom(config: NodeConfig, foundation: Foundation, machineName?: string): Promise<void> {
-  try {
-    await formatRestored(config, foundation, machineName);
-  } catch (error) {
-    if (error instanceof StartError) throw fail('CannotRestore', error.message);
     throw error;
   }
 }

@@ -9,8 +9,8 @@ import type { Release } from './releases.ts';
 /** The modules that these tests load from a build, typed as they are in the working tree. */
 interface Modules {
   'cli/program': typeof import('../../../packages/cli/src/program.ts');
-  'cli/offline/directory': typeof import('../../../packages/cli/src/offline/directory.ts');
-  'cli/offline/whole-log': typeof import('../../../packages/cli/src/offline/whole-log.ts');
+  'backup/directory/directory': typeof import('../../../packages/backup/src/directory/directory.ts');
+  'backup/directory/whole-log': typeof import('../../../packages/backup/src/directory/whole-log.ts');
   'client/index': typeof import('@kimberlite/client');
   'client/machine/index': typeof import('@kimberlite/client/machine');
   'kernel/index': typeof import('@kimberlite/kernel');
@@ -60,8 +60,13 @@ export function buildRelease({ id, commit }: Release): Build {
   return buildAt(root);
 }
 
-/** Where release 0.1.0 keeps internal modules that have moved since. */
-const releasedPaths = { 'node/admin/metrics': 'node/metrics', 'vsr/execution/apply': 'vsr/apply' };
+/** Where earlier releases keep internal modules that have moved since. */
+const releasedPaths = {
+  'backup/directory/directory': 'cli/offline/directory',
+  'backup/directory/whole-log': 'cli/offline/whole-log',
+  'node/admin/metrics': 'node/metrics',
+  'vsr/execution/apply': 'vsr/apply',
+};
 
 function moduleIn(root, name) {
   return existsSync(join(root, 'packages', `${name.replace('/', '/src/')}.ts`)) ? name : releasedPaths[name];

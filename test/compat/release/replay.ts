@@ -12,8 +12,8 @@ export interface Trace {
 /** Replays a data directory from its first op with the code of `build`. */
 export function traceReplay(build: Build, path: string): Promise<Trace> {
   const vsr = build.load('vsr/index');
-  return build.load('cli/offline/directory').withDirectory(path, async (inspect) => {
-    const { reader, durable, head } = await build.load('cli/offline/whole-log').openWholeLog(inspect);
+  return build.load('backup/directory/directory').withDirectory(path, async (inspect) => {
+    const { reader, durable, head } = await build.load('backup/directory/whole-log').openWholeLog(inspect);
     const { checkpointInterval, foundedIn } = durable;
     const stateMachine = build.load('wire/index').createKernelStateMachine();
     const shared = { cluster: reader.superblock.cluster, hasher, stateMachine };

@@ -1,8 +1,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.ts';
-import { readCatalog, writeCatalog } from '../../../packages/cli/src/backup/catalog.ts';
-import { prune } from '../../../packages/cli/src/backup/retention.ts';
+import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
+import { readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
+import { prune } from '../../../packages/backup/src/archive/retention.ts';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { restoreOne, singleNode, startArchiver, statusOf, workspace } from './fixture.ts';
 

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatNode } from '@kimberlite/node';
 import { expect } from 'vitest';
-import { follow } from '../../../packages/cli/src/backup/follow.ts';
+import { follow } from '../../../packages/backup/src/network/follow.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cliInProcess, startCli } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';

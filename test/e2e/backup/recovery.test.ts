@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { backupProtocol } from '@kimberlite/node';
 import { expect, test, vi } from 'vitest';
-import { readPrepares } from '../../../packages/cli/src/backup/archive-files.ts';
-import { ArchiveWriter } from '../../../packages/cli/src/backup/archive-writer.ts';
-import { coveredTo, openArchive } from '../../../packages/cli/src/backup/archive.ts';
-import { logFileName, readCatalog, writeCatalog } from '../../../packages/cli/src/backup/catalog.ts';
-import { requestFrames } from '../../../packages/cli/src/backup/node-requests.ts';
+import { readPrepares } from '../../../packages/backup/src/archive/archive-files.ts';
+import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
+import { coveredTo, openArchive } from '../../../packages/backup/src/archive/archive.ts';
+import { logFileName, readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
+import { requestFrames } from '../../../packages/backup/src/network/node-requests.ts';
 import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { eraseLog, followHere, metricOf, restoreOne, singleNode, statusOf, workspace } from './fixture.ts';

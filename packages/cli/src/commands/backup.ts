@@ -1,27 +1,27 @@
-import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
-import { CliFailure, fail, syncPath, UsageFailure } from '@kimberlite/tooling';
+import { resolve } from 'node:path';
+import {
+  archiveCluster,
+  backUpCluster,
+  copyDirectory,
+  describeRange,
+  durationText,
+  type FollowEvent,
+} from '@kimberlite/backup';
+import { escapeControls } from '@kimberlite/base';
+import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type BackupFlags, networkBackup } from '../backup/network-backup.ts';
-import { type Context, examples, printJson, withCluster } from '../context.ts';
-import { expectMachine, machineFrom, machineOption } from '../machine-option.ts';
-import { requireDirectory } from '../offline/directory.ts';
-import { eraseCopy } from '../offline/erase-copy.ts';
-import { warnOfOmittedOps } from '../offline/omitted-ops.ts';
-import { repairCopy } from '../offline/repair-copy.ts';
+import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
+import { machineFrom, machineOption } from '../machine-option.ts';
 import { parseTtl } from '../security/arguments.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
-import { type Verified, verify } from './verify.ts';
 
-/** A node that lets go of files just when they are opened may leave a copy with a hole; then it is copied again. */
-const attemptsMax = 5;
-
-/**
- * What names other files before those: the superblock, then checkpoints, then the header records, then the prepares they
- * name. So whatever is named in the copy is in the copy.
- */
-const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as const;
+interface Flags extends ClusterOptions {
+  readonly machine?: string;
+  readonly follow?: boolean;
+  readonly retain?: number;
+  readonly baseEvery?: number;
+}
 
 export function addBackup(program: Command, context: Context): void {
   const command = withCluster(program.command('backup'), 'JSON')
@@ -46,10 +46,12 @@ export function addBackup(program: Command, context: Context): void {
       (text) => parseTtl(text, '--base-every'),
     )
     .option(...machineOption)
-    .action(async (directory: string, to: string | undefined, flags: BackupFlags) => {
+    .action(async (directory: string, to: string | undefined, flags: Flags) => {
       expectUsable(flags, to !== undefined);
-      if (to === undefined) return networkBackup(context, resolve(context.directory, directory), flags);
-      return backup(context, directory, to, flags.json === true, await machineFrom(context, flags.machine));
+      const path = resolve(context.directory, directory);
+      return to === undefined
+        ? fetchBackup(context, path, flags)
+        : copy(context, path, resolve(context.directory, to), flags);
     });
   examples(command, [
     ['back up a cluster over the network', 'kimberlite backup --endpoints ws://127.0.0.1:7001 backup-today'],
@@ -59,7 +61,7 @@ export function addBackup(program: Command, context: Context): void {
   ]);
 }
 
-function expectUsable({ endpoints, tokenFile, ca, follow, retain, baseEvery }: BackupFlags, isCopy: boolean): void {
+function expectUsable({ endpoints, tokenFile, ca, follow, retain, baseEvery }: Flags, isCopy: boolean): void {
   if (isCopy && (endpoints ?? tokenFile ?? ca ?? follow) !== undefined) {
     throw new UsageFailure(
       'A backup over the network takes one directory. Remove the data directory, or --endpoints, --token-file, --ca and --follow.',
@@ -69,55 +71,47 @@ function expectUsable({ endpoints, tokenFile, ca, follow, retain, baseEvery }: B
     throw new UsageFailure('--retain and --base-every need --follow.');
 }
 
-async function backup(
-  context: Context,
-  fromPath: string,
-  toPath: string,
-  json: boolean,
-  machine: LoadedMachine | null,
-): Promise<void> {
-  const from = resolve(context.directory, fromPath);
-  const to = resolve(context.directory, toPath);
-  requireDirectory(from);
-  if (!existsSync(join(from, 'superblock'))) {
-    throw fail(
-      'NoSuchDirectory',
-      `${from} is not a data directory: it has no superblock.`,
-      "Specify a node's data directory, such as .kimberlite/node-0",
-    );
+async function fetchBackup(context: Context, path: string, flags: Flags): Promise<void> {
+  const json = flags.json === true;
+  const options = { path, endpoints: endpointsOf(context, flags), machine: await machineFrom(context, flags.machine) };
+  if (flags.follow === true) {
+    const onEvent = (event: FollowEvent): void => printEvent(context, json, event);
+    return archiveCluster({ retainMs: flags.retain, baseEveryMs: flags.baseEvery, onEvent, ...options });
   }
-  if (existsSync(join(to, unfinishedSuperblock)))
-    throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or choose another path.');
-  if (existsSync(to)) throw fail('BackupExists', `${to} already exists.`, 'Choose another path.');
-  expectMachine(from, machine);
-  const check = (): Promise<Verified> => verify(context, to, undefined, machine);
-  let copy: CheckedCopy | null = null;
-  for (let attempt = 0; attempt < attemptsMax && problemOf(copy) !== null; attempt++) {
-    rmSync(to, { recursive: true, force: true });
-    try {
-      await createDirectory(to);
-      if (machine !== null) writeMachineMarker(to, machine.machine.name);
-      copyStateMarks(from, to);
-      copy = copyAll(from, to) ? await checkCopy(check, to) : null;
-      if (copy !== null && problemOf(copy) === null) copy = await withoutErasedData(check, to, copy);
-    } catch (error) {
-      rmSync(to, { recursive: true, force: true });
-      throw error;
-    }
-  }
-  const problem = problemOf(copy);
-  if (copy === null || problem !== null) {
-    rmSync(to, { recursive: true, force: true });
-    throw fail(
-      'BackupFailed',
-      `Could not make an intact copy: ${problem}.`,
-      'Run `kimberlite verify` on the source directory, or back up another node.',
-    );
-  }
-  const { document, repaired } = copy;
+  const taken = await backUpCluster(options);
+  if (taken === null) return;
+  const { cluster, op, position, stateHash } = taken;
+  if (json) return printJson(context, { ok: true, backup: path, cluster, position, stateHash, stateHashOp: op });
+  line(
+    context.terminal.out,
+    `${path}: cluster ${cluster}, to op ${op} (position ${position}), state hash ${stateHash}`,
+  );
+}
+
+function printEvent(context: Context, json: boolean, event: FollowEvent): void {
+  const { out, err, colors } = context.terminal;
+  const log = (text: string): void => line(out, `${new Date().toISOString()} ${text}`);
+  if (json) printJson(context, event);
+  if (event.event === 'gap' || event.event === 'problem') {
+    line(err, `${colors.red('error:')} ${event.message.split('\n').map(escapeControls).join('\n  ')}`);
+  } else if (json) return;
+  else if (event.event === 'following') {
+    log(`following cluster ${event.cluster} after op ${event.op}, retaining ${durationText(event.retainMs)}`);
+  } else if (event.event === 'base') {
+    log(`verified the base at op ${event.baseOp}: replayed to op ${event.op}, state hash ${event.stateHash}`);
+  } else log(`pruned to ${event.ranges.map(describeRange).join('; ')}`);
+}
+
+async function copy(context: Context, from: string, to: string, flags: Flags): Promise<void> {
+  const machine = await machineFrom(context, flags.machine);
+  const { document, repaired } = await copyDirectory({
+    from,
+    to,
+    machine,
+    reporter: terminalReporter(context.terminal),
+  });
   const { cluster, replica, committedAtLeast, position, stateHash, stateHashOp, omittedOps } = document;
-  warnOfOmittedOps(context.terminal, omittedOps);
-  if (json)
+  if (flags.json === true)
     return printJson(context, {
       ok: true,
       backup: to,
@@ -136,74 +130,4 @@ async function backup(
   );
   if (repaired > 0)
     line(context.terminal.out, `Repaired ${repaired} harmless problem(s) in the copy; ${from} is unchanged.`);
-}
-
-interface CheckedCopy extends Verified {
-  /** Problems that `verify` found in the copy before its repair. */
-  readonly repaired: number;
-}
-
-/** Verifies the copy. */
-type Check = () => Promise<Verified>;
-
-async function checkCopy(check: Check, path: string): Promise<CheckedCopy> {
-  const found = await check();
-  if (found.document.ok) return { repaired: 0, ...found };
-  try {
-    await repairCopy(path);
-  } catch (error) {
-    // The log does not open, and `verify` has said why.
-    if (error instanceof CliFailure) return { repaired: 0, ...found };
-    throw error;
-  }
-  // The repair has erased the omitted ops from the copy.
-  const { problems, omittedOps } = found.document;
-  return checkAgain(check, problems.length, omittedOps);
-}
-
-async function checkAgain(check: Check, repaired: number, omittedOps: readonly number[]): Promise<CheckedCopy> {
-  const found = await check();
-  return { ...found, repaired, document: { ...found.document, omittedOps } };
-}
-
-async function withoutErasedData(check: Check, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
-  const { unerased, leftovers, repaired, document } = copy;
-  for (const file of leftovers) rmSync(join(path, file));
-  syncPath(path);
-  if (unerased === null) return copy;
-  await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
-  return checkAgain(check, repaired, document.omittedOps);
-}
-
-function problemOf(copy: CheckedCopy | null): string | null {
-  if (copy === null) return 'the node kept changing its files during the copy';
-  return copy.document.problems[0]?.message ?? copy.gap;
-}
-
-/** Name of the copied superblock until all the rest is there: an interrupted backup is none, and cannot be restored. */
-const unfinishedSuperblock = 'unfinished-superblock';
-
-/** Into an empty directory. False when a file went away meanwhile. */
-function copyAll(from: string, to: string): boolean {
-  const files = new HeldFiles(from);
-  try {
-    for (const pattern of order) {
-      files.holdNew();
-      for (const [name, place] of files.places) {
-        if (!pattern.test(name)) continue;
-        const copy = join(to, name === 'superblock' ? unfinishedSuperblock : name);
-        copyFileSync(place, copy, constants.COPYFILE_FICLONE);
-        syncPath(copy);
-      }
-    }
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  } finally {
-    files.release();
-  }
-  syncPath(to);
-  renameSync(join(to, unfinishedSuperblock), join(to, 'superblock'));
-  syncPath(to);
-  return true;
 }

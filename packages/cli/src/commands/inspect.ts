@@ -1,27 +1,28 @@
 import { resolve } from 'node:path';
-import { checkpointParts, epochOf, formatView, prepareBody, unreachable, viewInEpoch } from '@kimberlite/base';
 import {
-  type CheckpointInspection,
-  inspectCheckpoints,
-  inspectOp,
-  inspectSuperblock,
-  type HeaderRecord,
-  listLog,
-  type OpInspection,
-  type SuperblockInspection,
-} from '@kimberlite/log';
-import { fail, UsageFailure } from '@kimberlite/tooling';
-import { decodeBatch, decodeDurableState } from '@kimberlite/vsr';
-import { decodeCommands, toJson } from '@kimberlite/wire';
+  checkpointRows,
+  type CommandFilter,
+  commandTypeOf,
+  describeGap,
+  describeRange,
+  durationText,
+  findCommands,
+  inspectArchive,
+  isArchive,
+  opDocument,
+  superblockDocument,
+  timeText,
+  walRows,
+} from '@kimberlite/backup';
+import { epochOf, escapeControls, formatView, unreachable, viewInEpoch } from '@kimberlite/base';
+import { counted, UsageFailure } from '@kimberlite/tooling';
+import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import { isArchive } from '../backup/catalog.ts';
-import { showArchive } from '../backup/show-archive.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { machineOption } from '../machine-option.ts';
-import { completed, withDirectory } from '../offline/directory.ts';
-import { type CommandFilter, showCommands } from '../offline/show-commands.ts';
-import { parseMoment } from '../offline/target.ts';
+import { machineFrom, machineOption } from '../machine-option.ts';
 import { table } from '../rows-table.ts';
+import { parseMoment } from '../target-flags.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 
 interface Flags extends CommandFilter {
@@ -109,9 +110,9 @@ async function show(context: Context, subject: Subject, flags: Flags): Promise<v
   }
   switch (subject.type) {
     case 'archive':
-      return showArchive(context, subject.path, flags.json === true);
+      return showArchive(context, subject.path, flags);
     case 'commands':
-      return showCommands(context, subject.path, { ...flags, last: natural('--last', flags.last ?? '50') });
+      return showCommands(context, subject.path, flags);
     case 'wal':
       return showWal(context, subject.path, subject.last, flags);
     case 'superblock':
@@ -125,19 +126,49 @@ async function show(context: Context, subject: Subject, flags: Flags): Promise<v
   }
 }
 
-async function showCheckpoints(context: Context, path: string, flags: Flags): Promise<void> {
-  const found = await withDirectory(path, (options) =>
-    completed<readonly CheckpointInspection[]>((done) => inspectCheckpoints(options, done)),
+async function showArchive(context: Context, path: string, flags: Flags): Promise<void> {
+  const document = await inspectArchive(path);
+  if (flags.json === true) return printJson(context, document);
+  const { cluster, machine, retainMs, ranges, gaps, bases, logBytes } = document;
+  const { out, colors } = context.terminal;
+  line(out, `cluster    ${cluster}${machine === null ? '' : `, machine ${escapeControls(machine)}`}`);
+  if (retainMs !== null) line(out, `retention  ${durationText(retainMs)}`);
+  for (const range of ranges) line(out, `range      ${describeRange(range)}`);
+  for (const gap of gaps) line(out, colors.yellow(`missing    ${describeGap(gap)}`));
+  for (const { op, position, bytes, verified } of bases) {
+    line(out, `base       op ${op}, position ${position}, ${bytes} bytes, verified ${verified}`);
+  }
+  line(out, `log        ${logBytes} bytes`);
+}
+
+const cell = (value: unknown): string => escapeControls(String(value ?? ''));
+
+async function showCommands(context: Context, path: string, flags: Flags): Promise<void> {
+  const { terminal } = context;
+  const { last, count } = await findCommands(path, {
+    ...flags,
+    last: natural('--last', flags.last ?? '50'),
+    machine: await machineFrom(context, flags.machine),
+    reporter: terminalReporter(terminal),
+  });
+  if (flags.json === true) {
+    return printJson(context, { matches: count, rows: last.map((row) => ({ ...row, command: toJson(row.command) })) });
+  }
+  const cells = last.map(({ position, op, timestamp, outcome, command }) =>
+    [position, timeText(timestamp), op, commandTypeOf(command), command['tenantId'], command['table'], outcome].map(
+      cell,
+    ),
   );
-  const rows = found.map(({ op, ref, sizeBytes, problems }) => ({
-    op,
-    checksum: ref?.checksum ?? null,
-    contentBytes: ref?.contentBytes ?? null,
-    parts: ref === null ? null : checkpointParts(ref.contentBytes),
-    sizeBytes,
-    intact: problems.length === 0,
-    problems,
-  }));
+  if (count > 0)
+    line(terminal.out, table(terminal, ['position', 'time', 'op', 'type', 'tenant', 'table', 'outcome'], cells));
+  line(
+    terminal.err,
+    terminal.colors.dim(`${counted(count, 'command')}${last.length < count ? `, the last ${last.length} shown` : ''}`),
+  );
+}
+
+async function showCheckpoints(context: Context, path: string, flags: Flags): Promise<void> {
+  const rows = await checkpointRows(path);
   if (flags.json === true) return printJson(context, { checkpoints: rows });
   const { terminal } = context;
   if (rows.length === 0) return line(terminal.out, 'No checkpoints.');
@@ -154,30 +185,8 @@ async function showCheckpoints(context: Context, path: string, flags: Flags): Pr
   }
 }
 
-interface WalRow {
-  readonly op: number;
-  readonly state: 'intact' | 'damaged';
-  readonly view?: number;
-  readonly timestamp?: number;
-  readonly bytes?: number;
-  readonly id?: string;
-  readonly parent?: string;
-  readonly segment?: number;
-  readonly offset?: number;
-}
-
-function walRow(op: number, record: HeaderRecord): WalRow {
-  if (record.state !== 'header') return { op, state: 'damaged' };
-  const { view, timestamp, bodyLengthBytes, id, parent } = record.header;
-  const { segment, offset } = record.place;
-  return { op, state: 'intact', view, timestamp, bytes: bodyLengthBytes, id, parent, segment, offset };
-}
-
 async function showWal(context: Context, path: string, last: number, flags: Flags): Promise<void> {
-  const rows: WalRow[] = [];
-  await withDirectory(path, (options) =>
-    completed<void>((done) => listLog(options, (op, record) => void rows.push(walRow(op, record)), done)),
-  );
+  const rows = await walRows(path);
   const shown = rows.slice(-last);
   if (flags.json === true) return printJson(context, { ops: rows.length, rows: shown });
   const { terminal } = context;
@@ -201,20 +210,9 @@ async function showWal(context: Context, path: string, last: number, flags: Flag
 }
 
 async function showSuperblock(context: Context, path: string, flags: Flags): Promise<void> {
-  const found = await withDirectory(path, (options) =>
-    completed<SuperblockInspection>((done) => inspectSuperblock(options, done)),
-  );
-  if (!found.chosen.ok) throw fail('LogUnreadable', found.chosen.error.message);
-  const { cluster, replica, sequence, geometry, payload } = found.chosen.value;
-  const durable = decodeDurableState(payload);
-  if (!durable.ok) throw fail('LogUnreadable', `The superblock cannot be decoded: ${durable.error}.`);
-  const { view, logView, commit, checkpoint, suffix } = durable.value;
-  const copies = found.copies.map((copy) =>
-    copy.state === 'intact' ? { state: 'intact', sequence: copy.superblock.sequence } : copy,
-  );
-  const entries = suffix.map(({ op, id, header }) => ({ op, id, view: header?.view ?? null }));
-  const document = { cluster, replica, sequence, geometry, view, logView, commit, checkpoint, suffix: entries, copies };
+  const document = await superblockDocument(path);
   if (flags.json === true) return printJson(context, document);
+  const { cluster, replica, sequence, view, logView, commit, checkpoint, suffix, copies } = document;
   const { out } = context.terminal;
   line(out, `cluster     ${cluster}`);
   line(out, `replica     ${replica}`);
@@ -223,37 +221,12 @@ async function showSuperblock(context: Context, path: string, flags: Flags): Pro
   line(out, `commit      ${commit}   (lower bound, from the last superblock write)`);
   line(out, `checkpoint  ${checkpoint === 0 ? 'none' : checkpoint}`);
   line(out, `sequence    ${sequence}`);
-  line(out, `suffix      ${entries.map(({ op, id }) => `${op}:${id === null ? 'blank' : id.slice(0, 8)}`).join(' ')}`);
+  line(out, `suffix      ${suffix.map(({ op, id }) => `${op}:${id === null ? 'blank' : id.slice(0, 8)}`).join(' ')}`);
   for (const [number, copy] of copies.entries()) line(out, `copy ${number}      ${JSON.stringify(copy)}`);
 }
 
 async function showOp(context: Context, path: string, op: number, flags: Flags): Promise<void> {
-  const found = await withDirectory(path, (options) => completed<OpInspection>((done) => inspectOp(options, op, done)));
-  const document = opDocument(found);
+  const document = await opDocument(path, op);
   if (flags.json === true) return printJson(context, document);
   line(context.terminal.out, JSON.stringify(document, null, 2));
-}
-
-function opDocument({ op, file, offset, header, prepare }: OpInspection): object {
-  const record = { op, record: { file, offset, state: header.state } };
-  if (header.state !== 'header') {
-    throw fail(
-      'OpNotFound',
-      header.state === 'none'
-        ? `Op ${op} is not in this log.`
-        : `The header record of op ${op} is damaged (${file} at ${offset}).`,
-    );
-  }
-  const { view } = header.header;
-  const parts = { epoch: epochOf(view), viewInEpoch: viewInEpoch(view) };
-  const whole = { ...record, ...parts, header: header.header, place: header.place, intact: prepare !== null };
-  if (prepare === null) return whole;
-  const batch = decodeBatch(prepareBody(prepare));
-  if (!batch.ok) return { ...whole, body: { error: batch.error } };
-  const requests = batch.value.map(({ client, session, number, floor, body }) => {
-    const commands = body.length === 0 ? null : decodeCommands(body);
-    const decoded = commands === null ? [] : commands.ok ? commands.value.map(toJson) : { error: commands.error };
-    return { client, session, number, floor, registers: session === 0, commands: decoded };
-  });
-  return { ...whole, requests };
 }

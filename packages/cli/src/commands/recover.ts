@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { isEmptyDirectory } from '@kimberlite/backup';
 import { createDirectory, formatReplacement, type NodeConfig } from '@kimberlite/node';
 import { type Endpoints, fail, reportOf, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
@@ -49,12 +49,6 @@ export function addRecover(program: Command, context: Context): void {
 const vouch = ({ replica }: NodeConfig): string =>
   `If the old machine of replica ${replica} runs again alongside the new one, the cluster can lose acknowledged writes.\n` +
   'Switch it off and wipe its disk, then add --old-machine-is-gone.';
-
-/** What a new file system has, and what an interrupted format leaves: formatting looks into that, and finishes it. */
-const asGoodAsNothing = /^(lost\+found|unfinished-.*|(headers|segment)-00000001\.wal)$/;
-
-export const isEmptyDirectory = (path: string): boolean =>
-  !existsSync(path) || readdirSync(path).every((name) => asGoodAsNothing.test(name));
 
 function expectEmpty({ dataDir }: NodeConfig): void {
   if (isEmptyDirectory(dataDir)) return;

@@ -1,14 +1,12 @@
 import { resolve } from 'node:path';
-import type { NodeConfig } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
+import { restoreNode } from '@kimberlite/backup';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { machineFrom } from '../machine-option.ts';
-import { configFrom, formatFrom, type NodeFlags } from '../node-process.ts';
-import { type TargetFlags, targetOf, withTarget } from '../offline/target.ts';
-import { withReplay } from '../offline/whole-replay.ts';
+import { configFrom, type NodeFlags } from '../node-process.ts';
+import { type TargetFlags, targetOf, withTarget } from '../target-flags.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
-import { isEmptyDirectory } from './recover.ts';
 import { withConfigFlags } from './start.ts';
 
 type Flags = NodeFlags & TargetFlags & { readonly json?: boolean };
@@ -30,32 +28,14 @@ export function addRestore(program: Command, context: Context): void {
   ]);
 }
 
-function expectOther({ clusterId, dataDir }: NodeConfig, old: string): void {
-  if (clusterId === old) {
-    throw fail(
-      'SameCluster',
-      `The configuration has the same clusterId as the backup: ${old}.`,
-      'Set a new clusterId, because the old cluster may have acknowledged writes that the backup lacks.',
-    );
-  }
-  if (!isEmptyDirectory(dataDir)) {
-    throw fail('DirectoryNotEmpty', `${dataDir} is not empty.`, 'Choose another dataDir, or move this directory away.');
-  }
-}
-
 async function restore(context: Context, path: string, flags: Flags): Promise<void> {
   const { at: _at, before: _before, unchecked, ...nodeFlags } = flags;
   const until = targetOf(flags);
   const { config } = configFrom(context, nodeFlags);
   const { dataDir, replica, clusterId } = config;
-  const expect = (cluster: string): void => expectOther(config, cluster);
   const machine = await machineFrom(context, config.machine);
-  const options = { until, unchecked, expect, machine, terminal: context.terminal };
-  const restored = await withReplay(resolve(context.directory, path), options, async (replay) => {
-    const foundation = replay.foundation(clusterId, 'new');
-    await formatFrom(config, foundation, machine?.machine.name);
-    return { op: replay.op(), position: foundation.position, stateHash: foundation.stateHash };
-  });
+  const options = { until, unchecked, machine, reporter: terminalReporter(context.terminal) };
+  const restored = await restoreNode(resolve(context.directory, path), config, options);
   if (flags.json === true) return printJson(context, { ok: true, dataDir, clusterId, replica, ...restored });
   const { op, stateHash } = restored;
   line(

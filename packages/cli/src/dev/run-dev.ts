@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { expectMachine } from '@kimberlite/backup';
 import { type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
-import { expectMachine, machineFrom } from '../machine-option.ts';
+import { machineFrom } from '../machine-option.ts';
 import { configOfFile, formatNode } from '../node-process.ts';
 import { fileNames } from '../security/credential-files.ts';
 import { exportLines } from '../security/shell-lines.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { stableRead } from '../src/offline/stable-read.ts';
+import { stableRead } from '../src/stable-read.ts';
 
 /** Looks that find these, one after the other, while the superblock is written as often as `sequences` say. */
 function looks(found: readonly (string | Error)[], sequences: readonly number[]): Promise<string> {

@@ -1,14 +1,14 @@
 import type { LoadedMachine } from '@kimberlite/node';
 import { type Endpoints, fail } from '@kimberlite/tooling';
-import { ArchiveDamage } from './archive-files.ts';
-import { ArchiveWriter } from './archive-writer.ts';
-import { expectMachineOf } from './archive.ts';
-import { hasCatalog, type State } from './catalog.ts';
+import { ArchiveDamage } from '../archive/archive-files.ts';
+import { ArchiveWriter } from '../archive/archive-writer.ts';
+import { expectMachineOf } from '../archive/archive.ts';
+import { hasCatalog, type State } from '../archive/catalog.ts';
 import { fetchBase, verifyBase } from './fetch-base.ts';
 import { fetchLog } from './fetch-log.ts';
 import { requestOffer, SourceError } from './node-requests.ts';
-import { Reporter } from './reporter.ts';
-import { prune } from './retention.ts';
+import { MetricsReporter } from './metrics-reporter.ts';
+import { prune } from '../archive/retention.ts';
 import { Sources } from './sources.ts';
 import { firstOf } from './tasks.ts';
 
@@ -22,6 +22,8 @@ export interface BackupOptions {
   readonly machine: LoadedMachine | null;
   readonly signal: AbortSignal;
 }
+
+export type TakenBackup = State & { readonly cluster: string };
 
 export function giveUpWhenStuck(reasons: string, forMs: number): void {
   if (forMs < stuckMsMax) return;
@@ -53,7 +55,7 @@ export async function createArchive(
 }
 
 /** Takes one verified backup, which holds every write that was acknowledged before the call. */
-export async function takeBackup(options: BackupOptions): Promise<State & { readonly cluster: string }> {
+export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   const { path, endpoints, machine, signal } = options;
   if (hasCatalog(path)) {
     throw fail('BackupExists', `${path} already holds a backup.`, 'Choose another path, or extend it with --follow.');
@@ -74,6 +76,6 @@ export async function takeBackup(options: BackupOptions): Promise<State & { read
   writer.catalog.ranges = [fetched.range];
   const state = await verifyBase({ writer, sources, signal }, fetched, machine).catch(explainUnverified);
   await prune(writer, 0).catch(explainUnverified);
-  await new Reporter(writer, sources).send();
+  await new MetricsReporter(writer, sources).send();
   return { cluster: writer.catalog.origin.cluster, ...state };
 }

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { backupProtocol } from '@kimberlite/node';
 import { CliFailure } from '@kimberlite/tooling';
-import { ArchiveDamage } from './archive-files.ts';
-import { ArchiveWriter } from './archive-writer.ts';
-import { expectMachineOf, rangeRows, type RangeRow, timeText } from './archive.ts';
-import { hasCatalog, lastLog, type LogFile, logFileName, type State } from './catalog.ts';
+import { ArchiveDamage } from '../archive/archive-files.ts';
+import { ArchiveWriter } from '../archive/archive-writer.ts';
+import { expectMachineOf, rangeRows, type RangeRow, timeText } from '../archive/archive.ts';
+import { hasCatalog, lastLog, type LogFile, logFileName, type State } from '../archive/catalog.ts';
 import { type FetchedBase, fetchBase, verifyBase } from './fetch-base.ts';
 import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
-import { Reporter } from './reporter.ts';
-import { prune } from './retention.ts';
+import { MetricsReporter } from './metrics-reporter.ts';
+import { prune } from '../archive/retention.ts';
 import { Sources } from './sources.ts';
 import { archivedBy, type BackupOptions, createArchive, explainUnverified, giveUpWhenStuck } from './take-backup.ts';
 import { firstOf } from './tasks.ts';
@@ -137,22 +137,22 @@ async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 
 /** Runs the follower's tasks. They stop while a damaged log file is cut back. */
 async function extend(following: Following): Promise<never> {
   const { writer, sources, signal, onEvent } = following;
-  const reporter = new Reporter(writer, sources);
+  const metrics = new MetricsReporter(writer, sources);
   const onGap = (
     last: backupProtocol.OpMark,
     next: backupProtocol.OpMark,
     why: 'trimmed' | 'damaged' = 'trimmed',
   ): void => {
     if (!writer.isRestorable) return;
-    reporter.noteGap();
+    metrics.noteGap();
     onEvent(gapEvent(last, next, why));
   };
   let [waitMs, rewoundAtMs] = [0, Number.NEGATIVE_INFINITY];
   for (;;) {
     const damaged = await firstOf(signal, [
-      (stop) => fetchLog({ ...following, signal: stop }, { onCurrent: () => reporter.noteCurrent(), onGap }),
+      (stop) => fetchLog({ ...following, signal: stop }, { onCurrent: () => metrics.noteCurrent(), onGap }),
       (stop) => maintain({ ...following, signal: stop }, waitMs),
-      (stop) => reporter.run(stop),
+      (stop) => metrics.run(stop),
     ]);
     const { range } = writer;
     // A gap has begun a new range meanwhile, which does not need the file.

@@ -2,7 +2,7 @@ import type { ClusterId } from '@kimberlite/base';
 import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { stopAt, type Until } from '@kimberlite/replay';
 import { createReplay, type Replay, type Restoring, type StateMachine } from '@kimberlite/vsr';
-import { explainWrongMachine } from '../machine-option.ts';
+import { explainWrongMachine } from '../machine.ts';
 import { ArchiveDamage, readBase, readPrepares } from './archive-files.ts';
 import { type Base, baseFileName, type LogFile, logFileName, type State } from './catalog.ts';
 

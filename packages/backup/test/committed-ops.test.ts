@@ -1,7 +1,7 @@
 import { makePrepare, pipelineMax, type Prepare, type PrepareHeader, rootHeader } from '@kimberlite/base';
 import { nodeHasher } from '@kimberlite/node';
 import { expect, test } from 'vitest';
-import { CommittedOps } from '../src/backup/committed-ops.ts';
+import { CommittedOps } from '../src/network/committed-ops.ts';
 
 const root = rootHeader('a'.repeat(32), nodeHasher);
 

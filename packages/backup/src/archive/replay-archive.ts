@@ -1,10 +1,8 @@
 import { isDirectoryLocked } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
-import { CliFailure, fail } from '@kimberlite/tooling';
+import { CliFailure, fail, type Reporter } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { useOriginalCode } from '../machine-option.ts';
-import { line, type Terminal } from '../terminal.ts';
+import { useOriginalCode } from '../machine.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import {
   type Archive,
@@ -56,28 +54,27 @@ function outOfReach({ catalog }: Archive, until: Until, range: Range | undefined
   );
 }
 
-async function loadFirstIntact(options: Replaying, bases: readonly Base[], terminal: Terminal): Promise<Replay> {
+async function loadFirstIntact(options: Replaying, bases: readonly Base[], reporter: Reporter): Promise<Replay> {
   const [base, ...others] = bases as [Base, ...Base[]];
   try {
     return await loadBase(options, base);
   } catch (error) {
     if (!(error instanceof ArchiveDamage) || others.length === 0) throw error;
-    line(terminal.err, `Warning: ${error.describe()}. Using another base.`);
-    return loadFirstIntact(options, others, terminal);
+    reporter.note(`Warning: ${error.describe()}. Using another base.`);
+    return loadFirstIntact(options, others, reporter);
   }
 }
 
 /** Names what a replay to the end of the archive leaves out, or what may change its result. */
-async function warnOfEnd({ path, catalog, tornBytes }: Archive, terminal: Terminal): Promise<void> {
+async function warnOfEnd({ path, catalog, tornBytes }: Archive, reporter: Reporter): Promise<void> {
   const open = gapRows(catalog).find(({ beforeOp }) => beforeOp === null);
-  if (open !== undefined) line(terminal.err, `Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
+  if (open !== undefined) reporter.note(`Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
   if (await isDirectoryLocked(path)) {
-    line(
-      terminal.err,
+    reporter.note(
       'Warning: a follower is extending this archive. Stop it or use --at, so that all copies get the same state.',
     );
   } else if (tornBytes > 0) {
-    line(terminal.err, `Warning: omitted ${tornBytes} bytes of an unfinished write at the end of the archive.`);
+    reporter.note(`Warning: omitted ${tornBytes} bytes of an unfinished write at the end of the archive.`);
   }
 }
 
@@ -103,19 +100,18 @@ async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp
 export async function replayArchive(
   archive: Archive,
   { stateMachine, until, unchecked }: Pick<Replaying, 'stateMachine' | 'until' | 'unchecked'>,
-  terminal: Terminal,
+  reporter: Reporter,
 ): Promise<Replay> {
   const { path, catalog } = archive;
   const range = catalog.ranges.filter(hasBase).findLast((each) => basesFor(each, until).length > 0);
-  if (until === undefined) await warnOfEnd(archive, terminal);
+  if (until === undefined) await warnOfEnd(archive, reporter);
   else if (range === undefined || isKnownToEndBefore(range, until)) throw outOfReach(archive, until, range);
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
-  const progress = terminalReporter(terminal);
-  const onProgress = (op: number): void => progress.progress(() => `replaying op ${op} of ${last.end.op}`);
+  const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${last.end.op}`);
   const options = { path, origin: catalog.origin, stateMachine, until, unchecked, onProgress };
   try {
-    const replay = await loadFirstIntact(options, basesFor(range, until), terminal);
+    const replay = await loadFirstIntact(options, basesFor(range, until), reporter);
     const baseOp = replay.op();
     await replayLogs(options, replay, range.logs);
     if (until !== undefined && replay.op() > baseOp) await checkNextState(options, range, baseOp, replay.op());
@@ -125,7 +121,7 @@ export async function replayArchive(
   } catch (error) {
     return explainDamage(error);
   } finally {
-    progress.endProgress();
+    reporter.endProgress();
   }
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ArchiveWriter } from './archive-writer.ts';
-import { hasBase } from './catalog.ts';
+import type { ArchiveWriter } from '../archive/archive-writer.ts';
+import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
 import type { Sources } from './sources.ts';
 
@@ -9,7 +9,7 @@ const reportEveryMs = 30_000;
 const pollMs = 250;
 
 /** Reports an archive's successes and gaps to every reachable node, for its metrics. */
-export class Reporter {
+export class MetricsReporter {
   private readonly writer: ArchiveWriter;
   private readonly sources: Sources;
   private currentAtMs: number | null = null;

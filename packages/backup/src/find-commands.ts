@@ -1,20 +1,15 @@
-import { escapeControls } from '@kimberlite/base';
 import { isRecord, type Outcome } from '@kimberlite/kernel';
 import type { LoadedMachine } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
-import { counted } from '@kimberlite/tooling';
+import type { Reporter } from '@kimberlite/tooling';
 import type { AppliedRequest, StateMachine } from '@kimberlite/vsr';
-import { decodeCommands, decodeOutcomes, toJson } from '@kimberlite/wire';
-import { type Archive, describeGap, expectMachineOf, gapRows, timeText, withArchive } from '../backup/archive.ts';
-import { isArchive, lastLog } from '../backup/catalog.ts';
-import { basesFor, explainDamage } from '../backup/replay-archive.ts';
-import { loadBase, replayLogs } from '../backup/replay-range.ts';
-import { type Context, printJson } from '../context.ts';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { machineFrom, stateMachineOf } from '../machine-option.ts';
-import { table } from '../rows-table.ts';
-import { line, type Terminal } from '../terminal.ts';
-import { replayDirectory } from './whole-replay.ts';
+import { decodeCommands, decodeOutcomes } from '@kimberlite/wire';
+import { type Archive, describeGap, expectMachineOf, gapRows, withArchive } from './archive/archive.ts';
+import { isArchive, lastLog } from './archive/catalog.ts';
+import { basesFor, explainDamage } from './archive/replay-archive.ts';
+import { loadBase, replayLogs } from './archive/replay-range.ts';
+import { replayDirectory } from './directory/replay-directory.ts';
+import { stateMachineOf } from './machine.ts';
 
 export interface CommandFilter {
   /** A command's type, or the name of a machine's command. Case is ignored. */
@@ -23,15 +18,16 @@ export interface CommandFilter {
   readonly since?: Until;
 }
 
-interface Flags extends CommandFilter {
+export interface FindOptions extends CommandFilter {
+  /** How many matches to keep. */
   readonly last: number;
-  readonly json?: boolean;
-  readonly machine?: string;
+  readonly machine: LoadedMachine | null;
+  readonly reporter: Reporter;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-interface Found {
+export interface FoundCommand {
   readonly position: number;
   readonly op: number;
   readonly timestamp: number;
@@ -40,7 +36,7 @@ interface Found {
   readonly command: Fields;
 }
 
-const typeOf = (command: Fields): string => String(command[command['type'] === 'Call' ? 'name' : 'type']);
+export const commandTypeOf = (command: Fields): string => String(command[command['type'] === 'Call' ? 'name' : 'type']);
 
 function describe(outcome: Outcome): string {
   if (!outcome.ok) return outcome.error.code;
@@ -50,17 +46,17 @@ function describe(outcome: Outcome): string {
 /** The last commands that match a filter. Only a replay gives positions, because a retried request takes none. */
 class Matches {
   count = 0;
-  private found: Found[] = [];
-  private readonly flags: Flags;
+  private found: FoundCommand[] = [];
+  private readonly options: FindOptions;
   /** A replay that starts again repeats the positions up to this one. */
   private position = 0;
 
-  constructor(flags: Flags) {
-    this.flags = flags;
+  constructor(options: FindOptions) {
+    this.options = options;
   }
 
-  get last(): readonly Found[] {
-    return this.found.slice(-this.flags.last);
+  get last(): readonly FoundCommand[] {
+    return this.found.slice(-this.options.last);
   }
 
   /** The same machine, which also collects what it applies. */
@@ -76,7 +72,7 @@ class Matches {
   }
 
   private collect({ op, timestamp, body }: AppliedRequest, reply: Uint8Array): void {
-    const { type, tenant, since, last } = this.flags;
+    const { type, tenant, since, last } = this.options;
     // A time stands for its whole millisecond.
     if (since?.type === 'timestamp' && timestamp < since.timestamp - 999) return;
     const commands = decodeCommands(body);
@@ -88,7 +84,7 @@ class Matches {
       // A command that its idempotency id repeats has the position of the first.
       if (!isRecord(command) || position <= this.position || (outcome.ok && outcome.isReplay)) continue;
       this.position = position;
-      if (type !== undefined && typeOf(command).toLowerCase() !== type.toLowerCase()) continue;
+      if (type !== undefined && commandTypeOf(command).toLowerCase() !== type.toLowerCase()) continue;
       if (tenant !== undefined && Number(command['tenantId']) !== tenant) continue;
       if (since?.type === 'position' && position < since.position) continue;
       this.count += 1;
@@ -102,55 +98,43 @@ interface Search {
   readonly since: Until | undefined;
   readonly machine: LoadedMachine | null;
   readonly stateMachine: StateMachine<unknown>;
-  readonly terminal: Terminal;
+  readonly reporter: Reporter;
 }
 
 async function searchArchive(
   { path, catalog }: Archive,
-  { since, machine, stateMachine, terminal }: Search,
+  { since, machine, stateMachine, reporter }: Search,
 ): Promise<void> {
   expectMachineOf(path, catalog.origin, machine);
   const earlier = since?.type === 'timestamp' ? { ...since, timestamp: since.timestamp - 1000 } : since;
   const starts = catalog.ranges.map((range) => (earlier === undefined ? undefined : basesFor(range, earlier)[0]));
   const first = starts.findLastIndex((start) => start !== undefined);
-  const progress = terminalReporter(terminal);
   for (const [i, range] of catalog.ranges.entries()) {
     const base = starts[i] ?? range.bases[0];
     if (i < first || base === undefined) continue;
-    const onProgress = (op: number): void => progress.progress(() => `replaying op ${op} of ${lastLog(range).end.op}`);
+    const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${lastLog(range).end.op}`);
     const options = { path, origin: catalog.origin, stateMachine, onProgress };
     await loadBase(options, base)
       .then((replay) => replayLogs(options, replay, range.logs))
       .catch(explainDamage)
-      .finally(progress.endProgress);
+      .finally(reporter.endProgress);
   }
-  for (const gap of gapRows(catalog)) line(terminal.err, `Warning: the archive has a ${describeGap(gap)}.`);
+  for (const gap of gapRows(catalog)) reporter.note(`Warning: the archive has a ${describeGap(gap)}.`);
 }
 
-const cell = (value: unknown): string => escapeControls(String(value ?? ''));
+export interface FoundCommands {
+  readonly count: number;
+  /** The last of the matches, in order. */
+  readonly last: readonly FoundCommand[];
+}
 
-/** Replays a data directory or archive, and prints the commands that match. */
-export async function showCommands(context: Context, path: string, flags: Flags): Promise<void> {
-  const { terminal } = context;
-  const machine = await machineFrom(context, flags.machine);
-  const matches = new Matches(flags);
+/** Replays a data directory or archive, and collects the commands that match. */
+export async function findCommands(path: string, options: FindOptions): Promise<FoundCommands> {
+  const { since, machine, reporter } = options;
+  const matches = new Matches(options);
   const stateMachine = matches.observing(stateMachineOf(machine));
   if (isArchive(path))
-    await withArchive(path, (archive) =>
-      searchArchive(archive, { since: flags.since, machine, stateMachine, terminal }),
-    );
-  else await replayDirectory(path, { machine, expect: () => {}, terminal }, stateMachine);
-  const { last, count } = matches;
-  if (flags.json === true) {
-    return printJson(context, { matches: count, rows: last.map((row) => ({ ...row, command: toJson(row.command) })) });
-  }
-  const cells = last.map(({ position, op, timestamp, outcome, command }) =>
-    [position, timeText(timestamp), op, typeOf(command), command['tenantId'], command['table'], outcome].map(cell),
-  );
-  if (count > 0)
-    line(terminal.out, table(terminal, ['position', 'time', 'op', 'type', 'tenant', 'table', 'outcome'], cells));
-  line(
-    terminal.err,
-    terminal.colors.dim(`${counted(count, 'command')}${last.length < count ? `, the last ${last.length} shown` : ''}`),
-  );
+    await withArchive(path, (archive) => searchArchive(archive, { since, machine, stateMachine, reporter }));
+  else await replayDirectory(path, { machine, reporter }, stateMachine);
+  return { count: matches.count, last: matches.last };
 }

@@ -1,15 +1,12 @@
 import { manifestBytes } from '@kimberlite/base';
-import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
+import { isDirectoryLocked } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
-import { terminalReporter } from '../terminal-reporter.ts';
-import { stateMachineOf } from '../machine-option.ts';
-import { line, type Terminal } from '../terminal.ts';
+import type { VerifyOptions } from '../directory/verify-directory.ts';
+import { stateMachineOf } from '../machine.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import {
   type Archive,
-  describeGap,
-  describeRange,
   expectMachineOf,
   type GapRow,
   gapRows,
@@ -86,13 +83,7 @@ async function replayBases(options: Replaying, { bases, logs }: Range, toOp: num
   return reached;
 }
 
-interface VerifyOptions {
-  readonly toOp: number | undefined;
-  readonly machine: LoadedMachine | null;
-  readonly terminal: Terminal;
-}
-
-async function verifyOnce(archive: Archive, { toOp, machine, terminal }: VerifyOptions): Promise<ArchiveVerdict> {
+async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyOptions): Promise<ArchiveVerdict> {
   const { path, catalog, damaged, tornBytes } = archive;
   const { origin } = catalog;
   expectMachineOf(path, origin, machine);
@@ -103,13 +94,12 @@ async function verifyOnce(archive: Archive, { toOp, machine, terminal }: VerifyO
   }
   const running = await isDirectoryLocked(path);
   const problems = [...damaged.map((copy) => ({ offset: 0, ...copy })), ...sizeProblems(archive)];
-  const progress = terminalReporter(terminal);
-  const onProgress = (op: number): void => progress.progress(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
+  const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
   const options = { path, origin, stateMachine: stateMachineOf(machine), onProgress };
   let reached = { stateHash: '', stateHashOp: 0, position: 0 };
   for (const range of catalog.ranges) {
     reached =
-      (await replayBases(options, range, toOp ?? Number.POSITIVE_INFINITY, problems).finally(progress.endProgress)) ??
+      (await replayBases(options, range, toOp ?? Number.POSITIVE_INFINITY, problems).finally(reporter.endProgress)) ??
       reached;
   }
   const gaps = gapRows(catalog);
@@ -122,20 +112,3 @@ export const verifyArchive = (path: string, options: VerifyOptions): Promise<Arc
     (archive) => verifyOnce(archive, options),
     ({ ok }) => ok,
   );
-
-export function printArchiveVerdict({ out, colors }: Terminal, verdict: ArchiveVerdict): void {
-  const { cluster, running, stateHash, stateHashOp, position, tornBytes, ranges, gaps, problems } = verdict;
-  line(out, `archive of cluster ${cluster}${running ? ' (a follower is running on it)' : ''}`);
-  for (const range of ranges) line(out, describeRange(range));
-  if (stateHash !== '') line(out, `replayed to op ${stateHashOp} (position ${position}), state hash ${stateHash}`);
-  if (tornBytes > 0 && !running)
-    line(out, `${tornBytes} bytes of an unfinished write at the end; a follower clears them`);
-  for (const gap of gaps) line(out, colors.yellow(`! ${describeGap(gap)}: no restore can reach the states in between`));
-  for (const { file, offset, message } of problems) line(out, `${colors.red('✗')} ${file} at ${offset}: ${message}`);
-  if (verdict.ok) line(out, colors.green('✓ No damage found.'));
-  else
-    line(
-      out,
-      colors.red(`${problems.length} problem(s). Restores that need the damaged data fail; take a new backup.`),
-    );
-}

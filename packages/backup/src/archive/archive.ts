@@ -2,8 +2,8 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { backupProtocol, LoadedMachine } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
-import { requireDirectory } from '../offline/directory.ts';
-import { stableRead } from '../offline/stable-read.ts';
+import { requireDirectory } from '../directory/directory.ts';
+import { stableRead } from '../stable-read.ts';
 import { ArchiveDamage, readPrepares } from './archive-files.ts';
 import {
   type Catalog,

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type CheckpointManifest, checkpointParts } from '@kimberlite/base';
 import { backupProtocol, type LoadedMachine, nodeHasher } from '@kimberlite/node';
 import { fail, syncPath } from '@kimberlite/tooling';
-import { stateMachineOf } from '../machine-option.ts';
-import { checkedManifest } from './archive-files.ts';
-import { newestState } from './archive.ts';
-import { baseFileName, firstLog, type Range, type State } from './catalog.ts';
+import { checkedManifest } from '../archive/archive-files.ts';
+import { newestState } from '../archive/archive.ts';
+import { baseFileName, firstLog, type Range, type State } from '../archive/catalog.ts';
+import { loadBase, replayLogs } from '../archive/replay-range.ts';
+import { stateMachineOf } from '../machine.ts';
 import { type Fetching, offerFrom } from './fetch-log.ts';
 import { requestFrames, SourceError, type SourceNode } from './node-requests.ts';
-import { loadBase, replayLogs } from './replay-range.ts';
 import { Trimmed } from './sources.ts';
 
 /** Nodes do not keep a checkpoint for a backup, so a download starts again with the next one. */

@@ -1,7 +1,7 @@
 import type { Until } from '@kimberlite/replay';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
-import { wholeNumber } from '../context.ts';
+import { wholeNumber } from './context.ts';
 
 export interface TargetFlags {
   readonly at?: Until;

@@ -13,7 +13,7 @@ import {
   prepareHeaderBytes,
 } from '@kimberlite/base';
 import { nodeHasher } from '@kimberlite/node';
-import { ByteQueue } from './byte-queue.ts';
+import { ByteQueue } from '../byte-queue.ts';
 import { type Base, baseFileName, type LogFile, logFileName } from './catalog.ts';
 
 /** A file of an archive does not hold what the catalog says, or does not replay to the cluster's state. */

@@ -1,0 +1,143 @@
+import { constants, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
+import { CliFailure, fail, type Reporter, syncPath } from '@kimberlite/tooling';
+import { expectMachine } from '../machine.ts';
+import { requireDirectory } from './directory.ts';
+import { eraseCopy } from './erase-copy.ts';
+import { warnOfOmittedOps } from './omitted-ops.ts';
+import { repairCopy } from './repair-copy.ts';
+import { type Verified, verifyDirectory, type VerifyDocument } from './verify-directory.ts';
+
+/** A node that lets go of files just when they are opened may leave a copy with a hole; then it is copied again. */
+const attemptsMax = 5;
+
+/**
+ * What names other files before those: the superblock, then checkpoints, then the header records, then the prepares they
+ * name. So whatever is named in the copy is in the copy.
+ */
+const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as const;
+
+export interface CopyOptions {
+  /** Absolute paths. `to` must not exist. */
+  readonly from: string;
+  readonly to: string;
+  readonly machine: LoadedMachine | null;
+  readonly reporter: Reporter;
+}
+
+export interface DirectoryCopy {
+  /** The result of verifying the finished copy. */
+  readonly document: VerifyDocument;
+  /** The number of problems that were repaired in the copy. */
+  readonly repaired: number;
+}
+
+/** Copies a node's data directory, then verifies and repairs the copy. The node may be running. A failure leaves no copy. */
+export async function copyDirectory({ from, to, machine, reporter }: CopyOptions): Promise<DirectoryCopy> {
+  requireDirectory(from);
+  if (!existsSync(join(from, 'superblock'))) {
+    throw fail(
+      'NoSuchDirectory',
+      `${from} is not a data directory: it has no superblock.`,
+      "Specify a node's data directory, such as .kimberlite/node-0",
+    );
+  }
+  if (existsSync(join(to, unfinishedSuperblock)))
+    throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or choose another path.');
+  if (existsSync(to)) throw fail('BackupExists', `${to} already exists.`, 'Choose another path.');
+  expectMachine(from, machine);
+  const check = (): Promise<Verified> => verifyDirectory(to, { machine, reporter });
+  let copy: CheckedCopy | null = null;
+  for (let attempt = 0; attempt < attemptsMax && problemOf(copy) !== null; attempt++) {
+    rmSync(to, { recursive: true, force: true });
+    try {
+      await createDirectory(to);
+      if (machine !== null) writeMachineMarker(to, machine.machine.name);
+      copyStateMarks(from, to);
+      copy = copyAll(from, to) ? await checkCopy(check, to) : null;
+      if (copy !== null && problemOf(copy) === null) copy = await withoutErasedData(check, to, copy);
+    } catch (error) {
+      rmSync(to, { recursive: true, force: true });
+      throw error;
+    }
+  }
+  const problem = problemOf(copy);
+  if (copy === null || problem !== null) {
+    rmSync(to, { recursive: true, force: true });
+    throw fail(
+      'BackupFailed',
+      `Could not make an intact copy: ${problem}.`,
+      'Run `kimberlite verify` on the source directory, or back up another node.',
+    );
+  }
+  warnOfOmittedOps(reporter, copy.document.omittedOps);
+  return copy;
+}
+
+type CheckedCopy = Verified & DirectoryCopy;
+
+/** Verifies the copy. */
+type Check = () => Promise<Verified>;
+
+async function checkCopy(check: Check, path: string): Promise<CheckedCopy> {
+  const found = await check();
+  if (found.document.ok) return { repaired: 0, ...found };
+  try {
+    await repairCopy(path);
+  } catch (error) {
+    // The log does not open, and `verify` has said why.
+    if (error instanceof CliFailure) return { repaired: 0, ...found };
+    throw error;
+  }
+  // The repair has erased the omitted ops from the copy.
+  const { problems, omittedOps } = found.document;
+  return checkAgain(check, problems.length, omittedOps);
+}
+
+async function checkAgain(check: Check, repaired: number, omittedOps: readonly number[]): Promise<CheckedCopy> {
+  const found = await check();
+  return { ...found, repaired, document: { ...found.document, omittedOps } };
+}
+
+async function withoutErasedData(check: Check, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
+  const { unerased, leftovers, repaired, document } = copy;
+  for (const file of leftovers) rmSync(join(path, file));
+  syncPath(path);
+  if (unerased === null) return copy;
+  await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
+  return checkAgain(check, repaired, document.omittedOps);
+}
+
+function problemOf(copy: CheckedCopy | null): string | null {
+  if (copy === null) return 'the node kept changing its files during the copy';
+  return copy.document.problems[0]?.message ?? copy.gap;
+}
+
+/** Name of the copied superblock until all the rest is there: an interrupted backup is none, and cannot be restored. */
+const unfinishedSuperblock = 'unfinished-superblock';
+
+/** Into an empty directory. False when a file went away meanwhile. */
+function copyAll(from: string, to: string): boolean {
+  const files = new HeldFiles(from);
+  try {
+    for (const pattern of order) {
+      files.holdNew();
+      for (const [name, place] of files.places) {
+        if (!pattern.test(name)) continue;
+        const copy = join(to, name === 'superblock' ? unfinishedSuperblock : name);
+        copyFileSync(place, copy, constants.COPYFILE_FICLONE);
+        syncPath(copy);
+      }
+    }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw error;
+  } finally {
+    files.release();
+  }
+  syncPath(to);
+  renameSync(join(to, unfinishedSuperblock), join(to, 'superblock'));
+  syncPath(to);
+  return true;
+}

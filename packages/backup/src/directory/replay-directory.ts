@@ -1,0 +1,78 @@
+import { fileName, type InspectOptions } from '@kimberlite/log';
+import type { LoadedMachine } from '@kimberlite/node';
+import type { ReplayedLog, Until } from '@kimberlite/replay';
+import { fail, type Reporter } from '@kimberlite/tooling';
+import type { StateMachine } from '@kimberlite/vsr';
+import { expectMachine } from '../machine.ts';
+import { stableRead, superblockSequence } from '../stable-read.ts';
+import { replayChecked } from './checked-replay.ts';
+import { withDirectory } from './directory.ts';
+import { omittedOps, warnOfOmittedOps } from './omitted-ops.ts';
+import { openWholeLog } from './whole-log.ts';
+
+export interface ReplayOptions {
+  readonly until?: Until | undefined;
+  /** @default the table kernel */
+  readonly machine?: LoadedMachine | null;
+  /** Skips the comparison of a custom machine's replay with the states that the cluster had. */
+  readonly unchecked?: boolean | undefined;
+  /** Receives the source's cluster id before the replay begins, and may throw to refuse it. */
+  readonly expect?: (cluster: string) => void;
+  readonly reporter: Reporter;
+}
+
+/** Replays a data directory, or a copy of one. */
+export const replayDirectory = (
+  path: string,
+  options: ReplayOptions,
+  stateMachine: StateMachine<unknown>,
+): Promise<ReplayedLog> =>
+  stableRead({
+    sequence: () => withDirectory(path, superblockSequence),
+    read: () => withDirectory(path, (inspect) => replayWhole(inspect, path, options, stateMachine)),
+    isIntact: () => true,
+  });
+
+async function replayWhole(
+  inspect: InspectOptions,
+  path: string,
+  { until, machine = null, unchecked, expect, reporter }: ReplayOptions,
+  stateMachine: StateMachine<unknown>,
+): Promise<ReplayedLog> {
+  const { reader, durable, head, certain } = await openWholeLog(inspect);
+  expectMachine(path, machine);
+  expect?.(reader.superblock.cluster);
+  warnOfOmittedOps(reporter, omittedOps(reader));
+  // Its lowest segment is there from the beginning. Without it this is a part of a copy, however well it replays.
+  const lowest = fileName('segment', reader.superblock.trim.segment);
+  const isThere = await new Promise<boolean>((done) => inspect.disk.size(lowest, ({ ok }) => done(ok)));
+  if (!isThere)
+    throw fail(
+      'BackupDamaged',
+      `${lowest} is missing, so the copy is incomplete.`,
+      'Use another backup or data directory.',
+    );
+  const replayed = await replayChecked(
+    { path, machine, unchecked },
+    {
+      inspect,
+      reader,
+      durable,
+      to: head,
+      onProgress: (op) => reporter.progress(() => `replaying op ${op} of ${head}`),
+      ...(until === undefined ? {} : { until }),
+      stateMachine,
+    },
+  ).finally(reporter.endProgress);
+  const { stopped, checkpoints } = replayed;
+  // An op without a trace was never complete here, so this node has never acknowledged it.
+  const isLost = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
+  const isMissing = stopped !== null && stopped.op <= certain;
+  const problem = isLost || isMissing ? stopped : checkpoints[0];
+  if (problem === undefined) return replayed;
+  throw fail(
+    'BackupDamaged',
+    `op ${problem.op}: ${problem.message}`,
+    'Run `kimberlite verify` for details, and use another backup or data directory.',
+  );
+}

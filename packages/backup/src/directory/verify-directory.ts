@@ -1,0 +1,122 @@
+import { checkpointFile, type InspectOptions, type LogProblem, verifyLog, type VerifyReport } from '@kimberlite/log';
+import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
+import type { Reporter } from '@kimberlite/tooling';
+import { expectMachine, stateMachineOf } from '../machine.ts';
+import { stableRead, superblockSequence } from '../stable-read.ts';
+import { replayChecked } from './checked-replay.ts';
+import { completed, withDirectory } from './directory.ts';
+import { omittedOps } from './omitted-ops.ts';
+import { openWholeLog } from './whole-log.ts';
+
+type Problem = Omit<LogProblem, 'kind'> & {
+  readonly kind: LogProblem['kind'] | 'replay' | 'superblock' | 'checkpoint';
+};
+
+/** What `verify --json` prints. */
+export interface VerifyDocument {
+  readonly ok: boolean;
+  readonly stateHash: string;
+  /** The op whose state that is. */
+  readonly stateHashOp: number;
+  /** The end of the log: the highest op this replica holds. On a node that was stopped, or is idle, all of it is committed. */
+  readonly commit: number;
+  /** Of these it is certain from this directory alone; at most a pipeline less than `commit`. */
+  readonly committedAtLeast: number;
+  readonly position: number;
+  readonly cluster: string;
+  readonly replica: number;
+  readonly view: number;
+  /** A node had the directory open: what it wrote meanwhile is not in this. */
+  readonly running: boolean;
+  /** Pieces of writes that were cut off and never acknowledged; the next start clears them. */
+  readonly unfinished: number;
+  /** Intact ops after an apparently torn write, which were not replayed. */
+  readonly omittedOps: readonly number[];
+  readonly problems: readonly Problem[];
+}
+
+export interface Verified {
+  readonly document: VerifyDocument;
+  /** Why the replay ended before ops that the log holds. A node fetches the op from its peers; `restore` cannot. */
+  readonly gap: string | null;
+  /** The op of a requested erasure that the directory has not completed. */
+  readonly unerased: number | null;
+  /** Files of an interrupted write or trim. */
+  readonly leftovers: readonly string[];
+}
+
+export interface VerifyOptions {
+  /** Replays only up to this op. */
+  readonly toOp?: number | undefined;
+  readonly machine: LoadedMachine | null;
+  readonly reporter: Reporter;
+}
+
+/** Checks every byte of a data directory and replays its log. A node may be running on it. */
+export function verifyDirectory(path: string, options: VerifyOptions): Promise<Verified> {
+  return stableRead({
+    sequence: () => withDirectory(path, superblockSequence),
+    read: () => withDirectory(path, (inspect) => verifyOnce(inspect, path, options)),
+    isIntact: ({ document }) => document.ok,
+  });
+}
+
+async function verifyOnce(
+  inspect: InspectOptions,
+  path: string,
+  { toOp, machine, reporter }: VerifyOptions,
+): Promise<Verified> {
+  const running = await isDirectoryLocked(path);
+  const { reader, durable, head, certain } = await openWholeLog(inspect);
+  // A node marks its directory on its first start.
+  if (head > 0) expectMachine(path, machine);
+  const report = await completed<VerifyReport>((done) => verifyLog({ ...inspect, running, chainTo: certain }, done));
+  const to = Math.min(toOp ?? head, head);
+  const replayed = await replayChecked(
+    { path, machine },
+    {
+      inspect,
+      reader,
+      durable,
+      to,
+      onProgress: (op) => reporter.progress(() => `replaying op ${op} of ${head}`),
+      stateMachine: stateMachineOf(machine),
+    },
+  ).finally(reporter.endProgress);
+  // A checkpoint that the superblock does not name is a leftover: no start reads it, and a trim removes it.
+  const leftovers = report.checkpoints.filter(({ op }) => !durable.checkpoints.some(({ header }) => header.op === op));
+  const problems: Problem[] = report.problems.filter((problem) => !leftovers.some(({ file }) => file === problem.file));
+  for (const { file, offset, nextOp } of reader.damagedGaps) {
+    const message = `the prepare before op ${nextOp} is damaged and has no header record`;
+    problems.push({ file, offset, kind: 'prepare', message });
+  }
+  const { stopped } = replayed;
+  for (const { op, message } of replayed.checkpoints) {
+    if (!problems.some((other) => other.op === op)) {
+      problems.push({ file: checkpointFile(op), offset: 0, op, kind: 'checkpoint', message });
+    }
+  }
+  // Above what is certainly committed an op may be missing here: it is fetched from the others, or was never needed.
+  if (stopped !== null && stopped.op <= certain && !problems.some(({ op }) => op === stopped.op)) {
+    problems.push({ file: '', offset: 0, op: stopped.op, kind: 'replay', message: stopped.message });
+  }
+  const document = {
+    ok: problems.length === 0,
+    stateHash: replayed.stateHash,
+    stateHashOp: replayed.op,
+    commit: stopped === null ? head : replayed.op,
+    committedAtLeast: certain,
+    position: replayed.position,
+    cluster: reader.superblock.cluster,
+    replica: reader.superblock.replica,
+    view: durable.view,
+    running,
+    unfinished: report.unfinished.length,
+    omittedOps: omittedOps(reader),
+    problems,
+  };
+  const hasGap = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
+  const erasure = replayed.replay.erasure();
+  const unerased = report.needsErasure(erasure) ? erasure.op : null;
+  return { document, gap: hasGap ? stopped.message : null, unerased, leftovers: report.leftovers };
+}

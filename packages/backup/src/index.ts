@@ -1,0 +1,14 @@
+export { describeGap, describeRange, durationText, timeText } from './archive/archive.ts';
+export { isArchive } from './archive/catalog.ts';
+export { inspectArchive } from './archive/inspect-archive.ts';
+export { type ArchiveVerdict, verifyArchive } from './archive/verify-archive.ts';
+export { copyDirectory } from './directory/copy-directory.ts';
+export { checkpointRows, opDocument, superblockDocument, walRows } from './directory/inspect-directory.ts';
+export { warnOfOmittedOps } from './directory/omitted-ops.ts';
+export { verifyDirectory, type VerifyDocument } from './directory/verify-directory.ts';
+export { type CommandFilter, commandTypeOf, findCommands } from './find-commands.ts';
+export { expectMachine } from './machine.ts';
+export type { FollowEvent } from './network/follow.ts';
+export { archiveCluster, backUpCluster } from './network/network-backup.ts';
+export { replayBackup } from './replay-backup.ts';
+export { formatFrom, isEmptyDirectory, restoreNode } from './restore.ts';

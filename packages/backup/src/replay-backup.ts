@@ -1,0 +1,59 @@
+import type { ReplayedLog, Until } from '@kimberlite/replay';
+import { fail } from '@kimberlite/tooling';
+import type { Replay } from '@kimberlite/vsr';
+import { expectMachineOf, withArchive } from './archive/archive.ts';
+import { isArchive } from './archive/catalog.ts';
+import { replayArchive } from './archive/replay-archive.ts';
+import { replayDirectory, type ReplayOptions } from './directory/replay-directory.ts';
+import { stateMachineOf } from './machine.ts';
+
+/**
+ * Replays a data directory, backup or archive to its end, or up to `until`. Damage is an error, because a cluster that
+ * started from part of the data would hide the loss.
+ */
+export async function replayBackup(path: string, options: ReplayOptions): Promise<Replay> {
+  const { until, machine = null, unchecked, expect, reporter } = options;
+  const stateMachine = stateMachineOf(machine);
+  const { replay, begins } = isArchive(path)
+    ? await withArchive(path, async (archive) => {
+        expectMachineOf(path, archive.catalog.origin, machine);
+        expect?.(archive.catalog.origin.cluster);
+        return { replay: await replayArchive(archive, { stateMachine, until, unchecked }, reporter), begins: null };
+      })
+    : await replayDirectory(path, options, stateMachine);
+  if (until !== undefined && begins !== null) requireRetained(begins, until);
+  if (until !== undefined) requireThere(replay, until);
+  if (replay.op() === 0)
+    throw fail(
+      'BackupEmpty',
+      `${path} contains no ops to restore.`,
+      'Use `kimberlite format` to create an empty cluster.',
+    );
+  return replay;
+}
+
+function requireRetained(begins: ReplayedLog['begins'], until: Until): void {
+  const isGone = until.type === 'position' ? begins.position > until.position : begins.timestamp > until.timestamp;
+  if (isGone) {
+    const oldest = `position ${begins.position}, ${new Date(begins.timestamp / 1000).toISOString()}`;
+    throw fail(
+      'PositionGone',
+      `The log does not reach back that far: it begins at ${oldest}.`,
+      'Set --at to a later position or time.',
+    );
+  }
+}
+
+function requireThere(replay: Replay, until: Until): void {
+  if (replay.op() === 0) throw fail('NothingThen', 'Nothing had been written by then.', 'Set --at to a later time.');
+  if (until.type !== 'position' || replay.position() === until.position) return;
+  if (replay.position() > until.position) {
+    const problem = `Position ${until.position} is not in the backup that this cluster was restored from.`;
+    throw fail('PositionGone', problem, `Set --at to position ${replay.position()} or later.`);
+  }
+  throw fail(
+    'PositionAhead',
+    `The log ends at position ${replay.position()}.`,
+    'Set --at to that position or an earlier one.',
+  );
+}

@@ -1,0 +1,104 @@
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { formatFrom, replayBackup } from '@kimberlite/backup';
+import type { LoadedMachine } from '@kimberlite/node';
+import type { Until } from '@kimberlite/replay';
+import { fail, onInterrupt } from '@kimberlite/tooling';
+import type { Context } from '../context.ts';
+import { machineFrom } from '../machine-option.ts';
+import { configOfFile } from '../node-process.ts';
+import { type TargetFlags, targetOf } from '../target-flags.ts';
+import { terminalReporter } from '../terminal-reporter.ts';
+import { line } from '../terminal.ts';
+import { type DevCluster, nodesOf, planStart, wipeUnfinished, writeCluster, writeConfigs } from './layout.ts';
+import { takeLock } from './lock.ts';
+import { requireFreePorts } from './ports.ts';
+import { runDev } from './run-dev.ts';
+
+export interface ForkFlags extends TargetFlags {
+  readonly machine?: string;
+  readonly dataDir?: string;
+  readonly basePort: number;
+}
+
+/** Runs a dev cluster on a copy of the data in `from`. */
+export async function runFork(context: Context, from: string, flags: ForkFlags): Promise<0 | 1> {
+  const { dataDir, basePort } = flags;
+  const machine = await machineFrom(context, flags.machine);
+  const kept = dataDir === undefined ? null : resolve(context.directory, dataDir);
+  // Whoever else prepares a cluster there would take this half one for an interrupted one, and delete it; and we theirs.
+  const lock = kept === null ? null : takeLock(kept);
+  // From its start on the cluster looks after these itself. Until then the copy would be left behind, so this is in place
+  // before there is any.
+  const release = onInterrupt(() => {
+    giveUp();
+    process.exit(1);
+  });
+  const directory = kept ?? mkdtempSync(join(tmpdir(), 'kimberlite-fork-'));
+  const giveUp = (): void => {
+    if (kept === null) remove(directory);
+    else wipeUnfinished(kept);
+    lock?.release();
+  };
+  try {
+    await prepare(context, { from, at: targetOf(flags), unchecked: flags.unchecked, directory, basePort, machine });
+  } catch (error) {
+    giveUp();
+    throw error;
+  } finally {
+    release();
+  }
+  lock?.release();
+  try {
+    return await runDev(context, {
+      nodes: undefined,
+      directory,
+      basePort,
+      fresh: false,
+      restart: true,
+      verbose: false,
+      machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
+      afterwards: dataDir === undefined ? 'the copy is then deleted' : 'the data is kept',
+    });
+  } finally {
+    if (kept === null) remove(directory);
+  }
+}
+
+/** Again, if a file was just being made in it. */
+const remove = (directory: string): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+
+async function prepare(
+  context: Context,
+  options: {
+    readonly from: string;
+    readonly at: Until | undefined;
+    readonly unchecked: boolean | undefined;
+    readonly directory: string;
+    readonly basePort: number;
+    readonly machine: LoadedMachine | null;
+  },
+): Promise<void> {
+  const { from, at, unchecked, directory, basePort, machine } = options;
+  if (planStart(directory, undefined).type !== 'format') {
+    throw fail('DirectoryInUse', `${directory} already contains a cluster.`, 'Choose another --data-dir.');
+  }
+  // Of one that was killed: a directory that has something in it is not prepared.
+  wipeUnfinished(directory);
+  const nodes = nodesOf(directory, basePort, 3);
+  await requireFreePorts(nodes, false);
+  const clusterId = randomBytes(16).toString('hex');
+  const cluster: DevCluster = { clusterId, nodes: nodes.length, basePort, formatted: false };
+  const reporter = terminalReporter(context.terminal);
+  const replay = await replayBackup(from, { until: at, unchecked, machine, reporter });
+  writeCluster(directory, cluster);
+  writeConfigs(cluster, nodes);
+  for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
+    await formatFrom(config, replay.foundation(config.clusterId, 'new'), machine?.machine.name);
+  }
+  writeCluster(directory, { ...cluster, formatted: true });
+  const when = new Date(replay.timestamp() / 1000).toISOString();
+  line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
+}
