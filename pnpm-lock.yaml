@@ -41,9 +41,15 @@ importers:
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
+      '@peculiar/x509':
+        specifier: ^2.2.0
+        version: 2.2.0
       jose:
         specifier: ^6.2.0
         version: 6.3.1
+      reflect-metadata:
+        specifier: ^0.2.2
+        version: 0.2.2
       zod:
         specifier: ^4.6.7
         version: 4.6.7
@@ -133,9 +139,6 @@ importers:
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire
-      '@peculiar/x509':
-        specifier: ^2.2.0
-        version: 2.2.0
       cli-table3:
         specifier: ^0.6.5
         version: 0.6.5
@@ -145,9 +148,6 @@ importers:
       picocolors:
         specifier: ^1.1.1
         version: 1.1.1
-      reflect-metadata:
-        specifier: ^0.2.2
-        version: 0.2.2
       string-width:
         specifier: ^4.2.3
         version: 4.2.3

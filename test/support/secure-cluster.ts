@@ -7,7 +7,7 @@ import { createToken, generateSigningKey } from '@kimberlite/auth';
 import { protocolVersion } from '@kimberlite/base';
 import { clusterStatus, connect } from '@kimberlite/client';
 import { formatNode, startNode } from '@kimberlite/node';
-import { createAuthority, issueCertificate } from '../../packages/cli/src/security/certificates.ts';
+import { createAuthority, issueCertificate } from '@kimberlite/auth/certificates';
 import { temporaryDirectory } from './files.ts';
 import { planNode, randomId } from './nodes.ts';
 import { freeBasePort } from './ports.ts';

@@ -30,7 +30,7 @@ export { StartError } from './start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
 export { version } from './version.ts';
 export { decodeTextFile } from './platform/text-file.ts';
-export { clusterUri } from './security/certificates.ts';
+export { clusterUri } from '@kimberlite/base';
 export { checkSecurityFiles } from './security/node-security.ts';
 export { type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 export { requireMachine, writeMachineMarker } from './machine/machine-marker.ts';

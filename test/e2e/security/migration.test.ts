@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateSigningKey } from '@kimberlite/auth';
 import { expect, it } from 'vitest';
-import { createAuthority } from '../../../packages/cli/src/security/certificates.ts';
+import { createAuthority } from '@kimberlite/auth/certificates';
 import { RawClient } from '../../support/raw-client.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';

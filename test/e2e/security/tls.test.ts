@@ -4,7 +4,7 @@ import { createServer } from 'node:tls';
 import { checkSecurityFiles } from '@kimberlite/node';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { createAuthority } from '../../../packages/cli/src/security/certificates.ts';
+import { createAuthority } from '@kimberlite/auth/certificates';
 import { randomId } from '../../support/nodes.ts';
 import { SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
+import { authorityDaysDefault, certificateDaysDefault, createAuthority, dayMs } from '@kimberlite/auth/certificates';
 import type { NodeConfig } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
@@ -7,13 +8,12 @@ import { type Context, examples, printJson, wholeNumber, withJson } from '../con
 import { configOfFile } from '../node-process.ts';
 import { canonicalHost, lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security/arguments.ts';
 import {
-  authorityDaysDefault,
-  certificateDaysDefault,
-  createAuthority,
-  dayMs,
-  issueCertificate,
-} from '../security/certificates.ts';
-import { certificateFiles, fileNames, loopbackHosts, newAuthorityName } from '../security/credential-files.ts';
+  certificateFiles,
+  fileNames,
+  issueNodeCertificate,
+  loopbackHosts,
+  newAuthorityName,
+} from '../security/credential-files.ts';
 import { writeNewFiles } from '../security/new-files.ts';
 import { readAuthority } from '../security/read-keys.ts';
 import { line } from '../terminal.ts';
@@ -90,7 +90,7 @@ async function createCertificate(context: Context, flags: CreateFlags): Promise<
   const hosts = [...new Set([...(config ? hostsOf(config) : []), ...(flags.hosts ?? []), ...loopbackHosts])];
   const authority = readAuthority(path(flags.ca), path(flags.caKey ?? join(dirname(flags.ca), fileNames.caKey)));
   const days = Math.min(flags.days, (authority.expiresAtMs - Date.now()) / dayMs);
-  const { cert, key } = await issueCertificate({ authority, cluster, hosts, days });
+  const { cert, key } = await issueNodeCertificate({ authority, cluster, hosts, days });
   const name = config === undefined ? 'node' : `node-${config.replica}`;
   const files = writeNewFiles(path(flags.out), certificateFiles(name, { cert: cert + authority.intermediates, key }));
   const expiresAt = expiryOf(cert);

@@ -1,12 +1,13 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';
+import { createAuthority } from '@kimberlite/auth/certificates';
 import { CliFailure, fail } from '@kimberlite/tooling';
-import { createAuthority, issueCertificate } from '../security/certificates.ts';
 import {
   adminTokenFile,
   certificateFiles,
   fileNames,
+  issueNodeCertificate,
   loopbackHosts,
   newAuthorityName,
   signingKeyFiles,
@@ -38,7 +39,7 @@ export async function prepareCredentials(directory: string, cluster: DevCluster)
   const authority = replaceable(() => readAuthority(path(ca), path(caKey)));
   const key = replaceable(() => readSigningKey(path(signingKey)));
   for (let replica = 0; replica < cluster.nodes; replica++) {
-    const pair = await issueCertificate({ authority, cluster: cluster.clusterId, hosts: loopbackHosts });
+    const pair = await issueNodeCertificate({ authority, cluster: cluster.clusterId, hosts: loopbackHosts });
     replace(certificateFiles(`node-${replica}`, pair));
   }
   const token = await adminTokenFile(key, cluster.clusterId);

@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 import { posix } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';
+import { createAuthority, issueCertificate } from '@kimberlite/auth/certificates';
 import { checkConfig, explainProblems, formatAddress, isLoopback } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import { portsOf } from '../dev/layout.ts';
-import { createAuthority, issueCertificate } from '../security/certificates.ts';
 import {
   adminTokenFile,
   certificateFiles,

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { certificateDaysDefault } from '@kimberlite/auth/certificates';
 import { isLoopback } from '@kimberlite/node';
-import { certificateDaysDefault } from '../security/certificates.ts';
 import { adminTokenDays, fileNames, securityKeys } from '../security/credential-files.ts';
 import { exportLines, shellWord } from '../security/shell-lines.ts';
 import { clientEndpoints, type ClusterPlan } from './cluster-files.ts';

@@ -1,9 +1,9 @@
 import { isIP, isIPv6 } from 'node:net';
 import { domainToASCII } from 'node:url';
+import { dayMs } from '@kimberlite/auth/certificates';
 import { isHex128 } from '@kimberlite/base';
 import { parseAddress } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
-import { dayMs } from './certificates.ts';
 
 /** For `argParser`: a comma-separated list. Repeating the option extends it. */
 export const listOf =

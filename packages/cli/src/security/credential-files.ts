@@ -1,6 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { createToken, type SigningKeyPair } from '@kimberlite/auth';
-import { type CertificatePair, dayMs } from './certificates.ts';
+import {
+  type CertificateOptions,
+  type CertificatePair,
+  dayMs,
+  issueCertificate,
+  UnsupportedKeyError,
+} from '@kimberlite/auth/certificates';
+import { fail } from '@kimberlite/tooling';
 import type { NewFile } from './new-files.ts';
 
 /** The names shared by `init`, `dev --secure`, `cert` and `token`. */
@@ -19,6 +26,13 @@ export const loopbackHosts = ['localhost', '127.0.0.1', '::1'] as const;
 
 /** Unique, because a trust store holds two CAs during a rotation and finds them by name. */
 export const newAuthorityName = (): string => `Kimberlite CA ${randomBytes(4).toString('hex')}`;
+
+/** Issues a certificate from a CA that the user may have supplied. */
+export const issueNodeCertificate = (options: CertificateOptions): Promise<CertificatePair> =>
+  issueCertificate(options).catch((error: unknown) => {
+    if (!(error instanceof UnsupportedKeyError)) throw error;
+    throw fail('AuthorityInvalid', error.message, 'Use a P-256, P-384 or RSA key.');
+  });
 
 export const certificateFiles = (name: string, { cert, key }: CertificatePair): readonly NewFile[] => [
   { name: `${name}-key.pem`, text: key, isSecret: true },

@@ -1,8 +1,8 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import type { CertificatePair } from '@kimberlite/auth/certificates';
 import { decodeTextFile } from '@kimberlite/node';
 import { fail, reportOf, UsageFailure } from '@kimberlite/tooling';
-import type { CertificatePair } from './certificates.ts';
 
 /** Reads a key, certificate or token. An error never repeats a secret that was given in place of its path. */
 export function readCredential(path: string): string {

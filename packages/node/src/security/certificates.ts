@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { err, ok } from '@kimberlite/base';
+import { clusterUri, err, ok } from '@kimberlite/base';
 import type { NodeConfig } from '../config/config.ts';
 import { advertisedUrls } from '../network/node-addresses.ts';
 import type { FileSource } from './reloading-files.ts';
@@ -30,9 +30,6 @@ interface PemFile {
 }
 
 type Chain = readonly [leaf: X509Certificate, ...issuers: X509Certificate[]];
-
-/** The subject alternative name that makes a certificate one of this cluster's peers. */
-export const clusterUri = (cluster: string): string => `urn:kimberlite:cluster:${cluster}`;
 
 export const peerNameOf = ({ tlsPeerName, clusterId }: NodeConfig): string => tlsPeerName ?? clusterUri(clusterId);
 

@@ -1,7 +1,6 @@
 import { createPrivateKey, KeyObject, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
-import { clusterUri } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
+import { clusterUri } from '@kimberlite/base';
 
 /** A certificate and its private key, as PEM text. */
 export interface CertificatePair {
@@ -21,11 +20,16 @@ export interface CertificateOptions {
   readonly notBefore?: Date | undefined;
 }
 
+/** The CA's key is not a P-256, P-384 or RSA key. */
+export class UnsupportedKeyError extends Error {
+  override readonly name = 'UnsupportedKeyError';
+}
+
 export const authorityDaysDefault = 3650;
 /** Apple's platforms refuse server certificates that last over 825 days, even from a private CA. */
 export const certificateDaysDefault = 730;
 export const dayMs = 86_400_000;
-/** Lets a machine whose clock is behind accept a new certificate. */
+/** Lets a host whose clock is behind accept a new certificate. */
 const backdateMs = 3_600_000;
 /** X.509's limit. */
 const commonNameLengthMax = 64;
@@ -79,7 +83,7 @@ async function signerOf(pem: string) {
   const kind = key.asymmetricKeyDetails?.namedCurve ?? key.asymmetricKeyType ?? 'unknown';
   const signingAlgorithm = algorithmByKeyKind.get(kind);
   if (signingAlgorithm === undefined) {
-    throw fail('AuthorityInvalid', `The CA has an unsupported ${kind} key.`, 'Use a P-256, P-384 or RSA key.');
+    throw new UnsupportedKeyError(`The CA has an unsupported ${kind} key.`);
   }
   const der = key.export({ type: 'pkcs8', format: 'der' });
   const signingKey = await webcrypto.subtle.importKey('pkcs8', der, signingAlgorithm, false, ['sign']);
