@@ -1,4 +1,4 @@
-import { asUtf8, notText, readWhole, textOf } from '@kimberlite/import-export';
+import { asUtf8, notText, readWhole, textOf } from '@kimberlite/import-export/text';
 import { UsageFailure } from '@kimberlite/tooling';
 import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
 import type { Context } from './context.ts';

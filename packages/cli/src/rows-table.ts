@@ -1,5 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
-import { timestampText } from '@kimberlite/import-export';
+import { timestampText } from '@kimberlite/import-export/text';
 import type { ColumnTypes } from '@kimberlite/tooling';
 import CliTable from 'cli-table3';
 import { fitColumns, stackedRows } from './fit-table.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import type { Output } from '@kimberlite/import-export';
+import type { Output } from '@kimberlite/import-export/export';
 import picocolors from 'picocolors';
 import { escapingTerminal } from './escaping-terminal.ts';
 

@@ -1,17 +1,12 @@
 export { openCommandFile } from './commands/command-file.ts';
 export { importCommands } from './commands/import-commands.ts';
-export { type ExportFlags, exportTables } from './export/export-tables.ts';
-export { writeQueryCsv } from './export/query-csv.ts';
-export { type ExportProgress, fileSink, type Output, streamSink } from './export/sink.ts';
 export { escapeStyles } from './files/csv-lines.ts';
 export { encodingName } from './files/encoding.ts';
 export type { ImportFile } from './files/input.ts';
 export { fileFormats } from './files/open-records.ts';
-export { notText, readLines, readWhole, textOf } from './files/text.ts';
-export { asUtf8 } from './files/transcode.ts';
 export { checkName } from './rows/column-names.ts';
 export type { Pairs, RowFlags } from './rows/flags.ts';
 export { importRows, type RowsResult } from './rows/import-rows.ts';
 export type { ImportSummary } from './rows/summary.ts';
 export { timeZoneNamed } from './values/time-zone.ts';
-export { dateOrders, epochUnits, timestampText } from './values/timestamps.ts';
+export { dateOrders, epochUnits } from './values/timestamps.ts';

@@ -1,4 +1,4 @@
-import { writeQueryCsv } from '@kimberlite/import-export';
+import { writeQueryCsv } from '@kimberlite/import-export/export';
 import type { Plan } from '@kimberlite/kernel';
 import {
   answerTypes,

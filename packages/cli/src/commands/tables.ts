@@ -1,4 +1,4 @@
-import { timestampText } from '@kimberlite/import-export';
+import { timestampText } from '@kimberlite/import-export/text';
 import {
   ask,
   askWhole,

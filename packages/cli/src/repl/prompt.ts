@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import { unreachable } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
-import { notText, readLines, textOf } from '@kimberlite/import-export';
+import { notText, readLines, textOf } from '@kimberlite/import-export/text';
 import {
   ask,
   commandsIn,
