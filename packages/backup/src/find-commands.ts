@@ -81,7 +81,7 @@ class Matches {
     for (const [i, outcome] of outcomes.value.entries()) {
       const command = commands.value[i];
       const { position } = outcome;
-      // A command that its idempotency id repeats has the position of the first.
+      // A command that repeats an idempotency key has the position of the original.
       if (!isRecord(command) || position <= this.position || (outcome.ok && outcome.isReplay)) continue;
       this.position = position;
       if (type !== undefined && commandTypeOf(command).toLowerCase() !== type.toLowerCase()) continue;

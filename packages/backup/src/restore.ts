@@ -33,11 +33,11 @@ export async function formatFrom(config: NodeConfig, foundation: Foundation, mac
   }
 }
 
-/** What a new file system has, and what an interrupted format leaves: formatting looks into that, and finishes it. */
-const asGoodAsNothing = /^(lost\+found|unfinished-.*|(headers|segment)-00000001\.wal)$/;
+/** Entries of a new file system or of an interrupted format. Formatting checks the latter and completes it. */
+const ignorableEntry = /^(lost\+found|unfinished-.*|(headers|segment)-00000001\.wal)$/;
 
 export const isEmptyDirectory = (path: string): boolean =>
-  !existsSync(path) || readdirSync(path).every((name) => asGoodAsNothing.test(name));
+  !existsSync(path) || readdirSync(path).every((name) => ignorableEntry.test(name));
 
 function expectOther({ clusterId, dataDir }: NodeConfig, old: string): void {
   if (clusterId === old) {

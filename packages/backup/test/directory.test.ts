@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { requireDirectory, withDirectory } from '../src/directory/directory.ts';
 
-/** Root may read everything, so what root runs here is run as nobody. */
-function asSomebody(work: () => void): void {
+/** Root can read everything, so root runs `work` as the user `nobody`. */
+function withoutRoot(work: () => void): void {
   const user = process.geteuid?.();
   if (user === 0) process.seteuid?.(65534);
   try {
@@ -15,26 +15,21 @@ function asSomebody(work: () => void): void {
   }
 }
 
-// `verify` as another user than the node's said that the replica must be replaced.
-it.skipIf(process.platform === 'win32')(
-  'a directory that this user may not read is not taken for a damaged one',
-  () => {
-    const path = mkdtempSync(join(tmpdir(), 'kimberlite-unreadable-'));
-    try {
-      chmodSync(path, 0o755);
-      writeFileSync(join(path, 'superblock'), 'x', { mode: 0o644 });
-      mkdirSync(join(path, 'lost+found'), { mode: 0o700 });
-      asSomebody(() => expect(() => requireDirectory(path)).not.toThrow());
-      chmodSync(join(path, 'superblock'), 0o200);
-      asSomebody(() => expect(() => requireDirectory(path)).toThrow(/cannot be read: EACCES.*\nRun this as the user/));
-    } finally {
-      rmSync(path, { recursive: true, force: true });
-    }
-  },
-);
+it.skipIf(process.platform === 'win32')('an unreadable file is reported as a permission problem, not as damage', () => {
+  const path = mkdtempSync(join(tmpdir(), 'kimberlite-unreadable-'));
+  try {
+    chmodSync(path, 0o755);
+    writeFileSync(join(path, 'superblock'), 'x', { mode: 0o644 });
+    mkdirSync(join(path, 'lost+found'), { mode: 0o700 });
+    withoutRoot(() => expect(() => requireDirectory(path)).not.toThrow());
+    chmodSync(join(path, 'superblock'), 0o200);
+    withoutRoot(() => expect(() => requireDirectory(path)).toThrow(/cannot be read: EACCES.*\nRun this as the user/));
+  } finally {
+    rmSync(path, { recursive: true, force: true });
+  }
+});
 
-// `verify` beside a busy node called checkpoints damaged that the node had let go of since.
-it.runIf(process.platform === 'linux')('what a node lets go of can be read by whoever has begun to look', async () => {
+it.runIf(process.platform === 'linux')('a file that is deleted during a read stays readable', async () => {
   const path = mkdtempSync(join(tmpdir(), 'kimberlite-held-'));
   try {
     writeFileSync(join(path, 'old'), 'old');

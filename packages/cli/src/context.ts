@@ -3,17 +3,16 @@ import type { Command } from 'commander';
 import { type EndpointFlags, endpointsHelp, resolveEndpoints } from './endpoints.ts';
 import { line, type Terminal } from './terminal.ts';
 
-/** What a command of the CLI has of the world around it. */
+/** A command's access to its process. Tests substitute their own. */
 export interface Context {
   readonly terminal: Terminal;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Absolute. */
   readonly directory: string;
-  /** Stdin as it comes: it may be larger than memory. */
+  /** A stream, because the input may be larger than memory. */
   readonly stdin: () => AsyncIterable<Uint8Array | string>;
 }
 
-/** What every action resolves to: the exit code. */
 export type ExitCode = 0 | 1;
 
 export interface ClusterOptions extends EndpointFlags {
@@ -39,7 +38,7 @@ export const endpointsOf = (context: Context, options: ClusterOptions): Endpoint
 
 export const printJson = (context: Context, value: unknown): void => line(context.terminal.out, JSON.stringify(value));
 
-/** Examples below a command's help: a line of comment, then what to type. */
+/** Adds examples below a command's help, each a comment and a command line. */
 export function examples(command: Command, lines: readonly (readonly [about: string, typed: string])[]): Command {
   const body = lines.map(([about, typed]) => `  # ${about}\n  $ ${typed}`).join('\n\n');
   return command.addHelpText('after', `\nExamples:\n${body}\n`);

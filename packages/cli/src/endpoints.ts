@@ -52,7 +52,7 @@ function checkEndpoint(text: string, where: string): string {
   return url.href.replace(/\/$/, '');
 }
 
-/** The dev cluster below `directory` may have been started with a port of its own: it says so there. */
+/** The dev cluster in `directory` records its base port in cluster.json. */
 function localDevCluster(directory: string): Urls {
   const file = join(directory, devDirectory, 'cluster.json');
   if (existsSync(file)) {
@@ -61,7 +61,7 @@ function localDevCluster(directory: string): Urls {
       if (Number.isInteger(basePort) && Number.isInteger(nodes))
         return devEndpoints(Number(basePort), Number(nodes), secure === true ? 'wss' : 'ws');
     } catch {
-      // Unreadable: the default ports are the better guess.
+      // Fall back to the default ports.
     }
   }
   return devEndpoints(devBasePort, devNodes);

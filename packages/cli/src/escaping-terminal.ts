@@ -7,7 +7,7 @@ const plainLayout = /(\n)/;
 const colouredLayout = /(\n|\u001b\[(?:1|2|22|3[1-69])m)/;
 
 /**
- * Escapes control characters in everything that a command writes. It cannot tell a user's newline or colour from the CLI's
+ * Escapes control characters in everything that a command writes. It cannot distinguish a user's newline or colour from the CLI's
  * own, so code that prints a value also passes it through `escapeControls` or `JSON.stringify`.
  */
 export function escapingTerminal(raw: Omit<Terminal, 'outVerbatim'>): Terminal {

@@ -5,7 +5,7 @@ type Cells = readonly (readonly string[])[];
 
 /** Terminal columns between two table columns. */
 const gap = 2;
-/** Terminal columns below which cut text says too little. */
+/** Text is never cut to fewer terminal columns than this. */
 const cutWidthMin = 12;
 
 let graphemes: Intl.Segmenter | undefined;
@@ -50,10 +50,10 @@ export function fitColumns(
 /** Shows each row as a block of names and values. Long values wrap, so nothing is cut. */
 export function stackedRows({ width, colors }: Terminal, head: readonly string[], rows: Cells): string {
   const indent = Math.max(...head.map(widthOf)) + gap;
-  const room = Math.max(width - indent, cutWidthMin);
+  const valueWidth = Math.max(width - indent, cutWidthMin);
   const entry = (text: string, i: number): string => {
     const parts: string[] = [];
-    for (let rest = text; rest !== ''; rest = rest.slice(parts.at(-1)?.length)) parts.push(startOf(rest, room));
+    for (let rest = text; rest !== ''; rest = rest.slice(parts.at(-1)?.length)) parts.push(startOf(rest, valueWidth));
     return colors.bold((head[i] ?? '').padEnd(indent)) + parts.join(`\n${' '.repeat(indent)}`);
   };
   return rows.map((row) => row.map(entry).join('\n')).join('\n\n');

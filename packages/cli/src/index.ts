@@ -24,10 +24,10 @@ export async function main(argv: readonly string[]): Promise<void> {
     directory: process.cwd(),
     stdin: () => process.stdin,
   });
-  // A stream tells of an error on a later turn.
+  // A stream reports an error in a later event-loop iteration.
   await new Promise((resolve) => setImmediate(resolve));
   const lost = terminal.lost();
-  // The reader of a pipe may leave early (`| head`); that is no error of ours.
+  // The reader of a pipe may close it early, as `head` does. That is not an error.
   if (lost === null || lost.code === 'EPIPE') return;
   line(terminal.err, `${terminal.colors.red('error:')} The output is incomplete: ${lost.message}`);
   if (code === 0) process.exitCode = 1;

@@ -9,7 +9,7 @@ import {
 import { CliFailure, fail } from '@kimberlite/tooling';
 import type { Context } from './context.ts';
 
-/** Flags of `start` and `format` by key, and the file. */
+/** Configuration keys that were given as flags, and the --config file. */
 export type NodeFlags = Readonly<Record<string, unknown>> & { readonly config?: string };
 
 export function configFrom(context: Context, flags: NodeFlags): LoadedConfig {
@@ -33,7 +33,7 @@ export async function formatNode(config: NodeConfig): Promise<void> {
   }
 }
 
-/** The configuration `dev` wrote for a node; its environment does not count. */
+/** Loads a configuration from the file alone, ignoring environment variables. */
 export function configOfFile(file: string): NodeConfig {
   const loaded = loadConfig({ file });
   if (loaded.ok) return loaded.value.config;

@@ -6,19 +6,19 @@ import { actionTimeoutMs, requestAction } from '@kimberlite/node';
 import { type AnsweredRow, type Endpoints, fail, isAccessCode, type ReplicaRow, statusOf } from '@kimberlite/tooling';
 import { forwardingVersion } from '@kimberlite/wire';
 
-// What operators ask of the primary, over the endpoint that reached it or else over its admin port.
+// Sends an operator's action to the primary, through the endpoint that reached it or else through its admin port.
 
 const actionHeader = 'x-kimberlite-action';
 
 type Answer = Readonly<Record<string, unknown>>;
 
-/** Of those that answered, the row of one that knows of the last change of the members. */
+/** The reachable replica with the highest epoch, which has the newest membership. */
 export function newestOf(rows: readonly ReplicaRow[]): AnsweredRow {
   const answering = rows.flatMap((row) => (row.reachable ? [row] : []));
   return answering.reduce((best, row) => (row.epoch > best.epoch ? row : best));
 }
 
-/** The primary's answer; a refusal too where there is no primary, or it cannot be reached. Rejects if the token is refused. */
+/** Returns the primary's answer, or a refusal if there is no reachable primary. Rejects if the token is refused. */
 export async function askPrimary(endpoints: Endpoints, path: string): Promise<Answer> {
   const answer = await sendAction(endpoints, path);
   const { code, reason } = answer;

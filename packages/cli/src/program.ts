@@ -9,7 +9,7 @@ type Add = (program: Command, context: Context) => void;
 interface Entry {
   readonly name: string;
   readonly summary: string;
-  /** Only the command that is used is loaded: `status` need not wait for the simulator to be read. */
+  /** Only the command that runs is loaded, so that `status` does not wait for the simulator's code. */
   readonly load: () => Promise<Add>;
 }
 
@@ -192,10 +192,10 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
   },
 ];
 
-/** The name of the command that is meant, or undefined: also behind `help`. */
+/** The command that `argv` names, directly or after `help`. */
 const namedIn = (argv: readonly string[]): string | undefined => (argv[0] === 'help' ? argv[1] : argv[0]);
 
-/** The whole list, with the one command `argv` names in full. */
+/** Lists every command, and loads the one that `argv` names. */
 export async function buildProgram(context: Context, argv: readonly string[]): Promise<Command> {
   const program = new Command('kimberlite')
     .description('Run and use Kimberlite, a replicated, multi-tenant table store.')
@@ -213,7 +213,7 @@ export async function buildProgram(context: Context, argv: readonly string[]): P
   }
   program.commandsGroup('');
   program.addHelpText('after', startHere);
-  settle(program, context);
+  configure(program, context);
   return program;
 }
 
@@ -226,11 +226,11 @@ Start here:
 Exit codes: 0 success, 1 the operation failed, 2 wrong usage.
 `;
 
-/** A sentence may end a line, and a list is indented. Any other line ends where the source's did, which is not where the terminal's does. */
+/** Removes the source's line breaks so that help wraps to the terminal. Breaks after a sentence or before an indent stay. */
 const flowing = (text: string): string => text.replaceAll(/(?<![.:\n])\n(?![\n ])/g, ' ');
 
-/** Errors are thrown, not exited with, for every command at every depth; texts go where ours go. */
-function settle(command: Command, context: Context): void {
+/** Makes a command and its subcommands throw instead of exiting, and write to the context's terminal. */
+function configure(command: Command, context: Context): void {
   command.exitOverride();
   command.configureHelp({ commandDescription: (described) => flowing(described.description()) });
   command.configureOutput({
@@ -240,7 +240,7 @@ function settle(command: Command, context: Context): void {
     getOutHasColors: () => context.terminal.colors.isColorSupported,
     getErrHasColors: () => context.terminal.colors.isColorSupported,
   });
-  for (const child of command.commands) settle(child, context);
+  for (const child of command.commands) configure(child, context);
 }
 
 /** Runs one command line. Sets and returns the exit code. */
@@ -262,7 +262,7 @@ const seeHelp = 'Run `kimberlite --help` or `kimberlite <command> --help` for us
 
 function explain(thrown: unknown, context: Context, json: boolean): number {
   if (thrown instanceof CommanderError && thrown.exitCode === 0) return 0;
-  // A command that only has commands below it: its help has been printed.
+  // A command was given without its subcommand, and commander has printed its help.
   if (thrown instanceof CommanderError && thrown.code === 'commander.help' && !json) return 2;
   const error =
     thrown instanceof CommanderError
@@ -272,7 +272,7 @@ function explain(thrown: unknown, context: Context, json: boolean): number {
   if (json) printJson(context, { ok: false, error: report });
   const { colors } = context.terminal;
   line(context.terminal.err, `${colors.red('error:')} ${printableMessage(error)}`);
-  // Only a bug of ours has a stack worth showing.
+  // Show the stack only for a bug.
   if (report.code === 'Unexpected' && typeof report['at'] === 'string')
     line(context.terminal.err, colors.dim(report['at']));
   return exitCodeOf(error);

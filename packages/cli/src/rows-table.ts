@@ -39,7 +39,7 @@ export function table(terminal: Terminal, head: readonly string[], rows: readonl
   const { bold } = terminal.colors;
   const grid = new CliTable({
     head: head.map((name) => bold(name)),
-    // The library's own colours ignore NO_COLOR; ours are in the texts.
+    // The library's colours ignore NO_COLOR, so the cells carry their own.
     style: { head: [], border: [], compact: true, 'padding-left': 0, 'padding-right': 0 },
     chars: plainLines,
   });

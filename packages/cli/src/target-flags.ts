@@ -9,7 +9,7 @@ export interface TargetFlags {
   readonly unchecked?: boolean;
 }
 
-/** A position is a whole number, a moment is ISO 8601 text. */
+/** Parses a position, which is a whole number, or a time in ISO 8601. */
 export function parseMoment(text: string, flag = '--at'): Until {
   if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
   // Date.parse alone finds a year in "position 4711" too.
@@ -18,7 +18,7 @@ export function parseMoment(text: string, flag = '--at'): Until {
     throw new UsageFailure(
       `${flag} must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`,
     );
-  // To the end of the millisecond that was named.
+  // Include the whole millisecond.
   return { type: 'timestamp', timestamp: ms * 1000 + 999 };
 }
 

@@ -15,9 +15,9 @@ export interface Terminal {
   /** Writes to stdout without escaping, for CSV. The caller must have escaped all controls but tabs and line ends. */
   readonly outVerbatim: (text: string) => void;
   readonly err: (text: string) => void;
-  /** Why nothing reaches stdout any more, or null: its reader has left (EPIPE), as `head` does, or a disk is full. */
+  /** The error that ended writing to stdout, or null. EPIPE means that the reader closed the pipe, as `head` does. */
   readonly lost: () => NodeJS.ErrnoException | null;
-  /** True when a person looks at stderr: a progress line may be drawn over itself. */
+  /** True if stderr is a terminal, so that a progress line can be redrawn. */
   readonly interactive: boolean;
   /** Columns of the terminal on stdout; Infinity when there is none, so that piped values are never cut. */
   readonly width: number;
@@ -30,10 +30,10 @@ export function processTerminal(): Terminal {
   const noColor = (process.env['NO_COLOR'] ?? '') !== '';
   let lost: NodeJS.ErrnoException | null = null;
   const lose = (error: NodeJS.ErrnoException): void => void (lost ??= error);
-  // Node's stream forgets its error, and says of itself that it is not destroyed.
+  // Node's stdout keeps no record of an error, and never counts as destroyed.
   process.stdout.on('error', lose);
   process.stderr.on('error', () => undefined);
-  // Terminals and pipes are sockets to Node. Not asked with fstat: in Node 20 that of a pipe upsets how modules are found.
+  // Terminals and pipes are sockets to Node. Avoid fstat: in Node 20, calling it on a pipe breaks module resolution.
   const isFile = !(process.stdout instanceof Socket);
   return escapingTerminal({
     out: isFile ? fileWriter(process.stdout.fd, lose) : (text) => void process.stdout.write(text),
@@ -45,7 +45,7 @@ export function processTerminal(): Terminal {
   });
 }
 
-/** Node's stream takes a write to a file for done when a full disk has cut it short. */
+/** Node's stream reports success for a write to a file that a full disk cut short. */
 function fileWriter(fd: number, lose: (error: NodeJS.ErrnoException) => void): (text: string) => void {
   return (text) => {
     const bytes = Buffer.from(text);
@@ -57,14 +57,14 @@ function fileWriter(fd: number, lose: (error: NodeJS.ErrnoException) => void): (
   };
 }
 
-/** Waits until whoever reads the stream has caught up, or has left, as `head` does. */
+/** Waits until the stream's reader has caught up or closed it. */
 export async function drained(stream: Writable): Promise<void> {
   const over = new AbortController();
   const { signal } = over;
   try {
     await Promise.race([once(stream, 'drain', { signal }), once(stream, 'close', { signal })]);
   } catch {
-    // A broken pipe: the reader has left.
+    // The reader closed the pipe.
   } finally {
     over.abort();
   }

@@ -4,5 +4,4 @@ const { version: read } = JSON.parse(readFileSync(new URL('../package.json', imp
   readonly version?: string;
 };
 
-/** Of this release. */
 export const version: string = read ?? '0.0.0';

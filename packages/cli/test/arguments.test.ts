@@ -33,7 +33,7 @@ const commands = [
 ];
 
 describe('usage', () => {
-  it.each(commands)('%s --help teaches by examples and succeeds', async (name) => {
+  it.each(commands)('%s --help succeeds and shows examples', async (name) => {
     const argv = name === 'config' ? ['config', 'check', '--help'] : [name, '--help'];
     const { code, out, err } = await run(argv);
     expect(code).toBe(0);
@@ -42,7 +42,7 @@ describe('usage', () => {
     expect(out).toMatch(/\$ k/);
   });
 
-  it.each(commands)('%s --help fills its lines', async (name) => {
+  it.each(commands)('%s --help wraps its description to the full width', async (name) => {
     const { out } = await run([name, '--help']);
     const about = out.split('\n\n')[1]?.split('\n') ?? [];
     const [words, ends] = [about.map((line) => line.split(' ')[0] ?? ''), about.map((line) => /[.:]$/.test(line))];
@@ -58,7 +58,7 @@ describe('usage', () => {
       expect(out).toMatch(new RegExp(`^  ${name} +\\w`, 'm'));
   });
 
-  it('lists every command there is, and none there is not', async () => {
+  it('--help lists exactly the existing commands', async () => {
     const { out } = await run(['--help']);
     for (const name of commands) expect(out).toMatch(new RegExp(`^  ${name}\\b`, 'm'));
     expect(out).not.toMatch(/^ {2}defragment\b/m);
@@ -107,7 +107,7 @@ describe('usage', () => {
     expect(err).toContain('stdin');
   });
 
-  it('refuses text of another encoding, whose letters would become others', async () => {
+  it('refuses stdin that is not UTF-8', async () => {
     const latin1 = Buffer.from('{"type":"CreateTenant","tenantId":1,"name":"Köln"}', 'latin1');
     const { code, err } = await run(['exec', '-', '--endpoints', 'ws://127.0.0.1:1'], { stdin: latin1 });
     expect(code).toBe(2);
@@ -121,17 +121,17 @@ describe('usage', () => {
   });
 });
 
-describe('a cluster that is not there', () => {
+describe('an unreachable cluster', () => {
   const nobody = 'ws://127.0.0.1:1';
 
-  it('is an error with its own code, and tells what to do', async () => {
+  it('fails with its own error code and a fix', async () => {
     const { code, out, err } = await run(['status', '--json', '--endpoints', nobody]);
     expect(code).toBe(1);
     expect(JSON.parse(out)).toMatchObject({ ok: false, error: { code: 'ConnectFailed' } });
     expect(err).toContain('npm start');
   });
 
-  it('is found through the variable when there is no flag', async () => {
+  it('is taken from KIMBERLITE_ENDPOINTS without --endpoints', async () => {
     const { code, err } = await run(['status'], { env: { KIMBERLITE_ENDPOINTS: `${nobody},ws://127.0.0.1:2` } });
     expect(code).toBe(1);
     expect(err).toContain('127.0.0.1:2');

@@ -38,7 +38,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const pending = (): { install: boolean; build: boolean } => pendingWork(root, readStamp(root), currentStamp(root));
 
 describe('the stamp', () => {
-  it('asks for nothing when nothing changed', () => {
+  it('requires no work when nothing changed', () => {
     expect(pending()).toEqual({ install: false, build: false });
   });
 
@@ -56,7 +56,7 @@ describe('the stamp', () => {
     expect(pending()).toEqual(wanted);
   });
 
-  it('is not believed without what it speaks of', () => {
+  it('is ignored when the installed or built files are missing', () => {
     rmSync(join(root, 'packages/client/dist'), { recursive: true });
     expect(pending()).toEqual({ install: false, build: true });
     rmSync(join(root, 'node_modules/.bin'), { recursive: true });
@@ -70,7 +70,7 @@ describe('the stamp', () => {
     expect(pending()).toEqual({ install: true, build: true });
   });
 
-  it('tells a moved file from an unmoved one', () => {
+  it('changes when a file is moved', () => {
     cpSync(join(root, 'packages/cli/src/index.ts'), join(root, 'packages/cli/src/moved.ts'));
     rmSync(join(root, 'packages/cli/src/index.ts'));
     expect(pending().build).toBe(true);
@@ -78,7 +78,7 @@ describe('the stamp', () => {
 });
 
 describe('the environment of the package manager', () => {
-  it('keeps what leads to a registry and drops what npm adds for its script', () => {
+  it('keeps registry settings and drops the variables of npm scripts', () => {
     const env = npmEnvironment({
       HOME: tmpdir(),
       PATH: '/bin',
@@ -118,11 +118,11 @@ describe('the total', () => {
     expect(totalLine(countTests({ testResults: [file('passed', 'passed')] }))).toBe('tests: 1 passed, 0 failed');
   });
 
-  it('takes a missing report for nothing run', () => {
+  it('counts no tests when the report is missing', () => {
     expect(countTests({})).toEqual({ passed: 0, failed: 0, skipped: 0 });
   });
 });
 
-it('the committed entry says what to run when there is no build', () => {
+it('the executable names the build command when there is no build', () => {
   expect(readFileSync(new URL('../bin/kimberlite.js', import.meta.url), 'utf8')).toContain('npm run build');
 });

@@ -42,13 +42,13 @@ const makeNodes = (...replicas: number[]): void => {
   }
 };
 
-describe('what a start of dev finds', () => {
+describe('the data directory of dev', () => {
   it('a directory that does not exist, or is empty, is new', () => {
     expect(planStart(join(root, 'new'), undefined)).toEqual({ type: 'format' });
     expect(planStart(root, 5)).toEqual({ type: 'format' });
   });
 
-  it('a whole cluster is started as it is', () => {
+  it('a complete cluster is started without formatting', () => {
     writeCluster(root, cluster);
     makeNodes(0, 1, 2);
     expect(planStart(root, undefined)).toEqual({ type: 'start', cluster });
@@ -56,22 +56,22 @@ describe('what a start of dev finds', () => {
     expect(code(() => planStart(root, 5))).toBe('WrongNodeCount');
   });
 
-  it('a node whose directory is missing is never formatted anew (pitfall 25)', () => {
+  it('a node whose directory is missing is never formatted again', () => {
     writeCluster(root, cluster);
     makeNodes(0, 2);
     expect(code(() => planStart(root, undefined))).toBe('NodeDirectoryMissing');
-    // As an attempt to recover it leaves it behind.
+    // A failed `recover` leaves an empty directory.
     mkdirSync(join(root, 'node-1'));
     expect(() => planStart(root, undefined)).toThrow(/recover/);
   });
 
-  it('an interrupted first start may format again: nothing ran yet', () => {
+  it('an interrupted first start is formatted again', () => {
     writeCluster(root, { ...cluster, formatted: false });
     makeNodes(0);
     expect(planStart(root, undefined)).toEqual({ type: 'format' });
   });
 
-  it('nodes without a description, and a damaged description, are refused', () => {
+  it('a missing or damaged cluster.json is refused', () => {
     makeNodes(0);
     expect(code(() => planStart(root, undefined))).toBe('DataDirectoryDamaged');
     writeFileSync(join(root, 'cluster.json'), '{"clusterId": 3');
@@ -80,15 +80,14 @@ describe('what a start of dev finds', () => {
     expect(code(() => readCluster(root))).toBe('DataDirectoryDamaged');
   });
 
-  it('somebody else’s directory is left alone', () => {
+  it('a directory with foreign files is left unchanged', () => {
     writeFileSync(join(root, 'thesis.tex'), 'x');
     expect(code(() => planStart(root, undefined))).toBe('DataDirectoryForeign');
     expect(code(() => wipe(root))).toBe('DataDirectoryForeign');
     expect(readdirSync(root)).toEqual(['thesis.tex']);
   });
 
-  // With `dataDir: data/node-0`, as the README has it, `dev --fresh --data-dir data` deleted a node that ran.
-  it('nodes with a configuration of their own are not deleted, nor any that run', async () => {
+  it('--fresh deletes neither running nodes nor nodes with their own configuration', async () => {
     makeNodes(0);
     expect(code(() => wipe(root))).toBe('DataDirectoryDamaged');
     writeCluster(root, cluster);
@@ -98,7 +97,7 @@ describe('what a start of dev finds', () => {
     await requireStopped(root, true);
   });
 
-  it('a preparation that was interrupted is cleared away, a cluster is not', () => {
+  it('an unfinished cluster is deleted, and a formatted one is kept', () => {
     writeCluster(root, cluster);
     makeNodes(0);
     wipeUnfinished(root);
@@ -108,7 +107,7 @@ describe('what a start of dev finds', () => {
     expect(readdirSync(root)).toEqual([]);
   });
 
-  it('--fresh empties what a dev cluster put there, except the lock it holds', () => {
+  it('--fresh deletes all files of a dev cluster except the lock', () => {
     writeCluster(root, cluster);
     makeNodes(0, 1, 2);
     const lock = takeLock(root);
@@ -120,7 +119,7 @@ describe('what a start of dev finds', () => {
 });
 
 describe('the lock of a dev directory', () => {
-  it('stops a second one while the first lives', () => {
+  it('refuses a second owner while the first is running', () => {
     const lock = takeLock(root);
     expect(lock.stale).toBe(false);
     expect(code(() => takeLock(root))).toBe('DataDirectoryInUse');
@@ -128,7 +127,7 @@ describe('the lock of a dev directory', () => {
     takeLock(root).release();
   });
 
-  it('leaves no directory behind where a start came to nothing, and says so where there is a file', () => {
+  it('removes a directory that stayed empty, and reports a file in its place', () => {
     const [made, full, file] = ['made', 'full', 'file'].map((name) => join(root, name)) as [string, string, string];
     takeLock(made).release();
     expect(readdirSync(root)).toEqual([]);
@@ -153,8 +152,7 @@ describe('the lock of a dev directory', () => {
   });
 });
 
-// A second fork into the same directory, or one with a mistake in it, deleted what the first had made so far.
-it('a fork leaves a directory alone in which another one is being prepared', async () => {
+it('a fork does not delete a cluster that another fork is preparing', async () => {
   writeCluster(root, { ...cluster, formatted: false });
   makeNodes(0);
   const lock = takeLock(root);
@@ -199,7 +197,7 @@ describe('signals', () => {
     expect(press(0, 5, 900)).toEqual(['stop', 'kill']);
   });
 
-  it('take a second one long after the first for impatience', () => {
+  it('kill at a second one that comes after the grace period', () => {
     expect(press(0, 5000)).toEqual(['stop', 'kill']);
   });
 });
@@ -221,7 +219,7 @@ describe("a node's log line in the terminal of dev", () => {
     expect(show(text)).toBe('node 1 warn slow epoch=5 view=2');
   });
 
-  it('passes on what is no log line, and drops empty ones', () => {
+  it('passes on other text, and drops empty lines', () => {
     expect(show('Error: boom')).toBe('node 1 Error: boom');
     expect(show('{broken')).toBe('node 1 {broken');
     expect(show('  ')).toBeNull();

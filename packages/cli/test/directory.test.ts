@@ -4,11 +4,10 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { run } from './harness.ts';
 
-// The cluster had its new member by then, and no machine was it.
 it.each([
   ['recover', '--old-machine-is-gone'],
   ['member', 'add'],
-])('%s %s asks the cluster for nothing where the directory cannot be made', async (...command) => {
+])('%s %s fails before contacting the cluster if the directory cannot be created', async (...command) => {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-unmade-'));
   try {
     writeFileSync(join(directory, 'file'), '');
@@ -22,8 +21,7 @@ it.each([
   }
 });
 
-// It was said to exist, as a whole one is.
-it('a backup that was interrupted is called that', async () => {
+it('backup reports that an existing target is an interrupted backup', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-interrupted-'));
   try {
     for (const name of ['node-0', 'copy']) mkdirSync(join(directory, name));

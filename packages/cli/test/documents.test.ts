@@ -22,7 +22,7 @@ describe('endpoints', () => {
     expect(chooseEndpoints(undefined, { KIMBERLITE_ENDPOINTS: ' ' }, '/')).toEqual(local);
   });
 
-  it('of a local cluster with other ports are found by what it left', () => {
+  it('of a dev cluster with other ports are read from its cluster.json', () => {
     const root = mkdtempSync(join(tmpdir(), 'kimberlite-endpoints-'));
     try {
       mkdirSync(join(root, '.kimberlite'));
@@ -34,7 +34,7 @@ describe('endpoints', () => {
     }
   });
 
-  it.each(['tcp://a:1', 'ws://', 'a:1', 'ws://u:p@a:1', 'ws://a:1?x', ''])('%j is none', (text) => {
+  it.each(['tcp://a:1', 'ws://', 'a:1', 'ws://u:p@a:1', 'ws://a:1?x', ''])('%j is refused', (text) => {
     expect(() => parseEndpoints(text, '--endpoints')).toThrow(/Example/);
   });
 });
@@ -54,21 +54,20 @@ describe('status', () => {
   const of = (replicas: ReplicaStatus[], canLose: number): ClusterStatus =>
     ({ cluster: 'c'.repeat(32), view: 4, primary: 1, canLose, replicas, unanswered: [] }) as unknown as ClusterStatus;
 
-  it('says how far each is behind', () => {
+  it('reports the lag of each replica', () => {
     const document = statusDocument(of([row(0, { commit: 7 }), row(1, { role: 'primary' }), row(2)], 1));
     expect(document).toMatchObject({ primary: 1, canLose: 1, view: 4 });
     expect(document?.replicas.map(({ lag }) => lag)).toEqual([3, 0, 0]);
   });
 
-  it('knows no primary, and nothing to lose, while nobody serves as one', () => {
+  it('reports no primary and no tolerated failure while no replica is primary', () => {
     const changing = [row(0), row(1, { role: null, status: 'view-change' }), row(2)];
     expect(statusDocument(of(changing, 0))).toMatchObject({ primary: null, canLose: 0 });
     const deposed = [row(0), row(1, { role: 'primary', view: 3 }), row(2)];
     expect(statusDocument(of(deposed, 1))).toMatchObject({ primary: null, canLose: 0 });
   });
 
-  // With two of three nodes dead it said that no further one may be lost, or writes would stop.
-  it('says that writes stand still when the primary has lost the others', () => {
+  it('reports that writes cannot commit when the primary has lost its backups', () => {
     const down = (replica: number) =>
       ({ replica, reachable: false, trouble: 'ECONNREFUSED' }) as unknown as ReplicaStatus;
     const primary = row(1, { role: 'primary' });
@@ -78,7 +77,7 @@ describe('status', () => {
     expect(statusDocument(of([behind, primary, down(2)], 0))).toMatchObject({ hasQuorum: false });
   });
 
-  it('is null when nobody answered', () => {
+  it('is null when no node answered', () => {
     expect(statusDocument({ ...of([], 0), cluster: null })).toBeNull();
   });
 });
@@ -95,24 +94,24 @@ describe('the end of a log', () => {
   const durable = (more: Partial<DurableState>): DurableState => ({ ...initialDurableState(), ...more });
   const suffix = [{ op: op(5), id: null, header: null }];
 
-  it('counts what the log view itself prepared above the suffix', () => {
+  it('includes ops of the log view above the suffix', () => {
     const headers = new Map([header(5, 1), header(6, 2), header(7, 2), header(8, 1)]);
     expect(endOfLog(durable({ view: view(2), logView: view(2), suffix }), headers)).toBe(7);
   });
 
-  it('is frozen while a view change is under way (pitfall 52)', () => {
+  it('does not advance during a view change', () => {
     const headers = new Map([header(5, 1), header(6, 2)]);
     expect(endOfLog(durable({ view: view(3), logView: view(2), suffix }), headers)).toBe(5);
   });
 
-  it('is committed but for a pipeline', () => {
+  it('is committed except for the last pipeline of ops', () => {
     expect(committedAtLeast(durable({ commit: op(3) }), 100)).toBe(92);
     expect(committedAtLeast(durable({ commit: op(99) }), 100)).toBe(99);
     expect(committedAtLeast(durable({}), 4)).toBe(0);
   });
 });
 
-it('a benchmark counts what was acknowledged and what was not', () => {
+it('a benchmark counts acknowledged and failed calls', () => {
   const measure = new Measure();
   measure.acknowledged('read', 10);
   measure.acknowledged('write', 20);
@@ -136,7 +135,7 @@ it('a benchmark counts what was acknowledged and what was not', () => {
   expect(empty).toMatchObject({ acknowledged: 0, opsPerSecond: 0, p50Ms: 0, maxMs: 0 });
 });
 
-it('a table shows control characters as what they are', () => {
+it('a table shows control characters as escapes', () => {
   const terminal = {
     out: () => undefined,
     outVerbatim: () => undefined,

@@ -5,8 +5,7 @@ import { untilInterrupted } from '../src/commands/exec.ts';
 const aborted = (outcome: 'not-applied' | 'unknown'): KimberliteError =>
   new KimberliteError({ code: 'Aborted', message: 'The caller aborted the call.', retryable: false, outcome });
 
-// It ended without a word, and nobody knew whether the command would still take effect.
-it('says after Ctrl-C what became of each command', async () => {
+it('reports the outcome of each command after Ctrl-C', async () => {
   const exec = (_: unknown, { signal }: { signal?: AbortSignal } = {}): Promise<never> =>
     new Promise((_resolve, reject) => {
       signal?.addEventListener('abort', () => reject(aborted('unknown')), { once: true });

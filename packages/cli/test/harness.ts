@@ -17,7 +17,7 @@ export async function run(
     stdin?: string | Uint8Array;
     env?: Record<string, string>;
     directory?: string;
-    /** Leaves once it has that much. */
+    /** The reader of stdout closes the pipe after this many characters. */
     readerLeavesAfter?: number;
     /** Columns of the terminal. Without it, stdout is a pipe. */
     width?: number;

@@ -43,7 +43,7 @@ async function fill(rows: number): Promise<void> {
     table: 'values',
     row: { id: i === 0 ? '-9007199254740993' : i, raw: i % 3 === 0 ? null : 'AAEC/w==', more: { i } },
   }));
-  // One that expires, long after the test.
+  // One row expires, long after the test.
   Object.assign(lines[1] ?? {}, { expiresAt: 8e15 });
   writeFileSync(join(directory, 'rows.jsonl'), lines.map((each) => JSON.stringify(each)).join('\n'));
   expect((await on('import', 'rows.jsonl')).code).toBe(0);
@@ -60,7 +60,7 @@ async function interrupted(ran: Promise<Ran>, signal: 'SIGINT' | 'SIGTERM' = 'SI
   }
 }
 
-it('a table is described with what is derived from it, and a query says how it found its rows', async () => {
+it('describe lists indexes and projections, and query prints its plan', async () => {
   await fill(3);
   const { out } = await on('describe', 'values');
   expect(out).toContain('byRaw');
@@ -70,7 +70,7 @@ it('a table is described with what is derived from it, and a query says how it f
   expect((await on('query', JSON.stringify(query))).err).toContain('Found by the index byRaw: 1 examined');
 });
 
-it('a script at the prompt runs to its end or to exit, and says by its exit code whether all went well', async () => {
+it('a REPL script runs to its end or to exit, and exits with 1 after a failure', async () => {
   await fill(1);
   const script = (stdin: string | Uint8Array): Promise<Ran> =>
     run(['repl', '--tenant', '1', '--endpoints', server.endpoint], { directory, stdin });
@@ -85,7 +85,7 @@ it('a script at the prompt runs to its end or to exit, and says by its exit code
   expect((await script(Buffer.from('find values {"raw":"ö"}', 'latin1'))).err).toContain('not UTF-8');
 });
 
-it('a script at the prompt gets a document a statement, and reads its failures there too', async () => {
+it('a REPL script with --json prints one document per statement, including failures', async () => {
   await fill(1);
   const stdin = 'insert values {"id":7}\nget values {"id":7}\nnonsense\ninsert values {"id":7}\nhelp\n';
   const ran = await run(['repl', '--tenant', '1', '--json', '--endpoints', server.endpoint], { directory, stdin });
@@ -99,7 +99,7 @@ it('a script at the prompt gets a document a statement, and reads its failures t
   ]);
 });
 
-it('an import whose index failed behind it says so, and again when it is gone on with', async () => {
+it('import reports an index that failed to build, also with --resume', async () => {
   const at = { tenantId: 1, table: 't' };
   const lines = [
     { type: 'CreateTenant', tenantId: 1, name: 'clinic' },
@@ -116,14 +116,14 @@ it('an import whose index failed behind it says so, and again when it is gone on
   }
 });
 
-it('a benchmark that is ended by TERM takes its tenant away too', async () => {
+it('bench deletes its tenant after SIGTERM', async () => {
   const ran = interrupted(on('bench', '--seconds', '600', '--clients', '1'), 'SIGTERM');
   expect((await ran).err).toContain('Stopped before the measurement began');
   const { out } = await on('query', '{"tenantId":0,"table":"$tenants"}', '--json');
   expect(JSON.parse(out)).toMatchObject({ rows: [] });
 });
 
-it('a file that cannot be written is no bug of ours', async () => {
+it('an unwritable --out is reported with its system code and no stack', async () => {
   const { code, out, err } = await on('export', '--out', 'nowhere/all.jsonl', '--json');
   expect(code).toBe(1);
   expect(JSON.parse(out)).toMatchObject({ ok: false, error: { code: 'ENOENT' } });
@@ -131,7 +131,7 @@ it('a file that cannot be written is no bug of ours', async () => {
 });
 
 describe('export and import', () => {
-  it('carry everything to another cluster', async () => {
+  it('copy the schema and all rows to another cluster', async () => {
     await fill(2_500);
     const { code, out } = await on('export', '--out', 'all.jsonl', '--json');
     expect(code).toBe(0);
@@ -162,7 +162,7 @@ describe('export and import', () => {
     expect(again.err).toContain('2505 commands imported; 5 already existed');
   });
 
-  it('carry what a tenant may have and keep, also where it has more or writes faster than it may', async () => {
+  it('copy quotas and retention, also for a tenant that exceeds its quotas', async () => {
     await fill(3);
     await exec({ type: 'CreateTenant', tenantId: 2, name: 'empty', quotaTables: 5 });
     await exec({ type: 'SetRetention', tenantId: 1, retainSeconds: 60 });
@@ -189,7 +189,7 @@ describe('export and import', () => {
     expect(await tenants()).toEqual(before);
   });
 
-  it('leave the quotas and the retention of a tenant alone that is there already', async () => {
+  it('leave the quotas and retention of an existing tenant unchanged', async () => {
     const write = (fifth: object): void => {
       const lines = [
         { type: 'CreateTenant', tenantId: 1, name: 'clinic' },
@@ -206,7 +206,7 @@ describe('export and import', () => {
     await exec({ type: 'SetRetention', tenantId: 1, retainSeconds: 3_600 });
     write({ type: 'Nothing' });
     expect((await on('import', 'some.jsonl')).err).toContain('Line 5');
-    // Which tenants those were is known behind the interruption too.
+    // The resumed import still knows which tenants existed.
     write({ type: 'CreateTenant', tenantId: 3, name: 'third' });
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('7 commands imported; 1 already existed');
     const select = ['tenantId', 'quotaRows', 'retainSeconds'];
@@ -220,7 +220,7 @@ describe('export and import', () => {
     });
   });
 
-  it('have all indexes and projections of a tenant, however many there are', async () => {
+  it('include more indexes and projections than one page holds', async () => {
     const made = Array.from({ length: 1_008 }, (_, i) => ({ tenantId: 1, table: `t${i % 63}`, name: `of${i}` }));
     const commands = [
       { type: 'CreateTenant', tenantId: 1, name: 'clinic' },
@@ -239,7 +239,7 @@ describe('export and import', () => {
     expect(out.match(/"CreateProjection"/g)).toHaveLength(made.length);
   });
 
-  it('an export waits for whoever reads it, page by page', async () => {
+  it('an export waits for a slow reader after each page', async () => {
     await fill(2_500);
     let waits = 0;
     Object.defineProperty(process.stdout, 'writableNeedDrain', { configurable: true, value: true });
@@ -256,18 +256,18 @@ describe('export and import', () => {
     expect(waits).toBe(3);
   });
 
-  it('an export that did not begin leaves nothing in the way of the next one', async () => {
+  it('an export that fails before its first row leaves no file', async () => {
     await fill(1);
     expect((await on('export', 'value', '--out', 'all.jsonl')).err).toContain('There is no table "value"');
     expect((await on('export', 'values', '--out', 'all.jsonl')).code).toBe(0);
-    // Nor is anybody sent back and forth between a file that is complete and --resume.
+    // For a complete file, neither message may suggest --resume.
     expect((await on('export', '--out', 'all.jsonl')).err).toMatch(/already exists\.\nChoose another file/);
     expect((await on('export', '--out', 'all.jsonl', '--resume')).err).toContain(
       'omit --resume and choose another file',
     );
   });
 
-  it('an export ends when its reader has left', async () => {
+  it('an export ends when stdout is closed', async () => {
     await fill(2_500);
     const argv = ['export', '--endpoints', server.endpoint];
     const { code, out, err } = await run(argv, { directory, readerLeavesAfter: 10_000 });
@@ -275,13 +275,13 @@ describe('export and import', () => {
     expect({ code, err }).toEqual({ code: 0, err: '' });
   });
 
-  it('an interrupted export goes on where it was, without a gap or a repetition', async () => {
+  it('an interrupted export resumes without a gap or a repeated row', async () => {
     await fill(2_500);
     await on('export', '--out', 'whole.jsonl');
     const first = await interrupted(on('export', '--out', 'part.jsonl'));
     expect(first.code).toBe(1);
     expect(first.err).toContain('--resume');
-    // A page that was cut short.
+    // A partly written page.
     writeFileSync(join(directory, 'part.jsonl'), `${inFile('part.jsonl')}{"type":"Ups`);
     expect((await on('export', '--out', 'part.jsonl')).err).toMatch(/already exists.*--resume/s);
     expect((await on('export', '--out', 'part.jsonl', '--resume')).code).toBe(0);
@@ -289,8 +289,8 @@ describe('export and import', () => {
     expect(existsSync(join(directory, 'part.jsonl.progress'))).toBe(false);
   });
 
-  // Both leave their notes beside the file. The export went on from an import's: with an empty file.
-  it('an export does not go on where an import was interrupted, nor an import begin with half an export', async () => {
+  // Both use the same name for their progress file.
+  it('an export ignores the progress of an import, and an import refuses an unfinished export', async () => {
     await fill(2_500);
     expect((await on('export', '--out', 'all.jsonl')).code).toBe(0);
     const whole = inFile('all.jsonl');
@@ -309,7 +309,7 @@ describe('export and import', () => {
     expect(inFile('part.jsonl')).toBe(whole);
   });
 
-  it('an import stops at the line that is wrong, and goes on behind what is in', async () => {
+  it('an import stops at a rejected line, and resumes after the applied ones', async () => {
     await fill(1);
     const row = (id: unknown): string =>
       JSON.stringify({ type: 'Insert', tenantId: 1, table: 'values', row: { id, more: null } });
@@ -325,8 +325,8 @@ describe('export and import', () => {
     expect((await on('import', 'nowhere.jsonl')).err).toContain('nowhere.jsonl does not exist');
   });
 
-  // Those behind it were under way by then. To send them again was an error at each, with the advice to correct it.
-  it('an import goes on behind a corrected line, with what was in already left out', async () => {
+  // Later lines are already in flight when a line is rejected, and a repeated Insert would fail.
+  it('a resumed import skips lines that were applied after the rejected one', async () => {
     await fill(1);
     const row = (id: unknown): string =>
       JSON.stringify({ type: 'Insert', tenantId: 1, table: 'values', row: { id, more: null } });
@@ -335,7 +335,7 @@ describe('export and import', () => {
     expect((await on('import', 'some.jsonl')).err).toContain('Line 2');
     write(1, 2, 3, 'four', 5, 6);
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('Line 4');
-    // That one is taken out: the others move up.
+    // Removing the line renumbers the later ones.
     write(1, 2, 3, 5, 6, 7);
     expect((await on('import', 'some.jsonl', '--resume')).err).toContain('6 commands imported');
     const { out } = await on(
@@ -346,7 +346,7 @@ describe('export and import', () => {
     expect(JSON.parse(out)).toMatchObject({ rows: [1, 2, 3, 5, 6, 7].map((id) => ({ id })) });
   });
 
-  it('an import takes files from Windows, and text with any separator in it', async () => {
+  it('an import accepts a byte order mark, CRLF and Unicode line separators, but not Latin-1', async () => {
     await fill(1);
     await exec({ type: 'CreateTable', tenantId: 1, table: 'notes', columns: { text: 'text' }, primaryKey: ['text'] });
     const texts = ['a\u2028b', 'c\u2029\u0085d', 'Köln'];
@@ -360,14 +360,14 @@ describe('export and import', () => {
     expect(JSON.parse(refused.out)).toMatchObject({ error: { code: 'NotText' } });
   });
 
-  it('an import needs no place to note how far it has come, and says what to do without', async () => {
+  it('an import works without a progress file, and names the line to continue after', async () => {
     await fill(1);
     const row = (id: unknown): string =>
       JSON.stringify({ type: 'Upsert', tenantId: 1, table: 'values', row: { id, more: null } });
     const rows = Array.from({ length: 8_200 }, (_, id) => row(id));
     writeFileSync(join(directory, 'many.jsonl'), rows.join('\n'));
     writeFileSync(join(directory, 'some.jsonl'), [row(1), row('two')].join('\n'));
-    // In the way, also of a root user.
+    // A directory of this name blocks the write even for root.
     for (const name of ['many', 'some']) mkdirSync(join(directory, `${name}.jsonl.progress.new`));
     expect((await on('import', 'many.jsonl')).err).toContain('8200 commands imported');
     const byHand = 'Correct it, and import the lines after line 1.';
@@ -377,7 +377,7 @@ describe('export and import', () => {
     expect(piped.err).toContain(byHand);
   });
 
-  it('an import that is interrupted goes on', async () => {
+  it('an import resumes after Ctrl-C', async () => {
     await fill(1);
     const lines = Array.from({ length: 5_000 }, (_, id) =>
       JSON.stringify({ type: 'Upsert', tenantId: 1, table: 'values', row: { id } }),

@@ -12,13 +12,13 @@ afterEach(async () => {
   for (const close of closing.splice(0).reverse()) await close();
 });
 
-/** Nodes of one cluster that is yet to be founded: a directory for all, and what each is configured with. */
+/** Reserves a directory and ports for the nodes of a new cluster. */
 async function planned(count: number): Promise<(replica: number, listed: number) => string> {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-members-'));
   closing.push(() => rmSync(directory, { recursive: true, force: true }));
   const replicas = (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
   const clusterId = randomBytes(16).toString('hex');
-  /** Writes the configuration of one whose list has so many. */
+  /** Writes one replica's configuration, which lists the first `listed` members. */
   return (replica, listed) => {
     const file = join(directory, `node-${replica}.json`);
     const own = {
@@ -42,10 +42,10 @@ async function start(file: string): Promise<RunningNode> {
 
 const ask = async (...args: string[]): Promise<unknown> => JSON.parse((await run([...args, '--json'])).out);
 
-it('a node that was there before the others is replaced, though its configuration lists only itself', async () => {
+it('recover replaces the founding node although its configuration lists only itself', async () => {
   const configOf = await planned(3);
   const nodes: RunningNode[] = [];
-  // The first of them is lost.
+  // Replica 0 is lost.
   for (const replica of [1, 2]) {
     const config = configOf(replica, 3);
     expect(await ask('format', '--config', config)).toMatchObject({ ok: true });
@@ -56,7 +56,7 @@ it('a node that was there before the others is replaced, though its configuratio
   expect(await recovered).toMatchObject({ ok: true, replica: 0, incarnation: 1 });
 }, 60_000);
 
-it('nobody is made to hand over for the sake of a node that has no vote', async () => {
+it('transfer to a non-voter is refused without a view change', async () => {
   const configOf = await planned(2);
   await ask('format', '--config', configOf(0, 1));
   const { endpoint } = await start(configOf(0, 1));
@@ -66,7 +66,7 @@ it('nobody is made to hand over for the sake of a node that has no vote', async 
   expect(error.message).toMatch(/is not a voter.*member promote 1/s);
 }, 60_000);
 
-it('states the failures tolerated now, beside a voter that is down', async () => {
+it('reports the failures tolerated while a voter is down', async () => {
   const configOf = await planned(4);
   const nodes: RunningNode[] = [];
   for (const replica of [0, 1, 2]) {

@@ -81,7 +81,7 @@ describe('CSV', () => {
   });
 });
 
-describe('an export beside writes', () => {
+describe('an export during writes', () => {
   /** Runs `write` once, between the first page of rows and the second. */
   async function fillAndWriteLater(write: () => Promise<unknown>): Promise<void> {
     await importFile(`id,v\n${Array.from({ length: 1_100 }, (_, id) => `${id},old`).join('\n')}`, '--create');
@@ -118,7 +118,7 @@ describe('an export beside writes', () => {
     await exec(...[1, 2, 3].map((id) => insert({ id: -id, v: 'x'.repeat(100_000) })));
   }
 
-  it('warns once its snapshot has left the history, and goes on with the newest rows', async () => {
+  it('warns once its snapshot has left the history, and continues with the newest rows', async () => {
     await fillAndWriteLater(outrunHistory);
     const { out, err } = await cli(['export']);
     expect(err).toContain('so it is not consistent');

@@ -5,7 +5,7 @@ import { processTerminal } from '../src/terminal.ts';
 test.each([
   [true, '\r\u001b[Kseed 1 failed\n'],
   [false, 'seed 1 failed\n'],
-])('what is said beside a progress line takes its place and stays (a person looks: %s)', (interactive, written) => {
+])('a note replaces the progress line and ends with a newline (interactive: %s)', (interactive, written) => {
   const err: string[] = [];
   const shown = terminalReporter({ ...processTerminal(), interactive, err: (text) => void err.push(text) });
   shown.note('seed 1 failed');

@@ -50,27 +50,25 @@ describe('statements', () => {
     },
   );
 
-  // They were left out without a word: of two rows one was inserted.
   it.each([
     'insert p {"id":1} {"id":2}',
     'delete p {"id":1} {"id":2}',
     'find p {"id":1} limit 1',
     'get p {"id":1} {"id":2}',
     'drop p q',
-  ])('%s has more in it than can be done', (text) => {
+  ])('%s is refused for its extra words', (text) => {
     expect(parseStatement(text, 1)).toMatchObject({
       type: 'mistake',
       message: expect.stringContaining('Unexpected argument'),
     });
   });
 
-  // It was told of a "where" that nobody had typed.
-  it('takes no bare value for a key', () => {
+  it('refuses a bare value as a key', () => {
     const message = expect.stringMatching(/get needs the key as a JSON object/);
     expect(parseStatement('get p 1', 1)).toEqual({ type: 'mistake', message });
   });
 
-  it('asks for the tenant before anything in one', () => {
+  it('asks for a tenant before a statement that needs one', () => {
     expect(parseStatement('find p', null)).toMatchObject({ type: 'mistake' });
   });
 
@@ -95,7 +93,7 @@ it('completes verbs, tenants and tables', () => {
   expect(complete(names, 'find pets x')[0]).toEqual([]);
 });
 
-it('takes Ctrl-C for the statement that runs, then for the line, and leaves on an empty one', () => {
+it('Ctrl-C aborts the running statement, else clears the line, else exits', () => {
   const done: string[] = [];
   const prompt = (line: string) => ({ line, close: () => done.push('left'), write: () => done.push('cleared') });
   const running = new AbortController();
@@ -107,7 +105,7 @@ it('takes Ctrl-C for the statement that runs, then for the line, and leaves on a
   expect(done.at(-1)).toBe('left');
 });
 
-it('keeps its history in the state directory, and none where that cannot be', () => {
+it('keeps its history in the state directory, and ignores an unwritable one', () => {
   const root = mkdtempSync(join(tmpdir(), 'kimberlite-history-'));
   try {
     const file = historyFile({ XDG_STATE_HOME: root });

@@ -55,7 +55,7 @@ test.each([
   expect(await read(contents)).toMatchObject({ otherLines: 0, events: [{ msg: 'stopped' }] });
 });
 
-test("V8's last words become an event", () => {
+test("V8's out-of-memory message becomes an event", () => {
   const text = 'FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory';
   expect(logEventOf(text)).toEqual({ level: 'error', msg: 'JavaScript heap out of memory' });
 });

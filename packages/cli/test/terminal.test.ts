@@ -23,7 +23,7 @@ it.each([
   },
 );
 
-it('waits for a slow reader as often as needed, and for one that left no more', async () => {
+it('drained waits for a slow reader each time, and returns when the stream closes', async () => {
   const stream = new PassThrough({ highWaterMark: 1 });
   stream.on('error', () => undefined);
   const listeners = stream.eventNames().length;

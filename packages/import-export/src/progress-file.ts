@@ -1,14 +1,14 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { fail } from '@kimberlite/tooling';
 
-// How far a long export or import has come is written beside its file, so that it can go on after an interruption.
+// An export or import saves its progress beside its file, so that it can resume after an interruption.
 
 export const progressFileOf = (file: string): string => `${file}.progress`;
 
 /** What each kind of work counts. Their progress files have the same name, and none may resume from another's. */
 const counted = { export: 'bytes', import: 'lines', rows: 'records' } as const;
 
-/** What that command has written there, or null when there is nothing of it. Anything that is no JSON object is an error. */
+/** The saved progress of this kind of work, or null if there is none. Throws if the file is not a JSON object. */
 export function readProgress(file: string, of: keyof typeof counted): Readonly<Record<string, unknown>> | null {
   const path = progressFileOf(file);
   let text: string;
@@ -21,12 +21,12 @@ export function readProgress(file: string, of: keyof typeof counted): Readonly<R
     const value: unknown = JSON.parse(text);
     if (typeof value === 'object' && value !== null) return counted[of] in value ? { ...value } : null;
   } catch {
-    // Told below.
+    // Reported below.
   }
   throw fail('ProgressUnreadable', `${path} is not a valid progress file.`, 'Remove it to start from the beginning.');
 }
 
-/** Whole or not at all, whenever the process ends. */
+/** Atomic, even if the process is killed. */
 export function writeProgress(file: string, progress: object): void {
   const path = progressFileOf(file);
   writeFileSync(`${path}.new`, JSON.stringify(progress));

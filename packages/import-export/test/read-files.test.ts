@@ -5,7 +5,7 @@ import { read } from './read-file.ts';
 
 const us = (iso: string): number => Date.parse(iso) * 1000;
 
-describe('a file as people save it', () => {
+describe('a file gives the same rows in each common form', () => {
   const clean = 'id,name,price,born\n1,Zoë €,1234.5,1990-12-24\n2,"Ann, ""A""",,1985-01-03\n';
   const rows = [
     { id: 1, name: 'Zoë €', price: 1234.5, born: us('1990-12-24') },

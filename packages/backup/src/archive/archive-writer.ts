@@ -76,7 +76,7 @@ export async function claimDirectory(path: string): Promise<() => Promise<void>>
 }
 
 /**
- * Appends to an archive in a claimed directory. Its methods are synchronous, so the tasks that share it never see a half
+ * Appends to an archive in a claimed directory. Its methods are synchronous, so the tasks that share it never see a partial
  * change. `catalog` names only durable bytes, and is stored once it has a base.
  */
 export class ArchiveWriter {

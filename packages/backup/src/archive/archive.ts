@@ -56,7 +56,7 @@ export async function openArchive(path: string): Promise<Archive> {
   return { path, ...read, tornBytes };
 }
 
-/** Runs `read` on an archive, and again if it fails because a follower has pruned the files meanwhile. */
+/** Runs `read` on an archive, and again if it fails because the archiver has pruned the files meanwhile. */
 export function withArchive<T>(
   path: string,
   read: (archive: Archive) => Promise<T>,

@@ -78,7 +78,7 @@ async function warnOfEnd({ path, catalog, tornBytes }: Archive, reporter: Report
   }
 }
 
-/** A custom machine's replay that ends at `op` is vouched for by the next recorded state, which a second replay must reach. */
+/** A custom machine's replay that ends at `op` is checked against the next recorded state, which a second replay must reach. */
 async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp: number, op: number): Promise<void> {
   const base = bases.find((each) => each.op === baseOp);
   const later = [...bases, ...logs.flatMap(({ state }) => state ?? [])].filter((state) => state.op >= op);

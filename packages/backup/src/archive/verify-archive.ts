@@ -34,7 +34,7 @@ export interface ArchiveVerdict {
   readonly stateHash: string;
   readonly stateHashOp: number;
   readonly position: number;
-  /** A follower had the directory open. */
+  /** An archiver had the directory open. */
   readonly running: boolean;
   readonly tornBytes: number;
   readonly ranges: readonly RangeRow[];

@@ -52,7 +52,7 @@ async function replayWithMarks(
   stateMarks: ReturnType<typeof marksInLog>,
 ): Promise<ReplayedLog> {
   const replayed = await replayLog(until === undefined ? { stateMarks, ...options } : { until, ...options });
-  // A replay that ends early is vouched for by the next mark, which a second replay must reach.
+  // A replay that ends early is checked against the next mark, which a second replay must reach.
   const next = stateMarks.find(({ op }) => op >= replayed.op) ?? stateMarks.at(-1);
   if (next === undefined || replayed.stopped !== null || (until === undefined && next.op <= replayed.op))
     return replayed;

@@ -9,12 +9,12 @@ import { warnOfOmittedOps } from './omitted-ops.ts';
 import { repairCopy } from './repair-copy.ts';
 import { type Verified, verifyDirectory, type VerifyDocument } from './verify-directory.ts';
 
-/** A node that lets go of files just when they are opened may leave a copy with a hole; then it is copied again. */
+/** A node that trims files while they are being opened may leave a gap in the copy, which is then taken again. */
 const attemptsMax = 5;
 
 /**
- * What names other files before those: the superblock, then checkpoints, then the header records, then the prepares they
- * name. So whatever is named in the copy is in the copy.
+ * A file is copied before the files that it refers to, so that the copy holds everything that it refers to: the
+ * superblock, then checkpoints, then header records, then prepares.
  */
 const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as const;
 
@@ -86,7 +86,7 @@ async function checkCopy(check: Check, path: string): Promise<CheckedCopy> {
   try {
     await repairCopy(path);
   } catch (error) {
-    // The log does not open, and `verify` has said why.
+    // The log does not open, and the verification has reported why.
     if (error instanceof CliFailure) return { repaired: 0, ...found };
     throw error;
   }
@@ -114,10 +114,10 @@ function problemOf(copy: CheckedCopy | null): string | null {
   return copy.document.problems[0]?.message ?? copy.gap;
 }
 
-/** Name of the copied superblock until all the rest is there: an interrupted backup is none, and cannot be restored. */
+/** The copied superblock has this name until the copy is complete, so that an interrupted backup cannot be restored. */
 const unfinishedSuperblock = 'unfinished-superblock';
 
-/** Into an empty directory. False when a file went away meanwhile. */
+/** Copies into an empty directory. Returns false if a file was deleted meanwhile. */
 function copyAll(from: string, to: string): boolean {
   const files = new HeldFiles(from);
   try {

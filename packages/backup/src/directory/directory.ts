@@ -5,7 +5,7 @@ import type { InspectOptions, LogError } from '@kimberlite/log';
 import { type FileDisk, HeldFiles, nodeCrc32, nodeHasher, openDirectoryReadOnly } from '@kimberlite/node';
 import { CliFailure, fail } from '@kimberlite/tooling';
 
-/** Runs `work` over a data directory as it is now, reading only: a node may run on it meanwhile. */
+/** Runs `work` on a read-only view of a data directory. A node may be running on it. */
 export async function withDirectory<T>(path: string, work: (options: InspectOptions) => Promise<T>): Promise<T> {
   requireDirectory(path);
   const files = new HeldFiles(path);
@@ -18,7 +18,7 @@ export async function withDirectory<T>(path: string, work: (options: InspectOpti
   }
 }
 
-/** Also refuses files that this user may not read: they would look like damage, and the node like one to be replaced. */
+/** Also refuses files that this user may not read. They would look like damage that requires replacing the node. */
 export function requireDirectory(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return requireReadable(path);
@@ -28,19 +28,19 @@ export function requireDirectory(path: string): void {
 
 function requireReadable(path: string): void {
   try {
-    // Beside the files a disk of its own has `lost+found`, which is for root alone.
+    // Skip directories: a dedicated volume has `lost+found`, which only root can read.
     for (const entry of readdirSync(path, { withFileTypes: true })) {
       if (entry.isFile()) closeSync(openSync(join(path, entry.name), 'r'));
     }
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    // A node that runs lets go of files meanwhile.
+    // A running node may have deleted the file.
     if (code === 'ENOENT') return;
     throw fail('NotReadable', `${path} cannot be read: ${message}.`, 'Run this as the user that the node runs as.');
   }
 }
 
-/** A completion of the log as a promise; its errors name what to do. */
+/** Turns a callback of the log into a promise, and its error into `LogUnreadable`. */
 export function completed<T>(start: (done: (result: Result<T, LogError>) => void) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     start((result) => {

@@ -43,7 +43,7 @@ async function replayWhole(
   expectMachine(path, machine);
   expect?.(reader.superblock.cluster);
   warnOfOmittedOps(reporter, omittedOps(reader));
-  // Its lowest segment is there from the beginning. Without it this is a part of a copy, however well it replays.
+  // The lowest segment always exists. Without it the copy is incomplete, even if it replays.
   const lowest = fileName('segment', reader.superblock.trim.segment);
   const isThere = await new Promise<boolean>((done) => inspect.disk.size(lowest, ({ ok }) => done(ok)));
   if (!isThere)
@@ -65,7 +65,7 @@ async function replayWhole(
     },
   ).finally(reporter.endProgress);
   const { stopped, checkpoints } = replayed;
-  // An op without a trace was never complete here, so this node has never acknowledged it.
+  // An op without a header record was never completely written, so this node never acknowledged it.
   const isLost = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
   const isMissing = stopped !== null && stopped.op <= certain;
   const problem = isLost || isMissing ? stopped : checkpoints[0];

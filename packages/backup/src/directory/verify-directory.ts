@@ -16,19 +16,19 @@ type Problem = Omit<LogProblem, 'kind'> & {
 export interface VerifyDocument {
   readonly ok: boolean;
   readonly stateHash: string;
-  /** The op whose state that is. */
+  /** The op after which the state has that hash. */
   readonly stateHashOp: number;
   /** The end of the log: the highest op this replica holds. On a node that was stopped, or is idle, all of it is committed. */
   readonly commit: number;
-  /** Of these it is certain from this directory alone; at most a pipeline less than `commit`. */
+  /** The highest op that this directory alone proves committed. At most a pipeline below `commit`. */
   readonly committedAtLeast: number;
   readonly position: number;
   readonly cluster: string;
   readonly replica: number;
   readonly view: number;
-  /** A node had the directory open: what it wrote meanwhile is not in this. */
+  /** A node had the directory open. Its writes during the check are not covered. */
   readonly running: boolean;
-  /** Pieces of writes that were cut off and never acknowledged; the next start clears them. */
+  /** Fragments of torn writes that were never acknowledged. The next start clears them. */
   readonly unfinished: number;
   /** Intact ops after an apparently torn write, which were not replayed. */
   readonly omittedOps: readonly number[];
@@ -96,7 +96,7 @@ async function verifyOnce(
       problems.push({ file: checkpointFile(op), offset: 0, op, kind: 'checkpoint', message });
     }
   }
-  // Above what is certainly committed an op may be missing here: it is fetched from the others, or was never needed.
+  // An op above `certain` may be missing: the node fetches it from its peers, or it never committed.
   if (stopped !== null && stopped.op <= certain && !problems.some(({ op }) => op === stopped.op)) {
     problems.push({ file: '', offset: 0, op: stopped.op, kind: 'replay', message: stopped.message });
   }

@@ -4,13 +4,13 @@ import { fail } from '@kimberlite/tooling';
 import { decodeDurableState, type DurableState } from '@kimberlite/vsr';
 import { completed } from './directory.ts';
 
-/** All that a node's log holds. */
+/** A node's log, opened for reading. */
 export interface WholeLog {
   readonly reader: LogReader;
   readonly durable: DurableState;
-  /** What was acknowledged, and perhaps the last ops of which nobody was told anything yet. */
+  /** The last op. The log holds every op that the node acknowledged, and may end with some that it did not. */
   readonly head: number;
-  /** Of these it is certain from this directory alone. */
+  /** The highest op that this directory alone proves committed. */
   readonly certain: number;
 }
 

@@ -33,7 +33,7 @@ export class CommittedOps {
     this.committed = Math.max(this.committed, header.op - pipelineMax);
   }
 
-  /** Takes the node's word that it has applied an op. Returns false if the archive is already past it. */
+  /** Records that the node has applied an op. Returns false if the archive is already past it. */
   confirm({ op, id }: backupProtocol.Progress): boolean {
     if (op < this.start.op) return false;
     if (op !== this.last.op || id !== this.last.id) throw this.mismatch();

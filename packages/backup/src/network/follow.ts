@@ -134,7 +134,7 @@ async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 
   return { writer, sources };
 }
 
-/** Runs the follower's tasks. They stop while a damaged log file is cut back. */
+/** Runs the archiver's tasks. They stop while a damaged log file is cut back. */
 async function extend(following: Following): Promise<never> {
   const { writer, sources, signal, onEvent } = following;
   const metrics = new MetricsReporter(writer, sources);
@@ -167,7 +167,7 @@ async function extend(following: Following): Promise<never> {
   }
 }
 
-/** Extends an archive, or begins one, until the signal aborts or it cannot go on. */
+/** Extends an archive, or begins one, until the signal aborts or an error ends it. */
 export async function follow(options: FollowOptions): Promise<never> {
   const { signal, onEvent } = options;
   const { writer, sources } = await openForFollowing(options);

@@ -53,7 +53,7 @@ export class MetricsReporter {
     await Promise.all(reports);
   }
 
-  /** Reports news at once, and otherwise periodically. */
+  /** Reports a change at once, and otherwise periodically. */
   async run(signal: AbortSignal): Promise<never> {
     const news = (): string => `${this.gaps} ${this.verifiedAtMs} ${this.currentAtMs === null}`;
     for (;;) {

@@ -100,7 +100,7 @@ export class Sources {
       );
   }
 
-  /** The primary's commit number at the last `refresh`, or null if no primary could vouch for one. */
+  /** The primary's commit number at the last `refresh`, or null if no primary has a quorum and is caught up. */
   get commit(): number | null {
     const { status } = this;
     const primary = status && answered(status).find(({ replica }) => replica === status.primary);

@@ -9,34 +9,34 @@ export interface BenchOptions {
   /** Calls in flight at a time, over all connections. */
   readonly clients: number;
   readonly connections: number;
-  /** The same load before the clock starts: what a process does for the first time is not what it does all day. */
+  /** Unmeasured load before the clock starts, because processes are slower at startup. */
   readonly warmUpSeconds: number;
   readonly seconds: number;
   readonly valueBytes: number;
   readonly mode: BenchMode;
-  /** Called now and then while it runs. */
+  /** Called every `progressMs`. */
   readonly onProgress: (measure: Measure, elapsedMs: number) => void;
   /** Reports a failed call that the result does not count. */
   readonly onTrouble: (text: string) => void;
-  /** Ends the measurement early; what was measured counts. */
+  /** Ends the measurement early. The result covers the time until then. */
   readonly signal: AbortSignal;
 }
 
-/** Rows the load goes over: enough that writes do not all meet in one, few enough to be filled in a moment. */
+/** Rows in the table: enough to spread the writes, and few enough to fill quickly. */
 const keys = 10_000;
-/** Tenants of benchmarks lie far from those people number by hand. */
+/** Keeps a benchmark's tenant id away from ids that users choose. */
 const tenantIdMin = 1_000_000_000;
 const tableName = 'load';
 const progressMs = 250;
 const deleteMsMax = 5_000;
-/** After an error a lane waits this long, or an unreachable cluster would keep a core busy with failing. */
+/** A lane waits this long after an error, so that it does not spin while the cluster is unreachable. */
 const pauseAfterErrorMs = 20;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export async function runBench(options: BenchOptions): Promise<BenchDocument> {
   const clients: Database[] = [];
-  const patience = graceAfter(options.signal);
+  const deadline = graceAfter(options.signal);
   try {
     for (let i = 0; i < options.connections; i++) clients.push(await connectTo(options.endpoints));
     const [first] = clients;
@@ -45,12 +45,12 @@ export async function runBench(options: BenchOptions): Promise<BenchDocument> {
     let isDenied = false;
     try {
       await first
-        .createTenant({ tenantId, name: `bench ${tenantId}` }, { signal: patience })
+        .createTenant({ tenantId, name: `bench ${tenantId}` }, { signal: deadline })
         .catch((error: unknown) => {
           isDenied = reportOf(error).code === 'PermissionDenied';
           throw error;
         });
-      return await loadTenant(options, clients, { tenantId, patience });
+      return await loadTenant(options, clients, { tenantId, deadline });
     } finally {
       if (!isDenied) await deleteTenant(first, tenantId, options.onTrouble);
     }
@@ -59,7 +59,7 @@ export async function runBench(options: BenchOptions): Promise<BenchDocument> {
   }
 }
 
-/** Without a majority nothing can be deleted, and nobody wants to wait for one. */
+/** Has a timeout, because a cluster without a quorum cannot delete the tenant. */
 async function deleteTenant(client: Database, tenantId: number, onTrouble: (text: string) => void): Promise<void> {
   try {
     await client.deleteTenant(tenantId, { signal: AbortSignal.timeout(deleteMsMax) });
@@ -76,15 +76,15 @@ async function deleteTenant(client: Database, tenantId: number, onTrouble: (text
 async function loadTenant(
   options: BenchOptions,
   clients: readonly Database[],
-  { tenantId, patience }: { readonly tenantId: number; readonly patience: AbortSignal },
+  { tenantId, deadline }: { readonly tenantId: number; readonly deadline: AbortSignal },
 ): Promise<BenchDocument> {
   const values = Array.from({ length: 64 }, () => new Uint8Array(randomBytes(options.valueBytes)));
   const valueAt = (i: number): Uint8Array => values[i % values.length] ?? new Uint8Array(0);
   const [first] = clients;
   const schema = { columns: { id: 'int', value: 'bytes' }, primaryKey: ['id'] } as const;
-  await first?.tenant(tenantId).createTable(tableName, schema, { signal: patience });
+  await first?.tenant(tenantId).createTable(tableName, schema, { signal: deadline });
   const tables = clients.map((client) => client.tenant(tenantId).table(tableName));
-  if (options.mode !== 'write') await fill(tables, valueAt, { over: options.signal, patience });
+  if (options.mode !== 'write') await fill(tables, valueAt, { over: options.signal, deadline });
   const measure = new Measure();
   const warmUp = new Measure();
   const startMs = performance.now() + options.warmUpSeconds * 1000;
@@ -98,7 +98,7 @@ async function loadTenant(
   try {
     const lanes = Array.from({ length: options.clients }, (_, lane) => {
       const table = tables[lane % tables.length];
-      return table && runLane({ table, lane, signal: patience, mode: options.mode, measureAt, running, valueAt });
+      return table && runLane({ table, lane, signal: deadline, mode: options.mode, measureAt, running, valueAt });
     });
     await Promise.all(lanes);
   } finally {
@@ -112,17 +112,17 @@ async function loadTenant(
   return measure.document({ mode, clients: options.clients, connections, valueBytes, elapsedMs });
 }
 
-/** Every key once, so that each read finds a row. */
+/** Writes every key once, so that each read finds a row. */
 async function fill(
   tables: readonly Table[],
   valueAt: (i: number) => Uint8Array,
-  { over, patience }: { readonly over: AbortSignal; readonly patience: AbortSignal },
+  { over, deadline }: { readonly over: AbortSignal; readonly deadline: AbortSignal },
 ): Promise<void> {
   let next = 0;
   const lane = async (table: Table): Promise<void> => {
     while (next < keys && !over.aborted) {
       const id = next++;
-      await table.upsert({ id, value: valueAt(id) }, { signal: patience });
+      await table.upsert({ id, value: valueAt(id) }, { signal: deadline });
     }
   };
   await Promise.all(tables.flatMap((table) => Array.from({ length: 256 }, () => lane(table))));
@@ -132,15 +132,15 @@ interface Lane {
   readonly table: Table;
   readonly lane: number;
   readonly mode: BenchMode;
-  /** Where a call is counted that is made at this time. */
+  /** The measure that counts a call made at this time. */
   readonly measureAt: (atMs: number) => Measure;
   readonly running: (atMs: number) => boolean;
-  /** Gives up on calls under way. */
+  /** Aborts calls in flight. */
   readonly signal: AbortSignal;
   readonly valueAt: (i: number) => Uint8Array;
 }
 
-/** One call after another, as one client of many. Keys are scattered by a multiplier that is prime to their number. */
+/** Makes one call at a time. A multiplier that is coprime to the number of keys scatters them. */
 async function runLane({ table, lane, mode, measureAt, running, signal, valueAt }: Lane): Promise<void> {
   // One clock reading ends a call and starts the next.
   let sinceMs = performance.now();

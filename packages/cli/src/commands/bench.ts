@@ -71,7 +71,7 @@ async function act(context: Context, flags: Flags): Promise<void> {
   const { clients, connections, seconds, warmUp: warmUpSeconds, valueBytes, mode } = flags;
   const { terminal } = context;
   const abort = new AbortController();
-  const letGo = onInterrupt(() => abort.abort());
+  const release = onInterrupt(() => abort.abort());
   const draw = terminal.interactive
     ? progressLine(terminal, -warmUpSeconds * 1000)
     : { update: () => undefined, end: () => undefined };
@@ -94,13 +94,13 @@ async function act(context: Context, flags: Flags): Promise<void> {
     else printBench(terminal, document);
     if (document.errors > 0) process.exitCode = 1;
   } finally {
-    letGo();
+    release();
   }
 }
 
 const stoppedEarly = (): CliFailure => fail('NothingAcknowledged', 'Stopped before the measurement began.');
 
-/** Nobody but Ctrl-C gives up on a call, and what it meets once the clock runs is counted instead of thrown. */
+/** Only an interrupt aborts a call. Once the load runs, errors are counted instead of thrown. */
 function tooEarly(error: unknown): never {
   throw reportOf(error).code === 'Aborted' ? stoppedEarly() : error;
 }

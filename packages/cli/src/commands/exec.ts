@@ -14,7 +14,7 @@ import {
 import { readArgument } from '../json-argument.ts';
 import { line, type Terminal } from '../terminal.ts';
 
-/** Calls in flight at a time. They take effect in the order of the array all the same: one client, one order. */
+/** Calls in flight at a time. One client's calls take effect in order, so the array's order is kept. */
 const inFlightMax = 256;
 
 export function addExec(program: Command, context: Context): void {
@@ -59,7 +59,7 @@ export function addExec(program: Command, context: Context): void {
   ]);
 }
 
-/** Anything may stand in the array: what is no command is rejected in its place, like any other bad command. */
+/** The elements are not checked here. The SDK rejects an invalid one, and the others still run. */
 function commandsOf(value: unknown): readonly unknown[] {
   if (typeof value === 'object' && value !== null) return commandsIn(value);
   throw new UsageFailure(
@@ -67,7 +67,7 @@ function commandsOf(value: unknown): readonly unknown[] {
   );
 }
 
-/** Ctrl-C gives up on what is not answered yet, and each command still says what became of it. */
+/** Ctrl-C aborts the unanswered commands. Each command still gets a result. */
 export async function untilInterrupted(
   client: Pick<Database, 'exec'>,
   commands: readonly unknown[],

@@ -1,5 +1,11 @@
 import { resolve } from 'node:path';
-import { type ExportFlags, type ExportProgress, exportTables, fileSink, streamSink } from '@kimberlite/import-export/export';
+import {
+  type ExportFlags,
+  type ExportProgress,
+  exportTables,
+  fileSink,
+  streamSink,
+} from '@kimberlite/import-export/export';
 import { counted, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import {

@@ -201,7 +201,7 @@ async function changeBy(context: Context, options: ChangeOptions, path: string, 
   await report(context, { endpoints, before, changed }, options);
 }
 
-/** Asks the primary, and again for a while where it says that it cannot be done yet. */
+/** Sends the change to the primary, and retries for a while if it is not possible yet. */
 async function change(
   context: Context,
   endpoints: Endpoints,
@@ -228,7 +228,7 @@ async function change(
 const isNumbers = (value: unknown): value is readonly number[] =>
   Array.isArray(value) && value.every((item) => typeof item === 'number');
 
-/** Null: it is none of a change that was made. */
+/** Null unless the answer describes a completed change. */
 function readChanged(answer: Readonly<Record<string, unknown>>): Changed | null {
   const { ok, epoch, voters, standbys, canLose, checkpointInterval, membership } = answer;
   if (ok !== true || typeof epoch !== 'number' || typeof canLose !== 'number') return null;
@@ -237,7 +237,7 @@ function readChanged(answer: Readonly<Record<string, unknown>>): Changed | null 
   return { epoch, voters, standbys, canLose, checkpointInterval, membership };
 }
 
-/** Only a primary's word says that nothing was done. */
+/** Only a refusal from the primary proves that nothing changed. */
 const unknown = (reason: string): Error =>
   fail('NotKnown', `It is not known whether the members have changed: ${reason}.`, 'See `kimberlite member list`.');
 

@@ -17,7 +17,7 @@ interface Fenced {
   readonly membership: string | null;
 }
 
-/** How often a primary is asked, and the pause between: a view change takes less. */
+/** Attempts to ask the primary, and the pause between them. Together they outlast a view change. */
 const attemptsMax = 20;
 const attemptPauseMs = 500;
 
@@ -68,7 +68,7 @@ function noMajority(nodes: number): Error {
   );
 }
 
-/** Before the others are asked for anything: they would count on a machine that cannot be prepared. */
+/** Call it before changing the cluster, which would otherwise count on a node whose directory cannot be created. */
 export async function makeEmpty(config: NodeConfig): Promise<void> {
   expectEmpty(config);
   try {
@@ -90,7 +90,7 @@ async function recover(context: Context, config: NodeConfig, endpoints: Endpoint
       `The nodes at ${endpoints.urls.join(', ')} belong to cluster ${cluster}, not ${clusterId}. Check --endpoints and clusterId.`,
     );
   }
-  // The configuration of a node that joined early lists only those that were there then.
+  // A node's configuration lists only the members that existed when it joined.
   const { voters } = newestOf(rows);
   if (voters.includes(replica) && voters.length < 3) throw noMajority(voters.length);
   const running = rows.find((row) => row.replica === replica);

@@ -5,7 +5,7 @@ import { type Context, examples } from '../context.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { line } from '../terminal.ts';
 
-/** Every key of the configuration as a flag, described by the same words as in the reference. */
+/** Adds a flag for each configuration key, with the key's help text. */
 export function withConfigFlags(command: Command): Command {
   command.option('--config <file>', 'read the keys below from this YAML or JSON file (variable: KIMBERLITE_CONFIG)');
   for (const { key, about, kind } of configKeys) {
@@ -34,7 +34,7 @@ export function addStart(program: Command, context: Context): void {
         say: (text) => line(context.terminal.out, text),
         complain: (text) => line(context.terminal.err, text),
       });
-      // Whatever is still open (a keep-alive connection of somebody's) must not keep a stopped node alive.
+      // An open handle, such as a keep-alive connection, must not keep a stopped node alive.
       process.exit();
     });
   examples(command, [

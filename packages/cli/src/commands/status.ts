@@ -52,7 +52,7 @@ function clockShown(offsetUs: number | null): string {
   return size < 100_000 ? `${sign}${size} µs` : `${sign}${Math.round(size / 1000)} ms`;
 }
 
-/** Of the release. The protocol's is named only while the two versions of it, in force and newest, differ. */
+/** The release, and the protocol version if the node speaks a newer one than is in force. */
 function versionShown({ version, versionInForce, versionNewest }: ReachableRow): string {
   return versionInForce === versionNewest
     ? version
@@ -136,7 +136,7 @@ const head = [
   'version',
 ];
 
-/** Null: every node that answers speaks nothing newer than what is in force. */
+/** Describes a pending protocol upgrade. Null if no reachable node speaks a newer version than is in force. */
 function upgradeShown({ replicas }: StatusDocument): string | null {
   const rows = replicas.flatMap((row) => (row.reachable ? [row] : []));
   const inForce = Math.max(0, ...rows.map((row) => row.versionInForce));

@@ -105,7 +105,7 @@ export async function describe(client: Reader, table: string, tenantId: number |
   return { tenantId: owner, table: first, indexes: ofTable(indexes), projections: ofTable(projections) };
 }
 
-/** One is described with its table. */
+/** Points to the projection's table, whose description includes it. */
 async function refuseProjection(client: Reader, tenantId: number, projection: string): Promise<void> {
   const { rows } = await ask(client, { tenantId, table: '$projections', where: { projection } });
   const [found] = rows;
@@ -124,7 +124,7 @@ function columnsOf(row: Row): readonly ColumnShape[] {
   return Array.isArray(columns) ? (columns as readonly ColumnShape[]) : [];
 }
 
-/** A table in one line: columns as they are written at the prompt. */
+/** A table on one line, with its columns in the REPL's syntax. */
 export function shortTable(row: Row): Row {
   const columns = columnsOf(row).map(({ name, type }) => `${name}:${type}`);
   const { primaryKey } = row;

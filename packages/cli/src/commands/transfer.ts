@@ -12,7 +12,7 @@ import {
 import { askPrimary, newestOf, pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 
-/** Times that somebody is asked to hand over, at most: the next in turn takes over each time. */
+/** Transfers before giving up. Each one makes only the next replica in order the primary. */
 const stepsMax = 12;
 const replicaMax = 5;
 /** A view change takes a few hundred milliseconds. */
@@ -58,7 +58,7 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
     );
   }
   const { voters } = newestOf(replicas);
-  // Each step would cost the clients a view change, and never lead there.
+  // A non-voter never becomes primary, and each attempt would cost the clients a view change.
   if (wanted !== undefined && !voters.includes(wanted)) {
     throw fail(
       'CannotTransfer',
@@ -82,7 +82,7 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
   );
 }
 
-/** Who is primary next; the same one if nothing came of it in time. */
+/** Waits for a new primary. Returns `before` on a timeout. */
 async function nextPrimary(endpoints: Endpoints, before: number): Promise<number> {
   const until = Date.now() + waitMs;
   while (Date.now() < until) {

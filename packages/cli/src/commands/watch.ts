@@ -37,7 +37,7 @@ export function addWatch(program: Command, context: Context): void {
       if (flags.where !== undefined && table === undefined) {
         throw new UsageFailure('--where filters the columns of one table. Specify the table to watch.');
       }
-      // What is in it is checked by the client.
+      // The SDK validates the filter.
       const where = flags.where === undefined ? undefined : ((await readArgument(context, flags.where)) as Where);
       await withClient(endpointsOf(context, flags), (client) =>
         follow(
@@ -74,7 +74,7 @@ function open(client: Database, { table, tenant, from, where }: Wanted): Watch {
 
 type LineOf = (change: RowChange) => string | Promise<string>;
 
-/** Prints a line for each item until Ctrl-C, or until the reader leaves. */
+/** Prints a line for each item until Ctrl-C, or until stdout is closed. */
 export async function follow<R, Item>(
   terminal: Terminal,
   watch: Watch<R, Item>,
@@ -82,12 +82,12 @@ export async function follow<R, Item>(
 ): Promise<void> {
   const stop = (): void => watch.close();
   const letGo = onInterrupt(stop);
-  // The reader has left, as `head` does.
+  // The reader may close the pipe, as `head` does.
   process.stdout.once('close', stop);
   try {
     for await (const change of watch) {
       line(terminal.out, await lineOf(change));
-      // A slow reader is waited for: what it has not read stays in the cluster.
+      // Wait for a slow reader, so that unread items stay in the cluster instead of in memory.
       if (process.stdout.writableNeedDrain) await drained(process.stdout);
       if (terminal.lost() !== null) break;
     }

@@ -28,10 +28,10 @@ export async function runFork(context: Context, from: string, flags: ForkFlags):
   const { dataDir, basePort } = flags;
   const machine = await machineFrom(context, flags.machine);
   const kept = dataDir === undefined ? null : resolve(context.directory, dataDir);
-  // Whoever else prepares a cluster there would take this half one for an interrupted one, and delete it; and we theirs.
+  // Without the lock, two processes would each take the other's unfinished cluster for an interrupted one, and delete it.
   const lock = kept === null ? null : takeLock(kept);
-  // From its start on the cluster looks after these itself. Until then the copy would be left behind, so this is in place
-  // before there is any.
+  // `runDev` handles signals once it starts. Until then this handler removes the copy, so it is installed before the copy
+  // exists.
   const release = onInterrupt(() => {
     giveUp();
     process.exit(1);
@@ -67,7 +67,7 @@ export async function runFork(context: Context, from: string, flags: ForkFlags):
   }
 }
 
-/** Again, if a file was just being made in it. */
+/** Retries, because a file may just be being created in it. */
 const remove = (directory: string): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
 
 async function prepare(
@@ -85,7 +85,7 @@ async function prepare(
   if (planStart(directory, undefined).type !== 'format') {
     throw fail('DirectoryInUse', `${directory} already contains a cluster.`, 'Choose another --data-dir.');
   }
-  // Of one that was killed: a directory that has something in it is not prepared.
+  // Clear what a killed fork left, because only an empty directory can be formatted.
   wipeUnfinished(directory);
   const nodes = nodesOf(directory, basePort, 3);
   await requireFreePorts(nodes, false);

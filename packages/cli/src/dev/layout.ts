@@ -7,20 +7,20 @@ import { fileNames, securityKeys } from '../security/credential-files.ts';
 import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
 
-// What lies in the directory of a dev cluster:
+// The directory of a dev cluster:
 //   cluster.json        the cluster's id, how many nodes, the base port of the last start
-//   node-i.json         configuration of node i, written anew at each start
+//   node-i.json         configuration of node i, rewritten at each start
 //   node-i/             data of node i
 //   *.pem, admin.token  with --secure: the same files that `init` writes
-//   dev.lock            who runs it now
+//   dev.lock            the process that runs it
 
 /** `cluster.json`. */
 export interface DevCluster {
   readonly clusterId: string;
   readonly nodes: number;
-  /** Port of the last start; `kimberlite status` and its like look here for their default endpoints. */
+  /** The base port of the last start. Other commands derive their default endpoints from it. */
   readonly basePort: number;
-  /** False until every node's directory has been formatted: then nothing ever ran, and formatting may begin again. */
+  /** False until every node is formatted. Until then no node has run, so formatting may start over. */
   readonly formatted: boolean;
   /** Whether the nodes require TLS and tokens. Absent if they never did. */
   readonly secure?: boolean;
@@ -87,8 +87,8 @@ function parseCluster(text: string): DevCluster | null {
 }
 
 /**
- * Whole or not at all: written beside and renamed. Durable before any node runs: one that a power cut put back to
- * unfinished would have the next start delete what was acknowledged.
+ * Atomic, and durable before any node runs. If a power cut reverted `formatted` to false, the next start would delete
+ * acknowledged writes.
  */
 export function writeCluster(directory: string, cluster: DevCluster): void {
   mkdirSync(directory, { recursive: true });
@@ -99,7 +99,7 @@ export function writeCluster(directory: string, cluster: DevCluster): void {
   syncPath(directory);
 }
 
-/** Everything a dev cluster may have put there; anything else makes the directory somebody else's. */
+/** The entries that a dev cluster creates, apart from credentials. Any other entry is foreign. */
 const ours = /^(cluster\.json(\.new)?|dev\.lock|node-\d+|node-\d+\.json)$/;
 
 const isCredential = (name: string): boolean =>
@@ -138,7 +138,7 @@ export function foreignEntries(directory: string): readonly string[] {
 const nodesIn = (directory: string): readonly string[] =>
   existsSync(directory) ? readdirSync(directory).filter((name) => /^node-\d+$/.test(name)) : [];
 
-/** `--fresh`: deletes what a dev cluster put there, and nothing where anything else lies too. */
+/** Deletes a dev cluster for `--fresh`. Deletes nothing if the directory has foreign entries. */
 export function wipe(directory: string): void {
   const foreign = foreignEntries(directory);
   if (foreign.length > 0) {
@@ -151,7 +151,7 @@ export function wipe(directory: string): void {
   if (!existsSync(directory)) return;
   // Nodes with a configuration of their own may have directories of the same names.
   if (nodesIn(directory).length > 0 && !existsSync(clusterFile(directory))) throw nodesOfOthers(directory);
-  // The description goes last: without it nobody could say whose the rest was.
+  // Delete cluster.json last, because it proves that the rest belongs to a dev cluster.
   const names = readdirSync(directory).filter((name) => name !== 'dev.lock' && name !== 'cluster.json');
   for (const name of [...names, 'cluster.json']) rmSync(join(directory, name), { recursive: true, force: true });
 }
@@ -163,7 +163,7 @@ const nodesOfOthers = (directory: string): CliFailure =>
     'It will not be formatted or deleted. Choose another --data-dir.',
   );
 
-/** Nothing is deleted under a node that runs. `leaving`: those of an earlier run may still be on their way out. */
+/** Fails if a node is running. With `leaving`, it first waits for the nodes of an earlier run to exit. */
 export async function requireStopped(directory: string, leaving: boolean): Promise<void> {
   const deadline = performance.now() + (leaving ? leavingGraceMs : 0);
   for (const name of nodesIn(directory)) {
@@ -176,12 +176,12 @@ export async function requireStopped(directory: string, leaving: boolean): Promi
   }
 }
 
-/** Deletes what an interrupted preparation left behind: nothing ever ran there, and a later start would begin with nothing. */
+/** Deletes a cluster that was never completely formatted. No node has run there, so no write is lost. */
 export function wipeUnfinished(directory: string): void {
   if (readCluster(directory)?.formatted === false) wipe(directory);
 }
 
-/** What a start finds, decided before anything is written. */
+/** What a start will do, decided before anything is written. */
 export type Plan = { readonly type: 'format' } | { readonly type: 'start'; readonly cluster: DevCluster };
 
 export function planStart(directory: string, wantedNodes: number | undefined): Plan {
@@ -209,7 +209,7 @@ export function planStart(directory: string, wantedNodes: number | undefined): P
   return { type: 'start', cluster };
 }
 
-/** A node that lost its disk must not come back empty and vote as if it remembered (pitfall 25). */
+/** A node that lost its disk must not be formatted again: it would vote without the ops that it acknowledged. */
 function requireEveryNode(directory: string, cluster: DevCluster): void {
   for (let replica = 0; replica < cluster.nodes; replica++) {
     const superblock = join(directory, `node-${replica}`, 'superblock');

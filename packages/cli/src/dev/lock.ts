@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { fail } from '@kimberlite/tooling';
 
-/** Who runs the dev cluster of a directory. The nodes lock their own directories; this gives the clearer message. */
+/** The process that runs a dev cluster. The nodes also lock their directories, but this lock gives a clearer message. */
 interface Owner {
   readonly pid: number;
-  /** When that process was started, as the system counts: a pid alone may have been given to somebody else since. */
+  /** The process's start time, because a pid can be reused. */
   readonly started: string;
 }
 
@@ -25,7 +25,7 @@ function isAlive(owner: Owner): boolean {
   try {
     process.kill(owner.pid, 0);
   } catch (error) {
-    // EPERM: it lives and is somebody else's.
+    // EPERM means that the process exists and belongs to another user.
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
   return owner.started === '' || startTime(owner.pid) === owner.started;
@@ -41,12 +41,12 @@ function readOwner(file: string): Owner | null {
 }
 
 export interface DevLock {
-  /** True when an earlier owner died without leaving: its nodes may take a moment to notice. */
+  /** True if an earlier owner died without releasing the lock. Its nodes may still be exiting. */
   readonly stale: boolean;
   readonly release: () => void;
 }
 
-/** True: it was not there before. */
+/** Returns true if it created the directory. */
 function makeDirectory(directory: string): boolean {
   try {
     return mkdirSync(directory, { recursive: true }) !== undefined;
@@ -61,12 +61,12 @@ function makeDirectory(directory: string): boolean {
   }
 }
 
-/** A start that came to nothing leaves nothing behind. */
+/** A failed start must not leave an empty directory. */
 function removeIfEmpty(directory: string): void {
   try {
     rmdirSync(directory);
   } catch {
-    // Something is in it by now.
+    // It is not empty.
   }
 }
 

@@ -50,7 +50,7 @@ function parse(text: string): LogLine | null {
   }
 }
 
-/** A log line of a node as the terminal of `dev` shows it, or null where it is not worth a line there. */
+/** Formats a node's log line for `dev`. Null if the line is empty or below `levelMin`. */
 export function showLine(
   replica: number,
   text: string,

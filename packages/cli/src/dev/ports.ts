@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 import { fail } from '@kimberlite/tooling';
 import type { DevNode } from './layout.ts';
 
-/** Nodes whose `dev` was killed stop by themselves; this long a start waits for their ports. */
+/** How long a start waits for the nodes of a killed `dev`, which stop by themselves. */
 export const leavingGraceMs = 10_000;
 export const retryMs = 100;
 
@@ -29,7 +29,7 @@ async function firstBusy(nodes: readonly DevNode[]): Promise<{ port: number; use
   return null;
 }
 
-/** All ports of the cluster, before anything is started. `leaving`: an earlier run may still be on its way out. */
+/** Fails if a port of the cluster is in use. With `leaving`, it first waits for the nodes of an earlier run to exit. */
 export async function requireFreePorts(nodes: readonly DevNode[], leaving: boolean): Promise<void> {
   const deadline = performance.now() + (leaving ? leavingGraceMs : 0);
   for (;;) {

@@ -42,11 +42,11 @@ export interface DevOptions {
   readonly secure?: boolean | undefined;
   readonly restart: boolean;
   readonly verbose: boolean;
-  /** What becomes of the data afterwards, as people are told. */
+  /** Completes the message about what Ctrl-C does. */
   readonly afterwards: 'the data is kept' | 'the copy is then deleted';
 }
 
-/** The nodes' own grace is five seconds; past this they are ended. */
+/** Nodes allow themselves five seconds to stop. After this they are killed. */
 const stopTimeoutMs = 15_000;
 const answerTimeoutMs = 60_000;
 const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
@@ -85,7 +85,7 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
   }
 }
 
-/** Nothing ran yet, so what an interrupted first start left behind may be deleted. */
+/** No node has run yet, so the remains of an interrupted first start may be deleted. */
 async function formatAll(
   context: Context,
   directory: string,
@@ -111,7 +111,7 @@ async function supervise(
   machineName: string | undefined,
 ): Promise<0 | 1> {
   const { terminal } = context;
-  const say = (text: string): void => line(terminal.err, terminal.colors.yellow(text));
+  const warn = (text: string): void => line(terminal.err, terminal.colors.yellow(text));
   let ended = false;
   let resolveEnd: (code: 0 | 1) => void = () => undefined;
   const end = new Promise<0 | 1>((resolve) => {
@@ -120,21 +120,21 @@ async function supervise(
       resolve(code);
     };
   });
-  // While the nodes come up one after the other, that one cannot reach another yet is no news.
+  // Hide warnings during the start, when nodes cannot reach each other yet.
   let levelMin = options.verbose ? 0 : 50;
   const supervisor = new Supervisor({
     nodes,
     bin,
     restart: options.restart,
-    say,
+    warn,
     onLine: (node, text, stream) => {
-      // What a node says on stdout is that it is up; the welcome below says so for all of them.
+      // A node only announces its start on stdout, and `printWelcome` does that for all nodes.
       if (stream === 'stdout' && !options.verbose) return;
       const shown = showLine(node.replica, text, { levelMin, colors: terminal.colors });
       if (shown !== null && !ended) line(terminal.err, shown);
     },
     onAllDown: () => {
-      say('All nodes are down.');
+      warn('All nodes are down.');
       resolveEnd(1);
     },
   });
@@ -142,20 +142,20 @@ async function supervise(
     ended = true;
     line(terminal.err, 'Stopping …');
     const timer = setTimeout(() => {
-      say('The nodes did not stop in time; killing them.');
+      warn('The nodes did not stop in time; killing them.');
       supervisor.kill();
     }, stopTimeoutMs);
     await supervisor.stop();
     clearTimeout(timer);
-    const goesOn = options.afterwards === 'the data is kept' ? ' The data is kept for the next start.' : '';
-    line(terminal.err, `Stopped.${goesOn}`);
+    const kept = options.afterwards === 'the data is kept' ? ' The data is kept for the next start.' : '';
+    line(terminal.err, `Stopped.${kept}`);
     resolveEnd(0);
   };
   const release = onSignals(
     {
       onStop: () => void stop(),
       onKill: () => {
-        say('Killing the nodes at once; acknowledged writes are on disk.');
+        warn('Killing the nodes at once; acknowledged writes are on disk.');
         supervisor.kill();
       },
     },
@@ -169,14 +169,14 @@ async function supervise(
     const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended, credentials });
     if (!options.verbose) levelMin = 40;
     if (answers) printWelcome(context, options, nodes, credentials !== null, machineName);
-    else if (!ended) say('The cluster is not ready yet. Run `kimberlite status` to check each node.');
+    else if (!ended) warn('The cluster is not ready yet. Run `kimberlite status` to check each node.');
     return await end;
   } finally {
     release();
   }
 }
 
-/** Client endpoints alone are shown as ws://: what is printed can be copied into a program. */
+/** Only client endpoints are printed as ws:// URLs, so that any such URL can be copied into a program. */
 function printWelcome(
   context: Context,
   options: DevOptions,
@@ -187,7 +187,7 @@ function printWelcome(
   const { out, colors } = { out: context.terminal.out, colors: context.terminal.colors };
   const s = isSecure ? 's' : '';
   const endpoints = nodes.map((node) => `ws${s}://127.0.0.1:${node.client}`);
-  // From here the other commands find this cluster by themselves.
+  // Whether other commands in this directory find the cluster without --endpoints.
   const found = chooseEndpoints(undefined, {}, context.directory).join() === endpoints.join();
   const flag = found || isSecure ? '' : ` --endpoints ${endpoints.join(',')}`;
   const quoted = endpoints.map((endpoint) => `'${endpoint}'`).join(', ');

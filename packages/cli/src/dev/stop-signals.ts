@@ -1,16 +1,16 @@
 import { isatty } from 'node:tty';
 
-/** npm passes a Ctrl-C on to us although the terminal has sent it already: this long a second one is the same one. */
+/** npm forwards a Ctrl-C that the terminal has already sent. A second signal within this time counts as that echo. */
 const graceMs = 2000;
 
 export interface StopSignals {
-  /** Asked once, by the first signal. */
+  /** Called on the first signal. */
   readonly onStop: () => void;
-  /** Asked by a further one that cannot be the first one's echo. */
+  /** Called on each later signal that cannot be the first one's echo. */
   readonly onKill: () => void;
 }
 
-/** The first signal stops, a second within the grace is ignored, a third (or a later second) kills. Pure but for time. */
+/** The first signal stops, a second within the grace is ignored, a third (or a later second) kills. */
 export function countSignals(options: StopSignals, nowMs: () => number): () => void {
   let count = 0;
   let firstMs = 0;

@@ -3,7 +3,7 @@ import type { DevNode } from './layout.ts';
 
 /** Delays before a dead node is started again; the last one repeats. */
 const backoffMs = [200, 500, 1000, 2000, 5000, 10_000] as const;
-/** A node that lived this long is taken for healthy: its next death starts the backoff over. */
+/** A node that ran this long counts as healthy, and its next exit resets the backoff. */
 const healthyAfterMs = 30_000;
 
 export interface SupervisorOptions {
@@ -11,8 +11,8 @@ export interface SupervisorOptions {
   /** `bin/kimberlite.js`. */
   readonly bin: string;
   readonly restart: boolean;
-  readonly say: (text: string) => void;
-  /** A line a node wrote, without its end. Logs and complaints come on stderr. */
+  readonly warn: (text: string) => void;
+  /** Receives each line that a node writes, without its newline. Logs and errors come on stderr. */
   readonly onLine: (node: DevNode, line: string, stream: 'stdout' | 'stderr') => void;
   /** Every node is down and none will be started again. */
   readonly onAllDown: () => void;
@@ -25,12 +25,12 @@ interface Slot {
   /** Until then, the process may have no handler for SIGHUP. */
   isUp: boolean;
   deaths: number;
-  /** The cluster goes on without it for good: started again it would only end again. */
+  /** The node was removed from the cluster, so it would exit again after a restart. */
   isRemoved: boolean;
   timer: NodeJS.Timeout | null;
 }
 
-/** Owns one child process a node. */
+/** Runs one child process per node. */
 export class Supervisor {
   private readonly options: SupervisorOptions;
   private readonly slots: readonly Slot[];
@@ -57,7 +57,7 @@ export class Supervisor {
     return this.slots.filter((slot) => slot.child !== null).length;
   }
 
-  /** Asks every node to stop and hands out a promise for the last of them. */
+  /** Asks every node to stop, and resolves when all have exited. */
   async stop(): Promise<void> {
     this.stopping = true;
     await Promise.all(
@@ -83,11 +83,11 @@ export class Supervisor {
   }
 
   private launch(slot: Slot): void {
-    const { bin, say, onLine } = this.options;
+    const { bin, warn, onLine } = this.options;
     slot.timer = null;
     slot.startedMs = performance.now();
-    // A process group of its own, so that Ctrl-C in the terminal reaches only us; the IPC channel is how the node
-    // notices that we are gone, however that came.
+    // The node gets its own process group, so that Ctrl-C reaches only the supervisor. It stops when the IPC channel
+    // closes, which happens however the supervisor ends.
     const child = spawn(process.execPath, [bin, 'start', '--config', slot.node.configFile], {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -97,14 +97,14 @@ export class Supervisor {
     slot.isUp = false;
     eachLine(child.stdout, (text) => onLine(slot.node, text, 'stdout'));
     eachLine(child.stderr, (text) => onLine(slot.node, text, 'stderr'));
-    child.once('error', (error) => say(`node ${slot.node.replica} cannot be started: ${error.message}`));
+    child.once('error', (error) => warn(`node ${slot.node.replica} cannot be started: ${error.message}`));
     child.on('message', (message: { readonly type?: unknown }) => {
       if (message.type === 'up') slot.isUp = true;
       if (message.type === 'removed') slot.isRemoved = true;
     });
     child.once('exit', (code, signal) => {
       const died = (): void => this.died(slot, code, signal);
-      // What it said last may not have been read yet.
+      // Its last message may not have been read yet.
       if (child.connected) child.once('disconnect', died);
       else died();
     });
@@ -113,30 +113,30 @@ export class Supervisor {
   private died(slot: Slot, code: number | null, signal: NodeJS.Signals | null): void {
     slot.child = null;
     if (this.stopping) return;
-    const { restart, say } = this.options;
+    const { restart, warn } = this.options;
     if (slot.isRemoved) {
-      // It has said so itself.
+      // The node has logged its removal.
       if (this.running === 0) this.options.onAllDown();
       return;
     }
     const how = signal === null ? `with exit code ${code ?? 'unknown'}` : `by ${signal}`;
     if (!restart) {
-      say(`node ${slot.node.replica} ended ${how}; it stays down (--no-restart)`);
+      warn(`node ${slot.node.replica} ended ${how}; it stays down (--no-restart)`);
       if (this.running === 0) this.options.onAllDown();
       return;
     }
     if (performance.now() - slot.startedMs > healthyAfterMs) slot.deaths = 0;
     const delay = backoffMs[Math.min(slot.deaths, backoffMs.length - 1)] ?? 0;
     slot.deaths += 1;
-    say(`node ${slot.node.replica} ended ${how}; starting it again in ${delay} ms`);
+    warn(`node ${slot.node.replica} ended ${how}; starting it again in ${delay} ms`);
     slot.timer = setTimeout(() => this.launch(slot), delay);
   }
 }
 
-/** What may be said for all nodes alike. */
+/** Variables that can apply to all nodes alike. */
 const forEveryNode: ReadonlySet<string> = new Set(['KIMBERLITE_LOG_LEVEL', 'KIMBERLITE_ALLOWED_ORIGINS']);
 
-/** The files say it all; a variable meant for one node would make all of them the same node. */
+/** Drops other KIMBERLITE_ variables, which would override every node's file with one node's settings. */
 function childEnvironment(): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env)) {

@@ -30,7 +30,7 @@ async function look(node: DevNode, credentials: DevCredentials | null): Promise<
   }
 }
 
-/** Resolves to true once every node is in normal status and one of them primary; false when `given up` or out of time. */
+/** Resolves to true once every node is in normal status and one is primary, or to false on `giveUp` or a timeout. */
 export async function clusterAnswers(
   nodes: readonly DevNode[],
   options: { readonly timeoutMs: number; readonly giveUp: () => boolean; readonly credentials: DevCredentials | null },

@@ -20,7 +20,7 @@ export interface ClusterPlan {
   /** By replica. */
   readonly hosts: readonly string[];
   readonly basePort: number;
-  /** The parent of each node's data directory, on the node's machine. */
+  /** The parent of each node's data directory, on the node's host. */
   readonly dataDir: string;
   readonly extraHosts?: readonly string[];
   readonly allowedOrigins?: readonly string[];
@@ -39,7 +39,7 @@ function configValues(plan: ClusterPlan, host: string, replica: number): ConfigV
   const { clusterId, extraHosts, allowedOrigins } = plan;
   const address = (at: string, port: Port): string =>
     formatAddress({ host: at, port: portsOf(plan.basePort, replica)[port] });
-  // On its own machine, a name often resolves to loopback or to an address outside a NAT.
+  // On the host itself, its name often resolves to loopback or to an address outside a NAT.
   const listenHost = isIP(host) !== 0 || isLoopback(host) ? host : '0.0.0.0';
   const dashboards = addressesOf(plan, 'admin').map((admin) => new URL(`https://${admin}`).origin);
   return {

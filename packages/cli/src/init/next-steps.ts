@@ -5,7 +5,7 @@ import { adminTokenDays, fileNames, securityKeys } from '../security/credential-
 import { exportLines, shellWord } from '../security/shell-lines.ts';
 import { clientEndpoints, type ClusterPlan } from './cluster-files.ts';
 
-/** The files that one node's machine needs. */
+/** The files that one node's host needs. */
 export const filesOfNode = (replica: number): readonly string[] => [
   `node-${replica}.yaml`,
   ...Object.values(securityKeys(replica)),

@@ -23,13 +23,13 @@ export function readHistory(file: string): string[] {
   }
 }
 
-/** A home that cannot be written to costs the history and nothing else. */
+/** Never throws. */
 export function writeHistory(file: string, newestFirst: readonly string[]): void {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     const lines = newestFirst.slice(0, historyLinesMax).reverse();
     writeFileSync(file, lines.map((text) => `${text}\n`).join(''), { mode: 0o600 });
   } catch {
-    // See above.
+    // The REPL also works with a read-only home directory.
   }
 }

@@ -56,7 +56,7 @@ export const helpText = `
 
 const mistake = (message: string): Statement => ({ type: 'mistake', message });
 
-/** What would be left out silently: a second row, a limit. */
+/** Rejects a word that would otherwise be ignored, such as a second row or a limit. */
 const surplus = (verb: string, word: string): Statement =>
   mistake(`Unexpected argument for ${verb}: ${word}. Type help for the syntax.`);
 

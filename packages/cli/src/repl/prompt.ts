@@ -35,18 +35,18 @@ interface Session {
   readonly context: Context;
   readonly endpoints: Endpoints;
   readonly client: Database;
-  /** A document a line on stdout, and nothing else there. */
+  /** Prints one JSON document per line, and nothing else, on stdout. */
   readonly json: boolean;
   tenantId: number | null;
   /** Names for completion; refreshed after whatever may have changed them. */
   tables: readonly string[];
   tenants: readonly string[];
   failed: boolean;
-  /** Gives up the statement that runs; null between statements. */
+  /** Aborts the running statement. Null between statements. */
   running: AbortController | null;
 }
 
-/** Runs until the end of the input. On a terminal mistakes are part of the day; in a script any makes the exit code 1. */
+/** Runs until the end of the input. A failed statement makes the exit code 1 in a script, but not on a terminal. */
 export async function runRepl(
   context: Context,
   endpoints: Endpoints,
@@ -101,18 +101,18 @@ async function converse(session: Session): Promise<void> {
   prompt.close();
 }
 
-/** Ctrl-C gives up the statement that runs, or else what is typed; on an empty line it leaves. */
+/** Ctrl-C aborts the running statement, or else clears the line. On an empty line it exits. */
 export function interrupt(
   { running }: Pick<Session, 'running'>,
   prompt: Pick<Interface, 'line' | 'close' | 'write'>,
 ): void {
   if (running !== null) return running.abort();
   if (prompt.line === '') return prompt.close();
-  // To the end of the line, and delete all before it.
+  // Move to the end of the line, and delete to its start.
   for (const name of ['e', 'u']) prompt.write(null, { ctrl: true, name });
 }
 
-/** False: leave. */
+/** Runs one line. Returns false to exit. */
 async function take(session: Session, text: string): Promise<boolean> {
   const statement = parseStatement(text, session.tenantId);
   if (statement.type === 'exit') return false;
@@ -120,14 +120,14 @@ async function take(session: Session, text: string): Promise<boolean> {
   try {
     await run(session, statement, session.running.signal);
   } catch (error) {
-    complain(session, error);
+    reportFailure(session, error);
   } finally {
     session.running = null;
   }
   return true;
 }
 
-function complain(session: Session, thrown: unknown): void {
+function reportFailure(session: Session, thrown: unknown): void {
   const error = reportOf(thrown);
   session.failed = true;
   const { context, json } = session;
@@ -166,7 +166,7 @@ async function run(
     case 'help':
       return line(session.json ? terminal.err : terminal.out, helpText);
     case 'mistake':
-      return complain(session, fail('NotUnderstood', statement.message));
+      return reportFailure(session, fail('NotUnderstood', statement.message));
     case 'use':
       session.tenantId = statement.tenantId;
       return refresh(session);
@@ -194,7 +194,7 @@ async function run(
 const printTables = ({ context }: Session, document: QueryDocument): void =>
   printAnswer(context.terminal, { ...document, rows: document.rows.map(shortTable) });
 
-/** Completion is a courtesy: nobody waits for it, and without an answer there is none. */
+/** Reads the names for completion in the background. A failure only leaves them out. */
 function refresh(session: Session): void {
   if (process.stdin.isTTY === true) void readNames(session);
 }
@@ -214,7 +214,7 @@ async function readNames(session: Session): Promise<void> {
   }
 }
 
-/** What may follow: a verb first, then the number of a tenant or the name of a table. */
+/** Completes a verb, and after it a tenant id or a table name. */
 export function complete(session: Pick<Session, 'tables' | 'tenants'>, text: string): [string[], string] {
   const words = text.trimStart().split(/\s+/);
   const last = words.at(-1) ?? '';

@@ -16,7 +16,7 @@ const statusTimeoutMs = 3000;
 
 export interface Sources {
   readonly endpoints: Endpoints | undefined;
-  /** The configuration of a node on this machine, if one was given and is valid. */
+  /** The configuration of a node on this host, if one was given and is valid. */
   readonly config: NodeConfig | undefined;
   readonly configProblems: readonly ConfigProblem[];
   readonly logs: readonly LogSummary[];

@@ -24,16 +24,16 @@ import type { CommandFile } from './command-file.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
 import { definitionConflict } from './definition-conflict.ts';
 
-/** Commands under way; they take effect in order all the same. */
+/** Commands in flight. They still take effect in order. */
 const inFlightMax = 1_024;
-/** Lines between two notes of how far it has come. */
+/** Lines between two updates of the progress file. */
 const keepEvery = 8_192;
-/** What an import finds there already stays as it is. */
+/** Rejections that an import accepts: an existing object stays as it is. */
 const alreadyThere: ReadonlySet<string> = new Set(['TenantAlreadyExists', 'TableAlreadyExists', 'IndexAlreadyExists']);
 const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
 const rowsFix = 'If the file holds plain rows, such as CSV, name their table with --table.';
 
-/** The same however the lines above were corrected. */
+/** Identifies a line by its content, because a correction above it may change its number. */
 const hashOf = (line: Uint8Array): string => createHash('sha256').update(line).digest('base64');
 
 export interface ImportCommandsOptions {
@@ -63,7 +63,7 @@ export async function importCommands(
       await running.run(client, flags, abort.signal);
       for (const derived of running.building) {
         reporter.progress(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
-        await untilBuilt(client, derived, { signal: abort.signal }).catch(allIn);
+        await untilBuilt(client, derived, { signal: abort.signal }).catch(explainFailedBuild);
       }
     });
     source.finish();
@@ -92,11 +92,11 @@ interface Item {
   readonly command: unknown;
 }
 
-/** An item whose command is under way. */
+/** An item whose command is in flight. */
 interface Waiting {
   readonly item: Item;
   readonly row: Promise<ExecRow>;
-  /** Id of the tenant that it makes, if it does. */
+  /** The id of the tenant that it creates, if any. */
   readonly makes: unknown;
 }
 
@@ -148,14 +148,14 @@ async function createTenant(
   );
 }
 
-/** The tenant that a command is about, if it is one of these. */
+/** The command's tenant, or undefined unless the command has one of these types. */
 function tenantOf(command: unknown, types: readonly string[]): unknown {
   if (typeof command !== 'object' || command === null || !('type' in command && 'tenantId' in command))
     return undefined;
   return types.some((type) => type === command.type) ? command.tenantId : undefined;
 }
 
-/** Of a command that makes an index or a projection. */
+/** The index or projection that a command creates, if any. */
 function derivedOf(command: unknown): Derived | null {
   const { type, tenantId, index, projection } = (command ?? {}) as Readonly<Record<string, unknown>>;
   if (type === 'CreateIndex') return { tenantId: Number(tenantId), kind: 'index', name: String(index) };
@@ -163,12 +163,12 @@ function derivedOf(command: unknown): Derived | null {
   return null;
 }
 
-function allIn(error: unknown): never {
+function explainFailedBuild(error: unknown): never {
   const { message, ...report } = reportOf(error);
   throw new CliFailure({ ...report, message: `All lines were imported, but ${message}.` });
 }
 
-/** Keeps a window of commands under way, and counts the lines up to which all are in. */
+/** Keeps a window of commands in flight, and counts the leading lines that are fully applied. */
 class Import {
   done: number;
   there = 0;
@@ -245,7 +245,7 @@ class Import {
     return fail('Interrupted', `Stopped after line ${this.done}.`, `To finish it, ${this.keep()}.`);
   }
 
-  /** From here an interrupted import goes on: gives back how. */
+  /** Saves the progress. Returns how the user can continue, as the end of a sentence. */
   keep(): string {
     this.keptAt = this.done;
     const isKept = this.source.keep({
@@ -257,25 +257,25 @@ class Import {
     return isKept ? 'continue with --resume' : `import the lines after line ${this.done}`;
   }
 
-  /** Whether it would change a tenant that was there before. */
+  /** Whether the command would change the settings of a tenant that existed before the import. */
   private async isOfTenantThere(command: unknown): Promise<boolean> {
     const tenant = tenantOf(command, ['SetQuota', 'SetRetention']);
     if (tenant === undefined) return false;
-    // The answer to its CreateTenant tells.
+    // Only the result of its CreateTenant shows that.
     if (this.waiting.some(({ makes }) => makes === tenant)) await this.settle(0);
     if (!this.tenantsThere.has(tenant)) return false;
     this.there += 1;
     return true;
   }
 
-  /** Whether the line is in already, from before the one above it was corrected. */
+  /** Whether an earlier run applied this command after the line at which it stopped. */
   private isAhead(bytes: Uint8Array): boolean {
     const at = this.ahead.length === 0 ? -1 : this.ahead.indexOf(hashOf(bytes));
     if (at !== -1) this.ahead.splice(at, 1);
     return at !== -1;
   }
 
-  /** Undefined: an empty line. What is no JSON ends the import; the lines before it count. */
+  /** Returns undefined for an empty line. Invalid JSON ends the import once the earlier lines are settled. */
   private async parse(bytes: Uint8Array, number: number): Promise<unknown> {
     const text = textOf(bytes);
     if (text?.trim() === '') return undefined;
@@ -288,7 +288,7 @@ class Import {
     throw fail('NotJson', `Line ${number}: ${value.error}`, `Correct it, and ${this.keep()}.`);
   }
 
-  /** Waits until no more than `max` are under way. */
+  /** Waits until at most `max` commands are in flight. */
   private async settle(max: number): Promise<void> {
     while (this.waiting.length > max) {
       const next = this.waiting.shift();
@@ -296,7 +296,7 @@ class Import {
       const row = await next.row;
       if (!row.ok && !alreadyThere.has(row.error.code)) {
         await this.lookAhead();
-        // Nobody but Ctrl-C gives up on a call.
+        // Only an interrupt aborts a call.
         if (row.error.code === 'Aborted') throw this.interrupted();
         throw rejected(next.item, row, this.keep());
       }
@@ -317,12 +317,12 @@ class Import {
   }
 
   private noteBuilding({ command }: Item, row: ExecRow): void {
-    // One that was there may still be built, or have failed.
+    // One that already existed may still be building, or may have failed.
     const derived = row.ok && !isBuilding(row.result) ? null : derivedOf(command);
     if (derived !== null) this.building.push(derived);
   }
 
-  /** An Insert that is sent again would be rejected, so what is in behind a rejected line is remembered. */
+  /** Records the commands that were applied after a rejected line, because a repeated Insert would be rejected. */
   private async lookAhead(): Promise<void> {
     for (const { item, row } of this.waiting.splice(0)) {
       const there = await row;
@@ -333,14 +333,14 @@ class Import {
   }
 }
 
-/** Of a line that has nothing to send, and of one that an earlier run has sent. */
+/** The results of a line that has nothing to send, and of one that an earlier run applied. */
 const leftOut: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: false };
 const sentBefore: ExecRow = { ...leftOut, isReplay: true };
 
 function rejected(
   { line: number, place, command }: Item,
   { error }: Extract<ExecRow, { ok: false }>,
-  goOn: string,
+  howToContinue: string,
 ): CliFailure {
   const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
   // A cluster without a majority, a full disk: there is nothing wrong with the line.
@@ -352,5 +352,5 @@ function rejected(
   const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
   const hint = isObject(command) && !isCommand(command) && !('tenantId' in command) ? `\n${rowsFix}` : '';
   const others = place === null ? '' : ' Other commands on this line may also have been applied.';
-  return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${goOn}.${hint}`);
+  return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${howToContinue}.${hint}`);
 }

@@ -23,7 +23,7 @@ import { snapshotPage } from './snapshot.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** Rows asked for at a time. */
+/** Rows per query. */
 const pageRows = 1_000;
 
 export interface ExportFlags {
@@ -126,7 +126,7 @@ async function exportRows(
   return now;
 }
 
-/** Nobody but Ctrl-C gives up on a query. */
+/** Only an interrupt aborts a query. */
 const untilInterrupted = <T>(work: Promise<T>, rows: number): Promise<T> =>
   work.catch((error: unknown) => {
     throw reportOf(error).code === 'Aborted' ? interrupted(rows) : error;

@@ -3,26 +3,26 @@ import { parseJson } from '@kimberlite/wire';
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** A table to export, and the commands that make it elsewhere with what is derived from it. */
+/** A table to export, with the commands that recreate it. Progress files store these fields. */
 export interface ExportedTable {
   readonly tenantId: number;
   readonly table: string;
   readonly create: Row;
   /**
-   * What stands behind the rows: indexes and projections, because filling one once is cheaper than keeping it up, and
-   * behind a tenant's last table its quotas, because it may have more than they would let in.
+   * The commands after the rows. Indexes and projections come there because building one once is cheaper than updating it.
+   * A tenant's quotas follow its last table, because its rows may exceed them.
    */
   readonly behind: readonly Row[];
 }
 
-/** Of a row, what is there under these names. */
+/** The row's non-null values under these names. */
 const given = (row: Row, names: readonly string[]): Row =>
   Object.fromEntries(names.filter((name) => (row[name] ?? null) !== null).map((name) => [name, row[name]]));
 
 const quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond', 'idempotencyWindow'];
 const retention = ['retainBytes', 'retainSeconds'];
 
-/** The command that sets what the tenant has of these, if it has any. */
+/** The command that restores these settings, if the tenant has any of them. */
 function setting(type: 'SetQuota' | 'SetRetention', tenant: Row, names: readonly string[]): readonly Row[] {
   const set = given(tenant, names);
   return Object.keys(set).length === 0 ? [] : [{ type, tenantId: tenant['tenantId'], ...set }];
@@ -36,7 +36,7 @@ const createTable = ({ tenantId, table, columns, primaryKey }: Row): Row => ({
   primaryKey,
 });
 
-/** The catalogue shows a nested default as text. One that is no JSON is a text that only begins like it. */
+/** The catalogue shows a nested default as text. A default that does not parse as JSON is plain text. */
 function withDefault(column: Row): Row {
   const { type, default: given } = column;
   if (typeof type !== 'string' || !type.startsWith('json') || typeof given !== 'string') return column;
@@ -79,7 +79,7 @@ export async function readStableSchema(client: Reader, wanted: Wanted): Promise<
   throw fail('SchemaChanging', 'The schema kept changing while the export read it.', 'Retry, or export fewer tables.');
 }
 
-/** The tenants and tables that are meant, in the order in which they can be made. */
+/** The selected tenants and tables, in an order in which they can be created. */
 async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise<Schema> {
   const tenants = (await listTenants(client, tenantId)).rows.filter(
     (row) => tenantId === undefined || row['tenantId'] === tenantId,
@@ -112,7 +112,7 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
   };
 }
 
-/** The commands that make the indexes and projections of a tenant. */
+/** The commands that create the indexes and projections of a tenant. */
 async function readDerived(client: Reader, tenantId: number): Promise<readonly Row[]> {
   const indexes = await askWhole(client, { tenantId, table: '$indexes' });
   const projections = await askWhole(client, { tenantId, table: '$projections' });

@@ -74,12 +74,12 @@ export function fileSink(file: string, resume: boolean): Sink {
     const fix = left === null ? 'Choose another file.' : 'Continue that export with --resume, or choose another file.';
     throw fail('FileExists', `${file} already exists.`, fix);
   }
-  // Of a file that had this name before: nothing may go on from there.
+  // The progress of an earlier file of this name must not be resumed.
   if (!resume) removeProgress(file);
   const handle = openSync(file, resume ? 'r+' : 'wx');
   let bytes = progress?.bytes ?? 0;
   let isWorthKeeping = resume;
-  // What a page that was cut short has left.
+  // Drop the rest of a partly written page.
   ftruncateSync(handle, bytes);
   return {
     progress,
@@ -102,7 +102,7 @@ export function fileSink(file: string, resume: boolean): Sink {
     },
     close: () => {
       closeSync(handle);
-      // Without a note of how far it came nothing goes on with it, and it would be in the way of the next attempt.
+      // Without a progress file it cannot be resumed, and it would block the next attempt.
       if (!isWorthKeeping) rmSync(file, { force: true });
     },
   };

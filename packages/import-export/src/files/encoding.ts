@@ -7,7 +7,7 @@ import { wideEncodingOf } from './transcode.ts';
 
 // Decoding uses iconv-lite because Node 20's TextDecoder reads Windows-1252 as Latin-1, which loses € and curly quotes.
 
-/** For `argParser`. */
+/** Parses --encoding. */
 export function encodingName(name: string): string {
   if (/^utf-?8$/i.test(name)) return 'utf-8';
   if (!/^(hex|base64|binary)$/i.test(name) && iconv.encodingExists(name)) return name;

@@ -1,8 +1,8 @@
 const newline = 0x0a;
 
 /**
- * Bytes from outside as text, or null where they are no UTF-8: the letters of another encoding would silently become
- * others. The mark that editors on Windows put in front is left out.
+ * Decodes UTF-8 and drops a byte order mark. Returns null for invalid bytes, because a lenient decoder would silently
+ * change the letters of another encoding.
  */
 export function textOf(bytes: Uint8Array): string | null {
   try {
@@ -16,7 +16,6 @@ export const notText = 'is not UTF-8 text. Convert it first, as in: iconv -f lat
 
 const bytesOf = (chunk: Uint8Array | string): Uint8Array => (typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
 
-/** All there is. */
 export async function readWhole(input: AsyncIterable<Uint8Array | string>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of input) chunks.push(bytesOf(chunk));
@@ -24,8 +23,8 @@ export async function readWhole(input: AsyncIterable<Uint8Array | string>): Prom
 }
 
 /**
- * Each line without its end. Not by `readline`: where a version of it ends lines at U+2028 too, it cuts JSON in two that has
- * one within a string.
+ * Yields each line without its newline. Some versions of `readline` also split at U+2028, which may occur inside a
+ * JSON string.
  */
 export async function* readLines(input: AsyncIterable<Uint8Array | string>): AsyncGenerator<Uint8Array, undefined> {
   let begun: Uint8Array[] = [];

@@ -9,7 +9,7 @@ import type { Target } from './target.ts';
 export interface ResumePoint extends Stored {
   readonly tenantId: number;
   readonly table: string;
-  /** Tells the table from an earlier one of that name. Absent until the table exists. */
+  /** Distinguishes the table from an earlier one of that name. Absent until the table exists. */
   readonly created?: number;
   /** The number of the first row, and the rows of the file. Together they fix each row's number. */
   readonly firstKey: number;
@@ -54,7 +54,7 @@ export async function resumePoint(
 ): Promise<ResumePoint> {
   const { tenantId, table, schema } = target;
   const noted = path === null ? null : (readProgress(path, 'rows') as ResumePoint | null);
-  // The note says nothing about another table, or about one that was dropped since.
+  // Saved progress does not apply to another table, or to one that was dropped since.
   const applies =
     noted?.tenantId === tenantId && noted.table === table && schema !== null && noted.created === schema.created;
   if (applies && flags.resume === true) {

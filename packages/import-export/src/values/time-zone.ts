@@ -36,7 +36,7 @@ function formatIn(name: string): Intl.DateTimeFormat {
   );
 }
 
-/** For `argParser`. */
+/** Parses --timezone. */
 export function timeZoneNamed(name: string): TimeZone {
   const fixed = fixedOffsetMs(name);
   if (fixed !== null) return { name, instantsOf: (wallMs) => [wallMs - fixed] };
