@@ -2,8 +2,8 @@ import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './quer
 import type { Fields } from './values/packed-fields.ts';
 import type { Column, ColumnInput, Row } from './values/value.ts';
 
-// Commands as they look after `validate`: normalised, so that one meaning has one form. All of it is plain
-// data that survives JSON and MessagePack, and `validate` accepts its own output unchanged.
+// Commands in the form that `validate` returns: normalised, so that each meaning has one form. They are plain data that
+// survives JSON and MessagePack, and `validate` accepts its own output unchanged.
 
 interface Idempotent {
   /** Deduplicates retries: 1 to 128 UTF-8 bytes chosen by the client, kept in the tenant's idempotency window. */

@@ -152,7 +152,9 @@ export const budgetBytesMax = 21_474_836_480;
 /** The fraction of a budget or quota at which an alert is raised. */
 export const quotaMarkShare = 0.9;
 /** Minimum seconds between two rate-quota alerts for a tenant. */
-export const rateTellSeconds = 60;
+export const rateAlertSeconds = 60;
+/** @deprecated Use `rateAlertSeconds`. */
+export const rateTellSeconds = rateAlertSeconds;
 /**
  * Bytes counted for a row beyond its encoding, and for an index entry beyond its key, by protocol version. Version 2 counts
  * a record's slot, lengths and hash, and its share of the page.

@@ -3,7 +3,7 @@ import type { Message } from '@kimberlite/vsr';
 import { type ClientCodec, type ClientCodecOptions, createClientCodec } from './client/client-codec.ts';
 import { createServerCodec, type ServerCodec } from './client/server-codec.ts';
 import { packFrameBody } from './encoding/msgpack.ts';
-import { frameHeaderBytes, type FrameKind, greetingVersion, type Opened, openFrame, sealFrame } from './frame.ts';
+import { frameHeaderBytes, type FrameKind, handshakeVersion, type Opened, openFrame, sealFrame } from './frame.ts';
 import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer/peer-codec.ts';
 import { decodePeerHelloBody, type PeerHello } from './peer/peer-hello.ts';
 import { type WireError, wireError } from './wire-error.ts';
@@ -38,11 +38,11 @@ export function createCodec(options: CodecOptions = {}): Codec {
       const opened = open('peer', frame);
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
-      if (version === greetingVersion)
+      if (version === handshakeVersion)
         return wireError('version', 'a peer message has version 0, which is reserved for handshakes');
       return decodePeerBody(body, hasher);
     },
-    encodePeerHello: (hello) => sealFrame('peer-hello', greetingVersion, packFrameBody(hello), checksum),
+    encodePeerHello: (hello) => sealFrame('peer-hello', handshakeVersion, packFrameBody(hello), checksum),
     decodePeerHello: (frame) => {
       const opened = open('peer-hello', frame);
       return opened.ok ? decodePeerHelloBody(opened.value.body) : opened;

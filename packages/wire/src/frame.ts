@@ -21,11 +21,11 @@ export const frameHeaderBytes = 16;
 const magic = 0x574c_424b; // "KBLW"
 const checkedFrom = 8;
 
-/** Of a frame that is understood before a version is agreed on. */
-export const greetingVersion = 0;
+/** The version of frames that can be read before a version is negotiated. */
+export const handshakeVersion = 0;
 
 export interface Opened {
-  /** `greetingVersion`, or one that this side speaks. */
+  /** `handshakeVersion`, or a version that this side supports. */
   readonly version: number;
   /** A view of the frame: copy what is kept. */
   readonly body: Uint8Array;
@@ -65,7 +65,7 @@ export interface OpenOptions {
 
 /** Never throws. */
 export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOptions): Result<Opened, WireError> {
-  // The size first: nothing below may cost more than a bounded amount.
+  // Check the size first, which bounds the cost of everything below.
   if (frame.length > frameBytesMax) {
     return wireError('too-large', `the frame has ${frame.length} bytes; at most ${frameBytesMax} are allowed`);
   }
@@ -74,7 +74,7 @@ export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOpti
   }
   if (u32At(frame, 0) !== magic) return wireError('magic', 'this is not a Kimberlite frame');
   const version = u32At(frame, 8) & 0xffff;
-  if (version !== greetingVersion && !speaks(versions, version)) {
+  if (version !== handshakeVersion && !speaks(versions, version)) {
     const own = describeVersions(versions);
     return wireError('version', `the frame uses protocol version ${version}; the receiver supports ${own}`);
   }
@@ -93,6 +93,6 @@ export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOpti
   if (found !== kindCodes[kind])
     return wireError('kind', `the frame has kind ${found}; expected ${kindCodes[kind]} (${kind})`);
   if (frame[11] !== 0) return wireError('shape', 'the reserved byte of the frame is not 0');
-  // A plain view also where the platform hands out a subclass whose `slice` does not copy.
+  // Return a plain view, because the platform may pass a subclass whose `slice` does not copy.
   return ok({ version, body: new Uint8Array(frame.buffer, frame.byteOffset + frameHeaderBytes, lengthBytes) });
 }

@@ -3,8 +3,8 @@ import { protocolVersion, unreachable } from '@kimberlite/base';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { clientGreetingSchema, clientMessageSchema } from '../src/client/client-schemas.ts';
-import { serverGreetingSchema, serverMessageSchema } from '../src/client/server-schemas.ts';
+import { clientHandshakeSchema, clientMessageSchema } from '../src/client/client-schemas.ts';
+import { serverHandshakeSchema, serverMessageSchema } from '../src/client/server-schemas.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';
 import { parse, type Rule } from '../src/encoding/schema.ts';
 import { messagesPerFrameMax } from '../src/limits.ts';
@@ -75,7 +75,9 @@ it('the schemas match the pinned hash of this protocol version', () => {
 });
 
 it('the handshake schemas match their pinned hash', () => {
-  expect(hashOf([frameOf(clientGreetingSchema), frameOf(serverGreetingSchema), peerHelloSchema])).toBe(pinnedGreetings);
+  expect(hashOf([frameOf(clientHandshakeSchema), frameOf(serverHandshakeSchema), peerHelloSchema])).toBe(
+    pinnedGreetings,
+  );
 });
 
 const texts = ['', 'status', 'constructor', 'A'.repeat(32), 'a'.repeat(33), '😀'.repeat(4096), 'a'.repeat(4097)];
@@ -99,9 +101,9 @@ function* mutations(value: unknown): Generator<unknown> {
 
 it.each([
   { name: 'client messages', schema: clientMessageSchema, messages: clientMessage },
-  { name: 'client greetings', schema: clientGreetingSchema, messages: clientMessage },
+  { name: 'client greetings', schema: clientHandshakeSchema, messages: clientMessage },
   { name: 'server messages', schema: serverMessageSchema, messages: serverMessage },
-  { name: 'server greetings', schema: serverGreetingSchema, messages: serverMessage },
+  { name: 'server greetings', schema: serverHandshakeSchema, messages: serverMessage },
 ])('the parser agrees with zod on damaged $name', ({ schema, messages }) => {
   const reference = toZod(schema);
   const agrees = (message: unknown): void => {

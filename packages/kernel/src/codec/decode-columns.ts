@@ -5,7 +5,7 @@ import type { Plain } from './packed.ts';
 import { checkColumns } from '../validation/validate-schema.ts';
 import type { Column } from '../values/value.ts';
 
-/** The columns of a stored table, nameless ones among them; undefined where no table can have these. */
+/** The columns of a stored table, including dropped ones. Undefined if they are invalid. */
 export function readColumns(value: Plain | undefined): readonly Column[] | undefined {
   if (!Array.isArray(value) || value.length > columnPlacesMax) return undefined;
   const items: readonly unknown[] = value;

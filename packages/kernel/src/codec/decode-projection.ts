@@ -12,7 +12,7 @@ import { checkMembers, isName } from '../validation/validate-value.ts';
 
 const members = ['tenantId', 'name', 'table', 'where', 'groupBy', 'aggregates', 'created', 'filled', 'problem'];
 
-/** A projection without groups, from what is encoded of it; undefined where no table can have it. */
+/** Rebuilds a projection without its groups. Undefined if it is invalid. */
 export function readProjection(tables: OrderedMap<TableState>, key: string, value: Plain): ProjectionState | undefined {
   if (!isRecord(value) || !checkMembers(value, '', members).ok) return undefined;
   const { tenantId, name, table: tableName, created } = value;
@@ -24,6 +24,6 @@ export function readProjection(tables: OrderedMap<TableState>, key: string, valu
   const { where, groupBy, aggregates } = definition.value;
   const derived = { kind: 'projection', key, tenantId, table: tableName, created, filled, problem } as const;
   const made = makeProjection(table, { name, where, groupBy, aggregates }, derived);
-  // Nothing that would be written in another way: an equal state has equal bytes.
+  // Accept only the canonical encoding, because equal states must have equal bytes.
   return made.ok && bytesEqual(pack(projectionPlain(made.value)), pack(value)) ? made.value : undefined;
 }

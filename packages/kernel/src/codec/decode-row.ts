@@ -16,7 +16,7 @@ import { RowRecord } from '../state/row-record.ts';
 
 const record = new RowRecord();
 
-/** Whether a stored cell is what its column's type would have made of it. */
+/** Whether a stored cell is canonical for its column's type. */
 function isCanonicalCell(column: Column, cell: Cell): boolean {
   if (cell === null) return column.nullable;
   if (column.type !== 'json') return toCell(column.type, cell) === cell;
@@ -29,7 +29,7 @@ function isCanonicalCell(column: Column, cell: Cell): boolean {
   }
 }
 
-/** The table whose rows come next, by the key of the first of them. */
+/** Finds the table whose rows come next, by the key of its first row. */
 function enterTable(into: PartialState, key: string): CurrentTable | undefined {
   const at = into.tables.descend(`${key}\u00ff`);
   if (at.key === undefined || !key.startsWith(at.key)) return undefined;
@@ -54,8 +54,8 @@ function enterTable(into: PartialState, key: string): CurrentTable | undefined {
 }
 
 /**
- * Checks the cells of a row, up to `end`, against its table's columns. A row has
- * fewer cells than there are columns when some were added since, which are not in the primary key and have a default.
+ * Checks the cells of a row, up to `end`, against its table's columns. A row may lack the cells of columns that were
+ * added later. Those must have a default and be outside the primary key.
  */
 function checkCells({ columns, defaults, inKey }: TableState, reader: PackedReader, end: number): boolean {
   let i = 0;
@@ -68,8 +68,8 @@ function checkCells({ columns, defaults, inKey }: TableState, reader: PackedRead
 }
 
 /**
- * Reads a row. Its key follows from its cells, and is only compared with what is there: that costs less than reading
- * it. Keys of tables end themselves, so rows are in order when their tables are and, in each, their own keys.
+ * Reads a row. Its key is derived from its cells and compared with the stored key, which costs less than decoding that.
+ * Table keys are self-delimiting, so rows are in order if their tables are, and their keys within each table.
  */
 export function readRow(into: PartialState, reader: PackedReader): string | undefined {
   const keyAt = reader.at + 4;

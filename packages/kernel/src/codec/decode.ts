@@ -38,16 +38,15 @@ import { emptyEntries } from '../pages/entry-map.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';
 import { emptyRows } from '../state/row-record.ts';
 
-// The inverse of `encode`, record by record. The bytes come from a disk or another replica: everything is checked,
-// nothing throws, and what is accepted encodes to the same bytes again. A record costs what it is itself: whatever the
-// encoding leaves out (index entries, counts, sums) is brought up to date with every one, so nothing is left to do at
-// the end.
+// The inverse of `encode`, record by record. The bytes come from a disk or another replica, so everything is checked,
+// nothing throws, and accepted input encodes to the same bytes again. Each record also updates what the encoding omits
+// (index entries, counts, sums), so no work is left for the end.
 
 type Members = Readonly<Record<string, Plain | undefined>>;
 
 const one = new Digest();
 
-/** What is no row is read in general, which takes as long as several rows. */
+/** Any record but a row takes the generic decoder, which costs as much as several rows. */
 const entriesOfEntity = 4;
 
 const isWhole = (value: Plain | undefined): value is number => isNatural(value);
@@ -87,9 +86,11 @@ function readHeader(into: PartialState, key: string, value: Plain): boolean {
 
 function readRate(value: Plain | undefined): Rate | undefined {
   if (!isList(value) || value.length !== 4) return undefined;
-  const [commandsPerSecond, second, commands, toldSecond] = value;
+  const [commandsPerSecond, second, commands, alertedSecond] = value;
   if (!isWhole(commandsPerSecond) || commandsPerSecond === 0 || !isWhole(second)) return undefined;
-  return isWhole(commands) && isWhole(toldSecond) ? { commandsPerSecond, second, commands, toldSecond } : undefined;
+  return isWhole(commands) && isWhole(alertedSecond)
+    ? { commandsPerSecond, second, commands, alertedSecond }
+    : undefined;
 }
 
 function readPause(value: Plain | undefined): Pause | undefined {
@@ -98,13 +99,13 @@ function readPause(value: Plain | undefined): Pause | undefined {
   return isWhole(allUntil) && isWhole(timersUntil) ? { allUntil, timersUntil } : undefined;
 }
 
-/** Null where none is written, undefined where it is none. */
+/** Null if the value is absent, and undefined if it is invalid. */
 const readOptional = (value: Plain | undefined): number | null | undefined =>
   value === undefined ? null : isWhole(value) ? value : undefined;
 
 function readTenant(into: PartialState, key: string, value: Plain): boolean {
   if (!isRecord(value)) return false;
-  // Written only where they are set.
+  // These members are encoded only if they are set.
   const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate', 'pause'].filter((name) =>
     Object.hasOwn(value, name),
   );
@@ -312,10 +313,7 @@ function readKeyed(into: PartialState, which: number, reader: PackedReader): str
   return read && !reader.failed && reader.at === end ? undefined : malformed;
 }
 
-/**
- * Reads one record, which is all there from the reader's place on. Gives what is wrong with it; what was built is of
- * no use any more then.
- */
+/** Reads one record, which must be complete in the reader. Returns its problem, if any; `into` is then unusable. */
 export function readRecord(into: PartialState, reader: PackedReader): string | undefined {
   const which = reader.u8();
   const { lastPart } = into;

@@ -64,7 +64,7 @@ function* visitRecords(map: ByteMap<unknown>, take: VisitRecord): Generator<unde
   return undefined;
 }
 
-/** Shows all entries to the visitor, and yields where it asks for a pause or nothing has come for a while. */
+/** Visits all entries. It yields when the visitor asks for a pause, and at intervals among tables. */
 function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined, undefined> {
   if (visitor.entity(part.header, '', headerPlain(state))) yield;
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
@@ -217,7 +217,7 @@ export function recomputeStateHash(state: KernelState): string {
       const link = new Digest();
       link.add(floorLink);
       add(link);
-      // The newest link stands for all of them.
+      // The newest link of the hash chain covers all earlier changes.
       return (change) => {
         sum.subtract(link);
         relinkChange(link, change);

@@ -45,7 +45,7 @@ export interface PlainRecord {
   readonly [key: string]: Plain | undefined;
 }
 
-/** Plain data that was packed before: what is packed again and again costs its bytes alone. */
+/** Plain data that is already packed, so that packing it again only copies bytes. */
 export class Prepacked extends SelfPacking {
   readonly packed: Uint8Array;
 
@@ -65,7 +65,7 @@ export class Prepacked extends SelfPacking {
   }
 }
 
-/** A growing byte buffer, reused between uses; always with room for the hash's padding. */
+/** A growing, reusable byte buffer. It always has space for the hash's padding. */
 export class PackedWriter {
   bytes: Uint8Array;
   data: DataView;
@@ -84,7 +84,7 @@ export class PackedWriter {
     return this;
   }
 
-  private room(bytes: number): void {
+  private reserve(bytes: number): void {
     if (this.length + bytes + hashSlackBytes <= this.bytes.length) return;
     const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + bytes + 64));
     grown.set(this.bytes.subarray(0, this.length));
@@ -103,29 +103,29 @@ export class PackedWriter {
 
   /** Leaves space that the caller fills later. */
   skip(bytes: number): void {
-    this.room(bytes);
+    this.reserve(bytes);
     this.length += bytes;
   }
 
   u16(value: number): void {
-    this.room(2);
+    this.reserve(2);
     this.data.setUint16(this.length, value);
     this.length += 2;
   }
 
   u8(value: number): void {
-    this.room(1);
+    this.reserve(1);
     this.bytes[this.length++] = value;
   }
 
   u32(value: number): void {
     assert(value >= 0 && value <= 0xffffffff, 'a u32 is within 32 bits');
-    this.room(4);
+    this.reserve(4);
     this.data.setUint32(this.length, value);
     this.length += 4;
   }
 
-  /** A length that is known only once what it is the length of has been written: its place, for `endLength`. */
+  /** Reserves a length field, and returns its offset for `endLength` to fill. */
   beginLength(): number {
     this.u32(0);
     return this.length;
@@ -139,33 +139,32 @@ export class PackedWriter {
   /** A safe integer as i64. */
   i64(value: number): void {
     assert(Number.isSafeInteger(value), 'an i64 given as number is a safe integer');
-    this.room(8);
+    this.reserve(8);
     this.data.setInt32(this.length, Math.floor(value / 0x1_0000_0000));
     this.data.setInt32(this.length + 4, value | 0);
     this.length += 8;
   }
 
   raw(bytes: Uint8Array): void {
-    this.room(bytes.length);
+    this.reserve(bytes.length);
     this.bytes.set(bytes, this.length);
     this.length += bytes.length;
   }
 
   range(source: DataView, from: number, to: number): void {
-    this.room(to - from);
+    this.reserve(to - from);
     copyRange(this.data, this.length, source, from, to - from);
     this.length += to - from;
   }
 
-  /** A byte string: one byte a code unit, with its length in front. */
+  /** A byte string: its length, then one byte per code unit. */
   byteString(text: string): void {
     this.u32(text.length);
     this.codeUnits(text);
   }
 
-  /** A hash. */
   lanes({ a, b, c, d }: Lanes): void {
-    this.room(16);
+    this.reserve(16);
     const { data, length } = this;
     data.setInt32(length, a);
     data.setInt32(length + 4, b);
@@ -174,9 +173,9 @@ export class PackedWriter {
     this.length += 16;
   }
 
-  /** One byte a code unit. */
+  /** Writes one byte per code unit. */
   codeUnits(text: string): void {
-    this.room(text.length);
+    this.reserve(text.length);
     const { bytes } = this;
     let at = this.length;
     for (let i = 0; i < text.length; i++) bytes[at++] = text.charCodeAt(i);
@@ -184,7 +183,7 @@ export class PackedWriter {
   }
 
   text(text: string): void {
-    this.room(text.length * 3 + 4);
+    this.reserve(text.length * 3 + 4);
     const start = this.length + 4;
     const end = encodeUtf8Into(text, this.bytes, start);
     this.data.setUint32(this.length, end - start);
@@ -192,7 +191,7 @@ export class PackedWriter {
   }
 
   cell(value: Cell): void {
-    // Not a switch over `typeof`: that makes a string of it, and compares strings.
+    // A switch over `typeof` would be slower, because it compares strings.
     if (typeof value === 'string') {
       this.u8(6);
       this.text(value);
@@ -215,19 +214,19 @@ export class PackedWriter {
     }
     assert(Number.isFinite(value), 'stored floats are finite');
     this.u8(5);
-    this.room(8);
+    this.reserve(8);
     this.data.setFloat64(this.length, value);
     this.length += 8;
   }
 
   private bigint(value: bigint): void {
-    // One number, one form: an idempotent command repeated with 5 instead of 5n is the same command.
+    // Each number has one form, so that a command repeated with 5 instead of 5n has the same hash.
     if (value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER)) {
       this.number(Number(value));
       return;
     }
     this.u8(4);
-    this.room(8);
+    this.reserve(8);
     this.data.setBigInt64(this.length, value);
     this.length += 8;
   }
@@ -289,7 +288,7 @@ export function pack(value: Plain): Uint8Array {
   return writer.take();
 }
 
-/** Reads the packed form. Never throws: `failed` turns true on anything malformed, and reads then give null. */
+/** Reads the packed form. Never throws: malformed input sets `failed`, and reads then return null. */
 export class PackedReader {
   private readonly bytes: Uint8Array;
   readonly data: DataView;
@@ -354,7 +353,7 @@ export class PackedReader {
     return true;
   }
 
-  /** Goes past a cell of text or bytes without making it. False: it is neither, and nothing was read. */
+  /** Skips a cell of a text or bytes column without decoding it. Returns false, and reads nothing, for any other cell. */
   pass(type: ColumnType): boolean {
     const tag = this.bytes[this.at];
     if (!(tag === 6 && type === 'text') && !(tag === 7 && type === 'bytes')) return false;
@@ -365,7 +364,7 @@ export class PackedReader {
     return true;
   }
 
-  /** Goes past this many bytes of UTF-8. Returns false, and fails, if they are not. */
+  /** Skips this many bytes. Returns false, and sets `failed`, unless they are valid UTF-8. */
   passText(length: number): boolean {
     const at = this.need(length);
     if (at >= 0 && !this.isText(at, at + length)) this.failed = true;
@@ -465,5 +464,5 @@ export function unpack(bytes: Uint8Array): Result<Plain, string> {
   return reader.failed || !reader.done ? err('not a packed value') : ok(value);
 }
 
-/** One writer for hashing: apply is synchronous, and nobody keeps it across a call. */
+/** The shared writer for hashing. Apply is synchronous, and no caller keeps it across a call. */
 export const scratch = new PackedWriter(65_536);

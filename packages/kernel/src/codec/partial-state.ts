@@ -10,7 +10,7 @@ import { type IndexState, initialState, type KernelState, type TableState, type 
 
 // What a decoder has read so far.
 
-/** The table the rows read last belong to, with what a row of it touches. */
+/** The table whose rows are being read, with the state that each of its rows updates. */
 export interface CurrentTable {
   readonly table: TableState;
   readonly tenant: TenantState;
@@ -45,11 +45,11 @@ export interface PartialState {
   current: CurrentTable | undefined;
   /** The change log that is being read. */
   reading: ChangeReader | undefined;
-  /** Entries made so far, of rows and of whatever is made of them. */
+  /** The number of row, index and projection entries built so far. */
   entries: number;
-  /** Part of the record read last, -1 before the first. Records ascend by part, then strictly by key. */
+  /** The part of the previous record, or -1 before the first. Records ascend by part, then strictly by key. */
   lastPart: number;
-  /** Its key (of a row, the one within its table); undefined where a part or table begins. */
+  /** That record's key; for a row, the key within its table. Undefined at the start of a part or table. */
   lastKey: string | undefined;
 }
 
@@ -64,7 +64,7 @@ export const newPartialState = (): PartialState => ({
   digest: new Digest(),
 });
 
-/** The state built. Its edit token must not be used afterwards. */
+/** Returns the finished state. Its edit token must not be used afterwards. */
 export function builtState(built: PartialState): KernelState {
   assert(built.lastPart >= 0, 'a decoded state has a header');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
@@ -98,5 +98,5 @@ export function builtState(built: PartialState): KernelState {
   };
 }
 
-/** What is wrong with a record that says nothing else of itself. */
+/** The problem of a record that has no more specific one. */
 export const malformed = 'is malformed';

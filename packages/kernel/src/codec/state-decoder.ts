@@ -5,14 +5,14 @@ import { recordBytesMax } from '../limits.ts';
 import { PackedReader } from './packed.ts';
 import type { KernelState } from '../state/state.ts';
 
-// Cuts a stream of bytes into the records of an encoded state. Records lie across the borders of the pieces they come
-// in, so the beginning of one is kept until the rest has come; all others are read where they are.
+// Splits a stream of bytes into the records of an encoded state. A record that spans chunks is buffered until it is
+// complete. All others are read in place.
 
 /** Bytes of a record in front of its key. */
 const beforeKeyBytes = 5;
 /** Bytes of the length in front of a value. */
 const beforeValueBytes = 4;
-/** Lengths that are learned of a record as it comes: to the end of what is before the key, of the key, of the value. */
+/** A record's length is learned in three steps: up to its key, up to its value, and in full. */
 const lengthsLearned = 3;
 
 /** Decodes the output of `encode` from chunks of any size. Damaged input returns an error and never throws. */
@@ -27,7 +27,7 @@ export interface StateDecoder {
   readonly finish: () => Result<KernelState, string>;
 }
 
-/** Bytes of the record at `at`, as far as the `available` bytes of it tell; more than these while they do not. */
+/** The length of the record at `at`. If the `available` bytes do not determine it yet, a lower bound that exceeds them. */
 function recordLength(data: DataView, at: number, available: number): number {
   if (available < beforeKeyBytes) return beforeKeyBytes;
   const valueAt = beforeKeyBytes + data.getUint32(at + 1) + beforeValueBytes;
@@ -42,10 +42,10 @@ class RecordStream {
   private readonly building: PartialState = newPartialState();
   /** Bytes of the records read so far. */
   private offset = 0;
-  /** The beginning of a record that is not all there. */
+  /** The start of an incomplete record. */
   private kept = new Uint8Array(4_096);
   private keptLength = 0;
-  /** Why there will be no state. */
+  /** Why decoding failed. */
   private failure: string | undefined;
 
   constructor(decodeText: DecodeText) {
@@ -102,7 +102,7 @@ class RecordStream {
     return undefined;
   }
 
-  /** Goes on with the record that is kept, and reads it when it is whole. Gives how many of the bytes it took. */
+  /** Extends the buffered record, and reads it once it is complete. Returns the number of bytes consumed. */
   private complete(bytes: Uint8Array): number {
     let taken = 0;
     for (let i = 0; i < lengthsLearned; i++) {

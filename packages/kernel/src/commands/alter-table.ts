@@ -16,7 +16,7 @@ import type { Column } from '../values/value.ts';
 
 type Failure = KernelError | undefined;
 
-/** What still needs the column at this place. */
+/** The primary key, index or projection that uses the column at this place, if any. */
 function userOf(draft: Draft, table: TableState, place: number): DerivedName | 'primaryKey' | undefined {
   if (table.inKey[place]) return 'primaryKey';
   const index = table.indexes.map((key) => draft.indexOf(key)).find(({ places }) => places.includes(place));
@@ -40,7 +40,7 @@ function dropColumns(draft: Draft, table: TableState, names: readonly string[], 
   return undefined;
 }
 
-/** A projection keeps the names it was made with, so that its definition can be read by itself. */
+/** A column that a projection uses cannot be renamed, because the projection's stored definition names it. */
 function renameColumns(
   draft: Draft,
   table: TableState,
@@ -72,7 +72,7 @@ function columnsProblem(table: TableState, columns: readonly Column[]): Failure 
   return tooManyDroppedColumns(table.name, columnPlacesMax);
 }
 
-/** Changes the schema alone, in the time that takes: all names are those from before, and rows stay as they are. */
+/** Changes only the schema and rewrites no row. `drop` and `rename` refer to the old names. */
 export function applyAlterTable(draft: Draft, command: AlterTable): Failure {
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);

@@ -32,7 +32,7 @@ type Failure = KernelError | undefined;
 
 const entity = new Digest();
 
-/** The places of the indexed columns, or why there can be no such index. */
+/** The places of the indexed columns, or why they cannot be indexed. */
 function indexPlaces(table: TableState, columns: readonly string[]): readonly number[] | KernelError {
   const places: number[] = [];
   for (const name of columns) {
@@ -51,7 +51,7 @@ function isPlaces(value: readonly number[] | KernelError): value is readonly num
   return Array.isArray(value);
 }
 
-/** Puts a row into an index. Gives the rejection when it cannot be in it, and then changes nothing. */
+/** Adds a row to an index, or returns the rejection and changes nothing. */
 export function addToIndex(
   { edit, accounting }: Pick<Draft, 'edit' | 'accounting'>,
   table: TableState,
@@ -110,7 +110,7 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
 const usedBytes = (out: Digest, index: IndexState): number =>
   digestEntity(out, part.index, index.key, indexPlain(index)) + index.entryBytes;
 
-/** Takes the next rows into an index that is being built. */
+/** Adds the next rows to an index that is being built. */
 export function continueIndex(draft: Draft, found: IndexState, rowsMax: number): void {
   const index = draft.ownIndex(found);
   const table = draft.table(index.tenantId, index.table);

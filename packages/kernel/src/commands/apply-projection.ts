@@ -33,12 +33,12 @@ const entity = new Digest();
 const usedBytes = (out: Digest, projection: ProjectionState): number =>
   digestEntity(out, part.projection, projection.key, projectionPlain(projection)) + projection.groupBytes;
 
-/** Conditions as they come out of a checkpoint, where one number has one form. */
+/** The condition as a checkpoint would restore it, with one form for each number. */
 const asReadBack = (where: Where | undefined): Where | undefined =>
-  // Conditions are plain data by their definition; only their interfaces do not say so to the compiler.
+  // Conditions are plain data by definition, although their interfaces do not say so.
   where && (new Prepacked(where as Plain).value() as Where);
 
-/** Takes a row that was there before the projection. Gives why it cannot be in it. */
+/** Adds a row that is older than the projection, or returns the rejection. */
 function takeRow(projection: ProjectionState, table: TableState, row: StoredRow, edit: Edit): Failure {
   const growth = groupGrowth(projection, table, row);
   if (typeof growth !== 'number') return growth;
@@ -85,7 +85,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   return undefined;
 }
 
-/** Takes the next rows into a projection that is being built. */
+/** Adds the next rows to a projection that is being built. */
 export function continueProjection(draft: Draft, found: ProjectionState, rowsMax: number): void {
   const projection = draft.ownProjection(found);
   const table = draft.table(projection.tenantId, projection.table);

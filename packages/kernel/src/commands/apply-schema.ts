@@ -24,7 +24,7 @@ type Failure = KernelError | undefined;
 const entity = new Digest();
 const renewed = new Digest();
 
-const newRate = (commandsPerSecond: number): Rate => ({ commandsPerSecond, second: 0, commands: 0, toldSecond: 0 });
+const newRate = (commandsPerSecond: number): Rate => ({ commandsPerSecond, second: 0, commands: 0, alertedSecond: 0 });
 
 export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure {
   const { tenantId, name } = command;
@@ -64,7 +64,7 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
   return undefined;
 }
 
-/** Everything of the tenant goes: its tables, its indexes and its remembered outcomes. */
+/** Deletes the tenant with its tables, indexes, projections, history and remembered outcomes. */
 export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure {
   const { tenantId } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
@@ -88,14 +88,14 @@ export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure 
   draft.count(0, -bytes);
   draft.forget();
   eraseTenantNames(draft);
-  // Its change log went with it, so nothing else says that there is nothing left to watch.
+  // The change log is gone, so only this effect makes the tenant's watches notice the deletion.
   draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
   return undefined;
 }
 
 /**
- * The quotas are part of what is hashed of the tenant, which may take a few bytes more with them. There need be no room for
- * those: whoever finds the cluster full may want to bound the tenant that filled it.
+ * Quotas are part of the tenant's hashed entry, which may grow by a few bytes. That needs no free budget, so that an
+ * operator can limit the tenant that filled the cluster.
  */
 export function applySetQuota(draft: Draft, command: SetQuota): Failure {
   const { tenantId, quotaCommandsPerSecond: limit } = command;
@@ -179,7 +179,7 @@ export function applyDropTable(draft: Draft, command: DropTable): Failure {
   return undefined;
 }
 
-/** The sum of the hashes of its rows makes this cost nothing for each row. */
+/** Costs nothing per row, because the table keeps the sum of its rows' hashes. */
 function removeTable(draft: Draft, table: TableState): void {
   for (const indexKey of table.indexes) removeIndex(draft, draft.indexOf(indexKey));
   for (const key of table.projections) removeProjection(draft, draft.projectionOf(key));

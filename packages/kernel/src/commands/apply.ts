@@ -14,7 +14,7 @@ import { countCommand, rateProblem } from './rate-quota.ts';
 import { duplicateIdempotencyId } from '../rejections/reject-request.ts';
 import type { KernelState } from '../state/state.ts';
 import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
-import { tellTimer } from './timers.ts';
+import { emitTimer } from './timers.ts';
 import { commandWeight } from './command-weight.ts';
 import { returnAgain } from './returning.ts';
 import { withVersion1Wording } from '../version-1/wording.ts';
@@ -28,11 +28,11 @@ import { execute } from './execute.ts';
 export interface CommittedCommand {
   /** One more than the position of the state it is applied to. Every command has one, rejected ones too. */
   readonly position: number;
-  /** Op of the prepare it came in; several commands may share one. */
+  /** The op of its prepare. Several commands may share one. */
   readonly op: number;
   /** The op's timestamp, in microseconds since 1970. It never decreases. */
   readonly timestamp: number;
-  /** Session of the client that asked; NotifyClient carries it back. */
+  /** The session that sent it, which NotifyClient reports. */
   readonly session: number;
   /** Overrides the command's own id. */
   readonly idempotencyId?: string;
@@ -76,7 +76,7 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
     draft.rejected++;
     return { ok: false, error, position };
   }
-  if (draft.timerMoved) tellTimer(draft);
+  if (draft.timerMoved) emitTimer(draft);
   countCommand(draft, command);
   alertOfUse(draft, command);
   draft.applied++;
@@ -85,7 +85,7 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
     : { ok: true, position, op, timestamp, isReplay: false, result };
 }
 
-/** Runs a command once per idempotency id: later ones get the first outcome, and nothing changes. */
+/** Runs a command once per idempotency id. A repeat gets the first outcome and changes nothing. */
 function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1): Outcome {
   const tenantId = windowTenant(command);
   const idKey = utf8Key(id);
@@ -115,8 +115,8 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
   }
   const result = runFirst(draft, command);
   const outcome = version >= storedRejectionsVersion ? result : withVersion1Wording(result);
-  // A retryable rejection may turn out differently next time. A tenant that does not exist remembers nothing:
-  // otherwise made-up tenant ids would fill the state.
+  // A retryable rejection is not remembered, because a retry may succeed. Neither is anything for a missing tenant, or
+  // arbitrary tenant ids would fill the state.
   const final = outcome.ok || !outcome.error.retryable;
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
     remember(draft, tenantId, idKey, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome);
@@ -150,18 +150,18 @@ function applyOne(draft: Draft, entry: CommittedCommand, refusal?: KernelError):
   const outcome = run(draft, entry);
   if (draft.work.size > 0) continueWork(draft, workRows(command, outcome));
   if (draft.accounting > 1) reclaim(draft);
-  // Last: what is remembered of a command takes room as well, and so does what is built behind it.
+  // Checked last, because the remembered outcome and the background build also use the budget.
   if (!wasNearlyFull && isBudgetNearlyUsed(draft)) alertOfBudget(draft);
   return outcome;
 }
 
-/** Rows of unfinished work that go with a command. More than it can write itself, or those who write never let it end. */
+/** The rows of background work to do after a command: more than it wrote, so that a build ends under any write load. */
 function workRows(command: LoggedCommand, outcome: Outcome): number {
   if (command.type === 'ContinueWork') return workRowsMax;
   return workRowsPerCommand * commandWeight(command, outcome.ok && !outcome.isReplay ? outcome.result : undefined);
 }
 
-/** Goes on with the oldest unfinished work. Every command does a little of it, whatever becomes of the command itself. */
+/** Advances the oldest background build. Every command does so, even a rejected one. */
 function continueWork(draft: Draft, rowsMax: number): void {
   const { kind, key } = draft.work.ascend().value;
   const { tenantId } = kind === 'index' ? draft.indexOf(key) : draft.projectionOf(key);

@@ -33,7 +33,7 @@ function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined 
 }
 
 function applyCheckpoint(draft: Draft): undefined {
-  // For tenants that were deleted under protocol version 1.
+  // Tenants that were deleted under protocol version 1 have not been erased yet.
   eraseTenantNames(draft);
   draft.emit({ type: 'FlushToDisk', op: draft.op, position: draft.position });
   draft.result = { scheduled: true };

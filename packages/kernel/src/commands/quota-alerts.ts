@@ -4,12 +4,11 @@ import { windowTenant } from '../state/idempotency.ts';
 import { quotaMarkShare } from '../limits.ts';
 import { effectiveBudgetBytes, type TenantState } from '../state/state.ts';
 
-// People are told before there is no room, not when: once, by the command with which the use goes past the mark.
+// Warns before a quota or the budget runs out. Only the command that crosses `quotaMarkShare` raises the alert.
 
 const passes = (before: number, after: number, limit: number | null): boolean =>
   limit !== null && before < limit * quotaMarkShare && after >= limit * quotaMarkShare;
 
-/** Whether people have been told already, or are to be now. */
 export const isBudgetNearlyUsed = (draft: Draft): boolean =>
   draft.usedBytes >= effectiveBudgetBytes(draft) * quotaMarkShare;
 
@@ -20,8 +19,8 @@ export function alertOfBudget(draft: Draft): void {
 }
 
 /**
- * What a tenant had in use before a command, of what it may have. Of one that is given other quotas 0, so that they are
- * compared with all it uses.
+ * A tenant's usage before a command. It is 0 for SetQuota, so that a new quota that is already nearly used raises an
+ * alert.
  */
 interface Use {
   usedBytes: number;
@@ -29,12 +28,12 @@ interface Use {
   tables: number;
 }
 
-/** One for all commands, each of which writes it anew. */
+/** Reused by every command. */
 const before: Use = { usedBytes: 0, rows: 0, tables: 0 };
 
 const tenantOf = (draft: Draft, command: LoggedCommand) => draft.tenant(windowTenant(command));
 
-/** Before a command is applied. */
+/** Call it before a command is applied. */
 export const noteUse = (draft: Draft, command: LoggedCommand): void => note(tenantOf(draft, command));
 
 function note(tenant: TenantState | undefined): void {
@@ -43,29 +42,29 @@ function note(tenant: TenantState | undefined): void {
   before.tables = tenant?.tables ?? 0;
 }
 
-/** After it was. */
+/** Call it after the command has been applied. */
 export function alertOfUse(draft: Draft, command: LoggedCommand): void {
   const tenant = command.type === 'SetQuota' ? draft.tenant(command.tenantId) : tenantOf(draft, command);
   if (tenant !== undefined) compare(draft, tenant, draft.session);
 }
 
-/** Does unfinished work of a tenant. Whoever sent the command that it goes with may have nothing to do with it. */
+/** Runs a tenant's background work. No client is notified, because the current command may belong to another tenant. */
 export function alertOfWork(draft: Draft, tenantId: number, work: () => void): void {
   note(draft.tenant(tenantId));
   work();
   compare(draft, draft.ownTenant(tenantId), 0);
 }
 
-/** `session`: of the client that is told; 0: none. */
+/** `session` is the client to notify, or 0 for none. */
 function compare(draft: Draft, tenant: TenantState, session: number): void {
   const { tenantId, usedBytes, quotaBytes, rows, quotaRows, tables, quotaTables } = tenant;
-  const tell = (use: string): void => emitQuotaAlert(draft, session, tenantId, `tenant ${tenantId} uses ${use}`);
-  if (passes(before.usedBytes, usedBytes, quotaBytes)) tell(`${usedBytes} of its ${quotaBytes} bytes`);
-  if (passes(before.rows, rows, quotaRows)) tell(`${rows} of its ${quotaRows} rows`);
-  if (passes(before.tables, tables, quotaTables)) tell(`${tables} of its ${quotaTables} tables`);
+  const alert = (use: string): void => emitQuotaAlert(draft, session, tenantId, `tenant ${tenantId} uses ${use}`);
+  if (passes(before.usedBytes, usedBytes, quotaBytes)) alert(`${usedBytes} of its ${quotaBytes} bytes`);
+  if (passes(before.rows, rows, quotaRows)) alert(`${rows} of its ${quotaRows} rows`);
+  if (passes(before.tables, tables, quotaTables)) alert(`${tables} of its ${quotaTables} tables`);
 }
 
-/** Those who run the cluster, and the client that came so far: it can do something about it. */
+/** Alerts the operator, and notifies the client whose command crossed the mark. */
 export function emitQuotaAlert(draft: Draft, session: number, tenantId: number, message: string): void {
   const { position } = draft;
   draft.emit({ type: 'TriggerAlert', alert: 'QuotaNearlyUsed', message });

@@ -9,12 +9,12 @@ import { digestEntity, part, tenantPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { windowTenant } from '../state/idempotency.ts';
 import { tenantKey } from '../values/key.ts';
-import { clientRateReserve, quotaMarkShare, rateTellSeconds } from '../limits.ts';
+import { clientRateReserve, quotaMarkShare, rateAlertSeconds } from '../limits.ts';
 import { rateExceeded } from '../rejections/reject-quota.ts';
 import type { Rate } from '../state/state.ts';
 
-// How many commands a tenant may be given in a second. Seconds are those of the ops' timestamps, and what was counted is
-// state: every replica comes to the same, whenever it applies them.
+// Limits a tenant's commands per second. Seconds come from op timestamps and the count is replicated state, so every
+// replica reaches the same result whenever it applies them.
 
 const second = (timestampUs: number): number => Math.floor(timestampUs / 1_000_000);
 
@@ -25,7 +25,7 @@ const rateOf = (draft: Draft, command: LoggedCommand): Rate | null =>
 const countedNow = (rate: Rate, timestampUs: number): number =>
   rate.second === second(timestampUs) ? rate.commands : 0;
 
-/** Why the command has to wait. One that begins within the quota may be a transaction that goes beyond it. */
+/** Why the command has to wait. A transaction that starts within the quota may exceed it. */
 export function rateProblem(draft: Draft, command: LoggedCommand): KernelError | undefined {
   const rate = rateOf(draft, command);
   if (rate === null) return undefined;
@@ -59,7 +59,7 @@ export function timerWaitUs(draft: Draft, tenantId: number, dueAt: number): numb
 
 const entity = new Digest();
 
-/** Counts a command that took effect. What was rejected has changed nothing, this included. */
+/** Counts a command that took effect. A rejected command changes nothing, including this count. */
 export function countCommand(draft: Draft, command: LoggedCommand): void {
   const rate = rateOf(draft, command);
   if (rate === null) return;
@@ -68,15 +68,15 @@ export function countCommand(draft: Draft, command: LoggedCommand): void {
   const commands = before + commandWeight(command, draft.result);
   const now = second(draft.timestamp);
   const mark = rate.commandsPerSecond * quotaMarkShare;
-  const isNews = before < mark && commands >= mark && now - rate.toldSecond >= rateTellSeconds;
+  const shouldAlert = before < mark && commands >= mark && now - rate.alertedSecond >= rateAlertSeconds;
   const key = tenantKey(tenant.tenantId);
   const bytes = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
   draft.digest.subtract(entity);
-  tenant.rate = { ...rate, second: now, commands, toldSecond: isNews ? now : rate.toldSecond };
+  tenant.rate = { ...rate, second: now, commands, alertedSecond: shouldAlert ? now : rate.alertedSecond };
   const bytesNow = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
   draft.digest.add(entity);
   assert(bytes === bytesNow, 'updating the rate counter does not change the size of the tenant');
-  if (!isNews) return;
+  if (!shouldAlert) return;
   const of = `${commands} of its ${rate.commandsPerSecond} commands per second`;
   emitQuotaAlert(
     draft,

@@ -81,7 +81,7 @@ export function returnedRows(table: TableState, returning: Returning['returning'
 /** Counts the rows of a remembered outcome, or returns why they do not fit this time. Alone, they always fit. */
 export function returnAgain(draft: Draft, remembered: OutcomeView): KernelError | undefined {
   if (!remembered.isCompactSuccess) return undefined;
-  // Only returned rows make an outcome this large, so it need not be decoded to tell.
+  // Only returned rows make an outcome this large, so it need not be decoded.
   const outcome = remembered.bytes > outcomeReserveBytes ? null : remembered.outcome;
   if (outcome?.ok === true && returnedBy(outcome.result ?? null).length === 0) return undefined;
   return reserveReturned(draft, Math.min(remembered.bytes, returnedBytesMax));

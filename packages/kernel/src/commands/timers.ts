@@ -20,8 +20,8 @@ import { areTimersPaused, endTurn } from './pause.ts';
 import { runScheduled } from './run-scheduled.ts';
 import { rowsWork, spend } from './write-limits.ts';
 
-// Time passes in the log alone: a row has expired when the TimerFired that takes it away is applied. The state says what
-// is due, so one that comes late, early or twice takes just that, or nothing.
+// Time passes only in the log: a row expires when the TimerFired that removes it is applied. The state determines what
+// is due, so a late, early or repeated TimerFired is harmless.
 
 /** The one timer that the primary arms: for the first row to expire, which may be a row of `$timers`. */
 const name = 'expiry';
@@ -124,8 +124,8 @@ export function fireTimers(draft: Draft): undefined {
   return undefined;
 }
 
-/** After a command that changed which row expires first. */
-export function tellTimer(draft: Draft): void {
+/** Reports the earliest expiry, after a command that changed it. */
+export function emitTimer(draft: Draft): void {
   draft.timerMoved = false;
   const due = nextExpiry(draft);
   draft.emit(due === null ? { type: 'CancelTimer', name } : { type: 'SetTimer', name, due });

@@ -13,8 +13,8 @@ import type { Fields } from '../values/packed-fields.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
 import { within } from '../rejections/stored-rejection.ts';
 
-// All or nothing: the commands run on a fork of the draft, which is taken over when all of them went through and dropped
-// at the first rejection. So whatever a command may change is undone without anybody having to know of it here.
+// A transaction runs on a fork of the draft, which is adopted if all commands succeed and dropped at the first
+// rejection. Commands therefore need no undo code.
 
 /** Why a precondition does not hold. */
 function objection(draft: Draft, tenantId: number, condition: Precondition): KernelError | undefined {

@@ -4,8 +4,9 @@ import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../r
 import type { Draft } from '../state/draft.ts';
 import { type KernelState, noWrites, spentIn, type TableState, type WritesSpent } from '../state/state.ts';
 
-// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for commands
-// that are then rejected. A command that exceeds a limit alone is rejected for good; otherwise it may be sent again.
+// A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for
+// commands that are then rejected. A command that exceeds a limit alone is rejected permanently; otherwise it may be
+// sent again.
 
 /** What has been spent, with the counts of an earlier session or command reset. */
 function spentNow(draft: Draft): WritesSpent {

@@ -1,8 +1,9 @@
 import type { KernelError } from '../error.ts';
 import { defineRejection } from './stored-rejection.ts';
 
-// What the rejections in this folder share. Replicated state holds a rejection's kind and arguments (stored-rejection.ts)
-// or, in protocol version 1, a frozen text (version-1/wording.ts). Anything that `apply` can return therefore needs a kind.
+// What the rejections in this folder share. Replicated state holds a rejection's kind and arguments
+// (stored-rejection.ts) or, in protocol version 1, a frozen text (version-1/wording.ts). Anything that `apply` can
+// return therefore needs a kind.
 
 export interface TableName {
   readonly tenantId: number;
@@ -18,7 +19,7 @@ export function defineInTable<Args extends readonly unknown[]>(
   return ({ tenantId, name }, ...args) => make({ tenantId, name }, ...args);
 }
 
-/** The index or projection that something belongs to. */
+/** Names an index or a projection. */
 export interface DerivedName {
   readonly kind: 'index' | 'projection';
   readonly name: string;

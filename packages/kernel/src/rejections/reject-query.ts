@@ -7,7 +7,7 @@ import { defineRejection } from './stored-rejection.ts';
 
 // Rejections of queries: their operators, their cost, their cursors and the history that they read.
 
-/** `problem`: why it failed; null: it is not finished. */
+/** `problem` is why the build failed, or null if it is still running. */
 export const projectionNotReady = defineRejection('projectionNotReady', (projection: string, problem: string | null) =>
   problem === null
     ? {
@@ -61,7 +61,7 @@ export const wrongJsonOperator = defineInTable('wrongJsonOperator', (at: TableNa
   ),
 );
 
-/** A bound on what one query looks at, and what it counts. */
+/** A limit on what one query may examine. */
 export interface QueryBound {
   readonly bound: 'rowsExaminedMax' | 'charactersExaminedMax';
   readonly limit: number;
@@ -86,7 +86,7 @@ export const queryTooExpensive = defineInTable(
   }),
 );
 
-/** Of a query of the past, which no condition makes cheaper: it undoes the changes of the whole tenant since then. */
+/** A query with `at` undoes all of the tenant's later changes, so no condition makes it cheaper. */
 export const tooFarBack = defineInTable('tooFarBack', (at: TableName, { bound, limit }: QueryBound) => ({
   ...queryTooExpensive(at, { bound, limit }, []),
   message: `reading table "${at.name}" at that point would undo more than ${limit} of the tenant's changes (${bound}); use a later "at"`,
@@ -148,7 +148,7 @@ export const tableCreatedLater = defineRejection(
   }),
 );
 
-/** `oldest` null: the position is still to come. */
+/** `oldest` is null if the position is in the future. */
 export const positionUnavailable = defineRejection(
   'positionUnavailable',
   ({ oldest, newest }: { oldest: number | null; newest: number }) => ({

@@ -26,7 +26,7 @@ export const quotaExceeded = defineRejection('quotaExceeded', (use: QuotaUse) =>
   };
 });
 
-/** Of the things that a tenant may have so many of. */
+/** A tenant has reached its quota of rows or tables. */
 export const tooMany = defineRejection('tooMany', (scope: 'rows' | 'tables', used: number, limit: number) => ({
   code: 'QuotaExceeded',
   message:

@@ -63,7 +63,7 @@ export const rowTooLarge = defineInTable(
   }),
 );
 
-/** `expected` 0: no such row; null: one of any version. */
+/** `expected` is 0 if the row must not exist, and null if any version would do. */
 export const preconditionFailed = defineInTable(
   'preconditionFailed',
   (at: TableName, key: Row, expected: number | null, actual: number) => {
@@ -76,7 +76,7 @@ export const preconditionFailed = defineInTable(
   },
 );
 
-/** A row that exists but is not as the columns in a precondition's `where` say. */
+/** The row exists, but does not match the precondition's `where`. */
 const unmetWhere = defineInTable('columnsDiffer', (at: TableName, key: Row, columns: string, actual: number) =>
   versionConflict(
     at,

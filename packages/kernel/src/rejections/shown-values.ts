@@ -4,7 +4,7 @@ import type { Row } from '../values/value.ts';
 
 const clippedLength = 77;
 
-/** Just enough of a value or name for a message: long ones are cut, and no character in half. */
+/** Shortens a long value or name for a message, without splitting a surrogate pair. */
 export function clip(text: string): string {
   if (text.length <= clippedLength + 3) return text;
   const last = text.charCodeAt(clippedLength - 1);

@@ -36,11 +36,11 @@ export const headerPlain = (state: KernelState): Plain => ({
   ...(state.restored !== null && { restored: restoredPlain(state.restored) }),
 });
 
-const ratePlain = ({ commandsPerSecond, second, commands, toldSecond }: Rate): Plain => [
+const ratePlain = ({ commandsPerSecond, second, commands, alertedSecond }: Rate): Plain => [
   commandsPerSecond,
   second,
   commands,
-  toldSecond,
+  alertedSecond,
 ];
 
 export const tenantPlain = (tenant: TenantState): Plain => ({

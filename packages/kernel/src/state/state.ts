@@ -25,7 +25,7 @@ export interface Rate {
   /** Commands counted in that second. */
   readonly commands: number;
   /** The second of the last alert that the quota is nearly used, or 0. */
-  readonly toldSecond: number;
+  readonly alertedSecond: number;
 }
 
 /** The times before which a tenant's due work waits, in microseconds since 1970. From protocol version 3. */

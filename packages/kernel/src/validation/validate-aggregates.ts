@@ -20,7 +20,7 @@ function checkAggregate(value: unknown, path: string, version: number): Result<A
   return column.ok ? ok({ [known]: column.value } as unknown as Aggregate) : column;
 }
 
-/** In the order of their names, which is the order of the result's columns and the same wherever it is read from. */
+/** Sorts the aggregates by name, so that the result's columns have the same order in a command and after a checkpoint. */
 export function checkAggregates(
   value: unknown,
   groupBy: readonly string[],
@@ -42,7 +42,7 @@ export function checkAggregates(
   return ok(aggregates);
 }
 
-/** Columns whose values rows of one group have in common; left out or none: all rows are one group. */
+/** An omitted or empty list puts all rows in one group. */
 export function checkGroupBy(value: unknown): Result<readonly string[], KernelError> {
   if (value === undefined || (Array.isArray(value) && value.length === 0)) return ok([]);
   return checkNames(value, 'groupBy', keyColumnsMax);

@@ -9,7 +9,7 @@ import type { Column } from '../values/value.ts';
 
 type Alterations = Pick<AlterTable, 'add' | 'rename' | 'drop'>;
 
-/** Rows that are there get no value, so each new column needs something to show in them. */
+/** Existing rows are not rewritten, so each new column must be nullable or have a default. */
 function checkAdd(value: unknown, version: number): Result<readonly Column[], KernelError> {
   const columns = checkColumns(value, 'add', version);
   if (!columns.ok) return columns;
@@ -34,7 +34,7 @@ function checkRename(value: unknown): Result<Readonly<Record<string, string>>, K
   return ok(names);
 }
 
-/** What AlterTable is to do: at least one thing. */
+/** Checks the changes of an AlterTable, which must have at least one. */
 export function checkAlterations(value: Unknowns, version: number): Result<Alterations, KernelError> {
   const found: { -readonly [K in keyof Alterations]: Alterations[K] } = {};
   if (value['add'] !== undefined) {

@@ -7,7 +7,7 @@ import type { Unknowns } from './validate-value.ts';
 
 type Definition = Pick<CreateProjection, 'where' | 'groupBy' | 'aggregates'>;
 
-/** What a projection shows of its table. Also reads one from a checkpoint. */
+/** Checks a projection's definition, in a command or in a checkpoint. */
 export function checkDefinition(value: Unknowns, version: number = protocolVersion): Result<Definition, KernelError> {
   const groupBy = checkGroupBy(value['groupBy']);
   if (!groupBy.ok) return groupBy;

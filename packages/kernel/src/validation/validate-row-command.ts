@@ -5,7 +5,7 @@ import { ttlMsMax } from '../limits.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkName, checkRow, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
-/** What a command has from elsewhere: of the tenant, one in a transaction says nothing. */
+/** Members that are already validated. A command in a transaction inherits its tenant. */
 export type Given = { readonly idempotencyId?: string; readonly tenantId?: number };
 
 export type Check<C> = (value: Unknowns, given: Given, version: number) => Result<C, KernelError>;
@@ -22,7 +22,7 @@ export function checkTable(value: Unknowns, given: Given = {}): Result<InTable, 
   return table.ok ? ok({ tenantId: tenantId.value, table: table.value }) : table;
 }
 
-// The four commands that come by the hundred are put together member by member: spreading costs more than checking.
+// These four commands are the hot path, so they are built member by member: spreading costs more than checking.
 
 interface Optional {
   ifVersion?: number;
@@ -42,7 +42,7 @@ export function checkIfVersion(value: Unknowns, low: number): Result<number | un
   return ifVersion === undefined ? ok(undefined) : checkWhole(ifVersion, 'ifVersion', low, Number.MAX_SAFE_INTEGER);
 }
 
-/** Adds to a new command when its row expires, if it says so. */
+/** Checks the expiry, if one is given, and adds it to a new command. */
 export function checkExpiry(command: Optional, value: Unknowns): Result<void, KernelError> {
   const { expiresAt, ttlMs } = value;
   if (expiresAt !== undefined && ttlMs !== undefined) return invalid('ttlMs', ['twoExpiries']);

@@ -77,7 +77,7 @@ export function checkColumns(
   version = protocolVersion,
 ): Result<readonly Column[], KernelError> {
   const given: [unknown, unknown, string][] = [];
-  // In the record form the member's own name counts; a `name` inside could only contradict it.
+  // In the object form the key is the name, so an inner `name` could only contradict it.
   const known = Array.isArray(value) ? ['name', 'type', 'nullable', 'default'] : ['type', 'nullable', 'default'];
   if (version > 1) known.push('generated', 'lastId');
   if (Array.isArray(value)) {

@@ -74,7 +74,7 @@ function checkCommand(
 const version1PreconditionMembers = ['table', 'key', 'exists', 'version', 'where'];
 const preconditionMembers = [...version1PreconditionMembers, 'nulls'];
 
-/** `allowance`: conditions that all preconditions together may still have. */
+/** All preconditions of a transaction share one `allowance` of conditions. */
 function checkPrecondition(value: unknown, allowance: Allowance): Result<Precondition, KernelError> {
   if (!isRecord(value)) return invalid('', ['precondition', value]);
   const known = checkMembers(value, '', allowance.version > 1 ? preconditionMembers : version1PreconditionMembers);
@@ -103,7 +103,7 @@ function checkPrecondition(value: unknown, allowance: Allowance): Result<Precond
   return problem === undefined ? ok({ ...condition, where: rewritten.value as Where }) : err(problem);
 }
 
-/** Each part of a list, or the first rejection with the place it is about. */
+/** Checks each item of a list. A rejection names the item's index. */
 function checkParts<T>(
   value: unknown,
   path: string,

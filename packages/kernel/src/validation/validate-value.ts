@@ -8,15 +8,15 @@ import { isInt64 } from '../values/text-forms.ts';
 import type { Row, Value } from '../values/value.ts';
 import type { Problem } from '../rejections/validation-problems.ts';
 
-// The parts commands and queries are made of. Each check takes the path it is at, for the message.
+// Checks of the parts of commands and queries. Each takes the value's path, for the error message.
 
-/** What a command or query looks like before anything about it is known. */
+/** An unvalidated command or query. */
 export type Unknowns = Readonly<Record<string, unknown>>;
 
 export const invalid = (path: string, problem: Problem): { readonly ok: false; readonly error: KernelError } =>
   err(invalidField(path, problem));
 
-/** Words that mean something in `where`. */
+/** The keywords of `where`, and `__proto__`. */
 const reserved: ReadonlySet<string> = new Set(['and', 'or', 'not', '__proto__']);
 
 /** Letters, digits, `_`, `-` and `.`, not beginning with a digit, `-` or `.`. */
@@ -45,7 +45,7 @@ export function checkWhole(value: unknown, path: string, low: number, high: numb
   return invalid(path, ['integer', low, high, value]);
 }
 
-/** Names in a list, none twice. */
+/** A non-empty list of distinct names. */
 export function checkNames(value: unknown, path: string, max: number): Result<readonly string[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > max) {
     return invalid(path, ['names', max, value]);
@@ -60,7 +60,7 @@ export function checkNames(value: unknown, path: string, max: number): Result<re
   return ok(names);
 }
 
-/** A name for people rather than for programs. */
+/** A display name, which may hold any characters. */
 export function checkTitle(value: unknown, path: string): Result<string, KernelError> {
   if (typeof value === 'string' && value.length > 0 && value.length <= nameLengthMax && isWellFormed(value))
     return ok(value);
@@ -74,7 +74,7 @@ export function checkIdempotencyId(value: unknown): Result<string, KernelError> 
   return invalid('idempotencyId', ['idempotencyId', idempotencyIdBytesMax, value]);
 }
 
-/** What is wrong with a value, or undefined when it is fine. `depth`: levels that what it is part of has taken already. */
+/** The value's problem, or undefined if it is valid. `depth` is the nesting that its container has already used. */
 export function valueProblem(value: unknown, depth = 0): Problem | undefined {
   switch (typeof value) {
     case 'boolean':
@@ -100,7 +100,7 @@ export function checkValue(value: unknown, path: string): Result<Value, KernelEr
   return problem === undefined ? ok(value as Value) : invalid(path, problem);
 }
 
-/** A record of column names to values, copied. */
+/** Checks an object that maps column names to values, and returns a copy. */
 export function checkRow(value: unknown, path: string, mayBeEmpty = false): Result<Row, KernelError> {
   if (!isRecord(value)) return invalid(path, ['row', value]);
   const row: Record<string, Value> = {};
@@ -116,7 +116,7 @@ export function checkRow(value: unknown, path: string, mayBeEmpty = false): Resu
   return count > 0 || mayBeEmpty ? ok(row) : invalid(path, ['emptyRow']);
 }
 
-/** Refuses members nobody asked for: a misspelt option must not be silently ignored. */
+/** Rejects unknown members, so that a misspelt option is not silently ignored. */
 export function checkMembers(value: Unknowns, path: string, known: readonly string[]): Result<void, KernelError> {
   for (const name of Object.keys(value)) {
     if (known.includes(name) || value[name] === undefined) continue;

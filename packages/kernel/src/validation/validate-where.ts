@@ -27,7 +27,7 @@ const containsLengthMax = 256;
 /** The number of conditions that a `contains` counts as, because it reads the whole value. */
 const containsWeight = 4;
 
-/** Whether the text may be a column name followed by steps. Only the table can tell where the name ends. */
+/** Whether the text may be a column name followed by steps. Where the name ends depends on the table. */
 const isPath = (text: string): boolean =>
   text.length <= pathLengthMax && isWellFormed(text) && /^[A-Za-z_][\w-]*[.[]/.test(text);
 

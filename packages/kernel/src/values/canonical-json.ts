@@ -32,7 +32,7 @@ export function isJsonValue(value: unknown, depth = 0): value is JsonValue {
   return true;
 }
 
-/** True for an object that is nothing but named members. */
+/** Whether the value is a plain object. */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
@@ -57,7 +57,6 @@ export function canonicalJson(value: JsonValue, depth = 0): string {
 
 const isList = (value: JsonValue): value is readonly JsonValue[] => Array.isArray(value);
 
-/** The value that canonical text stands for. */
 export function parseCanonicalJson(text: string): JsonValue {
   return JSON.parse(text) as JsonValue;
 }

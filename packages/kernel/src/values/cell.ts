@@ -4,8 +4,8 @@ import { columnRules } from './column-rules.ts';
 import { toBase64 } from './text-forms.ts';
 import type { Cell, Column, ColumnType, JsonValue, Row, StoredRow, Value } from './value.ts';
 
-// Between values as commands carry them and cells as state holds them. The column's type decides, so this
-// happens where the schema is known: inside apply and query, not in `validate`.
+// Converts between the values in commands and the cells in the state. That needs the column's type, so it happens in
+// apply and query, not in `validate`.
 
 /** The canonical cell of a non-null value, or undefined when the column's type does not take it. Bytes are not copied. */
 export const toCell = (type: ColumnType, value: Value): Cell | undefined => columnRules[type].toCell(value);
@@ -25,7 +25,7 @@ export function showRow(columns: readonly Column[], row: StoredRow): Row {
   for (let i = 0; i < columns.length; i++) {
     const column = columns[i] as Column;
     const { name, type } = column;
-    // Of a column that was dropped, older rows still have a cell; of one that was added since they have none.
+    // An older row still has a cell for a dropped column, and none for a column that was added later.
     if (name !== '') shown[name] = i < cells.length ? showCell(type, cells[i] as Cell) : (column.default ?? null);
   }
   return shown;

@@ -3,15 +3,14 @@ import type { TableState } from '../state/state.ts';
 import type { Cell, Column, StoredRow } from './value.ts';
 import { RowView } from './row-view.ts';
 
-// AlterTable rewrites no row. A column keeps its place for as long as the table is there: a new one is added at the
-// end, and one that was dropped leaves its place behind without a name. So a row has the cells it was written with, in
-// state, in its hash and in the encoding: fewer than there are places now if columns were added since, and perhaps one
-// of a dropped column. What it shows there is decided where it is read.
+// AlterTable rewrites no row. A column keeps its place for the life of the table: a new column is appended, and a
+// dropped one leaves a nameless place. A row keeps the cells that it was written with, in the state, the hash and the
+// encoding. It may therefore lack cells for newer columns, or have one for a dropped column. Readers account for both.
 
-/** A nameless column: a place that older rows have a cell in. */
+/** A dropped column has no name. Older rows still have a cell in its place. */
 export const isDropped = (column: Column): boolean => column.name === '';
 
-/** What a dropped column leaves behind. Its type says what the cells can be that are still there. */
+/** The placeholder for a dropped column. It keeps the type of the cells that remain. */
 export const dropped = ({ type }: Column): Column => ({ name: '', type, nullable: true });
 
 /** The names of a table's columns, in order, for messages. */

@@ -3,8 +3,8 @@ import type { Cell, ColumnType } from './value.ts';
 import { byteStringAt, eightBytes } from '../pages/record.ts';
 import { columnRules } from './column-rules.ts';
 
-// The one total order of keys. A key is a byte string (one code unit, 0 to 255, a byte) whose byte order is
-// the order of what it stands for: in primary keys, in indexes, in `orderBy` and in the encoded state alike.
+// The total order of keys. A key is a byte string (one byte per code unit) that sorts like the values it encodes.
+// Primary keys, indexes, `orderBy` and the encoded state all use this order.
 //   nullable column: byte 0 for null, else byte 1 and the value; so null sorts first
 //   int, timestamp: 8 bytes, big-endian, sign bit inverted
 //   float: 8 bytes of IEEE 754, sign bit inverted when positive, all bits when negative
@@ -42,7 +42,7 @@ function floatKey(value: number): string {
 
 const needsEscape = /[^\u0001-\u007f]/;
 
-/** The bytes with 255 behind each 0. As bytes: replaced in a text, a quarter of a million of them take megabytes. */
+/** Inserts 255 after each 0. It works on bytes, because a quarter of a million replacements in a string take megabytes. */
 function escapeZeros(bytes: Uint8Array): Uint8Array {
   if (!bytes.includes(0)) return bytes;
   const out = new Uint8Array(bytes.length * 2);
@@ -100,7 +100,7 @@ export function keyPrefix(nullable: boolean, prefix: string | Uint8Array): strin
   return nullable ? `\u0001${escaped(prefix)}` : escaped(prefix);
 }
 
-/** The least byte string above every one that starts with `prefix`; undefined: there is none. */
+/** The least byte string above all that start with `prefix`, or undefined if there is none. */
 export function afterPrefix(prefix: string): string | undefined {
   let end = prefix.length;
   while (end > 0 && prefix.charCodeAt(end - 1) === 255) end--;

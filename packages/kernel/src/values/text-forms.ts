@@ -1,14 +1,13 @@
 import { assert, decodeUtf8 } from '@kimberlite/base';
 
-// Text that stands for other values where JSON has no form of its own. Exact and total: no Date, no Math
-// function, no locale.
+// Text forms of the values that JSON cannot hold. The conversions are exact and never throw, and use no Date or locale.
 
 const int64Min = -(2n ** 63n);
 const int64Max = 2n ** 63n - 1n;
 
 export const isInt64 = (value: bigint): boolean => value >= int64Min && value <= int64Max;
 
-/** Number when safe, else bigint: the one form of an int. */
+/** The canonical form of an int: a number if it is safe, otherwise a bigint. */
 export function normalInt(value: bigint): number | bigint {
   assert(isInt64(value), 'an int is within 64 bits');
   return value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(value) : value;
@@ -48,7 +47,7 @@ export function parseBase64(text: string): Uint8Array | undefined {
 const alphabetCodes = Uint8Array.from(alphabet, (digit) => digit.charCodeAt(0));
 const paddingCode = '='.charCodeAt(0);
 
-/** Put together as bytes, and made one text at once: a tree of pieces takes many times the memory, and cursors are long. */
+/** Builds bytes and converts them once. Concatenated strings would take many times the memory, and cursors are long. */
 export function toBase64(bytes: Uint8Array): string {
   const codes = new Uint8Array(Math.ceil(bytes.length / 3) * 4).fill(paddingCode);
   let at = 0;

@@ -8,16 +8,16 @@ export const isColumnType = (value: unknown): value is ColumnType => columnTypes
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /**
- * A value as commands carry it and rows show it. Int and timestamp are a number when safe, else a bigint
- * (a decimal string is accepted as input); float is a finite number; bytes are a Uint8Array (base64 is
- * accepted as input); a timestamp is microseconds since 1970 (ISO 8601 text is accepted as input).
+ * A value in a command or a returned row. An int or timestamp is a number if it is safe, otherwise a bigint; a decimal
+ * string is accepted as input. A float is a finite number. Bytes are a Uint8Array; base64 is accepted as input. A
+ * timestamp is in microseconds since 1970; ISO 8601 text is accepted as input.
  */
 export type Value = JsonValue | bigint | Uint8Array;
 
 /** Maps column names to values, including `$version` if it was selected. */
 export type Row = Readonly<Record<string, Value>>;
 
-/** One canonical value as state holds it; json is its RFC 8785 text. The column's type says how to read it. */
+/** A stored value in canonical form; json is its RFC 8785 text. Its meaning depends on the column's type. */
 export type Cell = null | boolean | number | bigint | string | Uint8Array;
 
 /** 128 bits as four signed 32-bit lanes, `d` the most significant. */

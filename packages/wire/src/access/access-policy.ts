@@ -8,7 +8,7 @@ import { commandDenial, needsAdmin, queryDenial, watchDenial } from './rules.ts'
 export interface Denial {
   readonly allowed: false;
   readonly message: string;
-  /** Of a request: the indexes of the commands to which the message applies. The client resends the others. */
+  /** For a request, the indexes of the commands to which the message applies. The client resends the others. */
   readonly commands?: readonly number[];
 }
 

@@ -14,8 +14,8 @@ import { pack, unpack } from '../encoding/msgpack.ts';
 import { isKernelError } from './outcomes.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// The answer to a query. Column names and types are said once, the rows are lists of values: smaller and
-// faster than a map a row, and the other side can tell an int from a timestamp.
+// The answer to a query. Column names and types are sent once, and each row is a list of values. That is smaller and
+// faster than a map per row, and lets the client distinguish an int from a timestamp.
 
 /** An answer with the types of its columns, as far as they are known. */
 export interface TypedAnswer extends QueryAnswer {

@@ -11,8 +11,8 @@ import { isList, isTextList } from './answers.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// Changes as they travel to watchers: [shapes, changes]. What a table looks like is said once a message, its rows are lists
-// of values. An empty body stands for no changes.
+// Changes are sent to watchers as [shapes, changes]. Each message describes a table's columns once, and its rows are lists
+// of values. An empty body means no changes.
 //   shape: [table, column names, column types] · change: [position, timestamp, session, shape, what, before, after]
 
 /** A change as a client sees it. */
@@ -59,7 +59,7 @@ const kinds: Readonly<Record<Change['change'], true>> = {
 };
 const isKind = (value: unknown): value is Change['change'] => typeof value === 'string' && Object.hasOwn(kinds, value);
 
-/** Undefined: it is not what a row looks like. */
+/** Undefined if the row is malformed. */
 function rowOf(names: readonly string[], values: unknown): Row | null | undefined {
   if (values === null) return null;
   if (!isList(values) || values.length !== names.length) return undefined;

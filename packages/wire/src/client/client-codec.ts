@@ -2,12 +2,12 @@ import { type Crc32, crc32, ownVersions, type Result, unreachable, type VersionR
 import { callFramesVersion, packCalls, unpackCallReplies } from '../compact/call-frames.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
-import { greetingVersion, openFrame, sealFrame } from '../frame.ts';
+import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
 import type { WireError } from '../wire-error.ts';
 import type { ClientMessage, ServerMessage } from './client-message.ts';
 import { fieldsBytesMax, groupByWeight, parseWith, spread } from './message-lists.ts';
 import { gatherQueries, spreadAnswers } from './query-batches.ts';
-import { serverGreetingSchema, serverMessageSchema } from './server-schemas.ts';
+import { serverHandshakeSchema, serverMessageSchema } from './server-schemas.ts';
 
 /**
  * The client's end of a connection. Decoders never throw or retain the frame. `version` is the
@@ -48,14 +48,14 @@ function clientWeight(message: ClientMessage): number {
   }
 }
 
-/** Understood whatever version a side speaks (see `frame.ts`): `status` has no fields. */
-const isClientGreeting = ({ type }: ClientMessage): boolean => type === 'hello' || type === 'status';
+/** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, because it has no fields. */
+const isClientHandshake = ({ type }: ClientMessage): boolean => type === 'hello' || type === 'status';
 
 export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec {
   const { crc32: checksum = crc32, versions = ownVersions } = options;
   const { newest } = versions;
   const clientFrame = (messages: readonly ClientMessage[], version = newest): Uint8Array => {
-    const spoken = messages.every(isClientGreeting) ? greetingVersion : version;
+    const spoken = messages.every(isClientHandshake) ? handshakeVersion : version;
     const calls = spoken >= callFramesVersion ? packCalls(messages) : null;
     return sealFrame('client', spoken, calls ?? packFrameBody(gatherQueries(messages)), checksum);
   };
@@ -68,7 +68,7 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
       const opened = openFrame(frame, { kind: 'server', crc32: checksum, versions });
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
-      if (version === greetingVersion) return parseWith(serverGreetingSchema, body);
+      if (version === handshakeVersion) return parseWith(serverHandshakeSchema, body);
       if (version >= callFramesVersion && isCompact(body)) return unpackCallReplies(body);
       return spread(parseWith(serverMessageSchema, body), spreadAnswers);
     },

@@ -1,8 +1,8 @@
 import type { ClientId, ClusterId, ReplicaId, View } from '@kimberlite/base';
 import type { ClientQuery, ClientReply, ClientRequest, DivergenceStatus } from '@kimberlite/vsr';
 
-// What travels on a client connection. One frame carries a list of messages, so that whatever one turn of
-// either side produced is one write. A connection belongs to one client id, named in its hello.
+// The messages of a client connection. A frame carries a list of them, so that each event-loop iteration needs one
+// write. A connection belongs to the client id in its hello.
 
 /** First message of a connection. */
 export interface Hello {

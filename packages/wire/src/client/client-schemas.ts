@@ -88,8 +88,8 @@ const queryBatch = object({
   queries: numbered(requestBodyBytesMax),
 });
 
-/** Greetings are the same in every version, so fields that a later version adds are dropped. */
-export const clientGreetingSchema: Schema<ClientMessage> = union([
+/** Handshake messages are the same in every version, so fields that a later version adds are dropped. */
+export const clientHandshakeSchema: Schema<ClientMessage> = union([
   object(hello.fields, 'drop'),
   object({ type: literal('status') }, 'drop'),
 ]);

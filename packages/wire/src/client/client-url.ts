@@ -1,7 +1,7 @@
 import { err, ok, type ReplicaId, replicaId, replicasMax, type Result } from '@kimberlite/base';
 
-// A client chooses a replica with `?replica=N` in the URL it dials; any other node forwards the connection there.
-// Nodes that speak only protocol 1 ignore the query and answer as themselves, which their welcome shows.
+// A client chooses a replica with `?replica=N` in its URL; any other node forwards the connection there. Nodes that
+// support only protocol 1 ignore the query and answer as themselves, which their welcome shows.
 
 /** The first protocol version whose nodes forward connections and take operator actions on the client port. */
 export const forwardingVersion = 2;

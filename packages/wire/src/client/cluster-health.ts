@@ -57,6 +57,6 @@ function inferProblem(primary: Row, following: number, storing: number): string 
   if (following < needed) return `the primary reaches ${following} of ${length} voters and needs ${needed}`;
   if (primary.diskRoom === 'none') return "the primary's disk is full";
   if (storing < needed) return `${storing} of ${length} voters have free disk space and ${needed} must`;
-  // Clock samples expire, so this also reveals a lost quorum when every node speaks version 1.
+  // Clock samples expire, so this also reveals a lost quorum when every node supports only version 1.
   return primary.clockOffsetUs === null ? 'the primary reaches no majority whose clocks agree with its own' : null;
 }

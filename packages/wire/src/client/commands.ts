@@ -72,16 +72,16 @@ export function encodeCommands(commands: readonly (LoggedCommand | CommandInput)
   return pack(commands);
 }
 
-/** Of a request. */
+/** A decoded request body. */
 export interface Body<C> {
   readonly commands: readonly C[];
-  /** What they take on the heap, by and large. */
+  /** An estimate of the heap that the commands use. */
   readonly heapBytes: number;
   /** Whether each command is chained. Only a validated body with a chained command has it. */
   readonly chained?: readonly boolean[] | undefined;
 }
 
-/** A command of a request: valid already if it was compact. */
+/** A command in a request. A compact one is already validated. */
 export type BodyCommand = RowCommand<Fields> | Unvalidated;
 
 /** The command as MessagePack would have delivered it. */

@@ -6,7 +6,7 @@ export function describeDivergence(divergence: DivergenceStatus): string {
   return `${whatHappened(divergence)}; ${whatIsDone(divergence)}`;
 }
 
-/** Of a hash as much as tells it from another. */
+/** Enough of a hash to distinguish it from another. */
 const short = (hash: string): string => hash.slice(0, 8);
 
 function whatHappened({ cause, op, own, majority }: DivergenceStatus): string {

@@ -25,7 +25,7 @@ export function parseWith<T>(schema: Schema<T>, body: Uint8Array): Result<readon
   return ok(messages);
 }
 
-/** What the runs of a frame stand for. All of them together are within the bound that the frame is. */
+/** Expands a frame's batches into messages. The limit on messages per frame applies to the expanded list. */
 export function spread<Packed extends Parameters<typeof countMessages>[0], Message>(
   packed: Result<Packed, WireError>,
   spreadOut: (packed: Packed) => readonly Message[],
@@ -36,7 +36,7 @@ export function spread<Packed extends Parameters<typeof countMessages>[0], Messa
   return wireError('shape', `the frame has ${count} messages; at most ${messagesPerFrameMax} are allowed`);
 }
 
-/** More than the fields of a message take beside its body and its texts. */
+/** An upper bound on a message's bytes, apart from its body and texts. */
 export const fieldsBytesMax = 512;
 
 export function groupByWeight<T>(messages: readonly T[], weigh: (message: T) => number): T[][] {

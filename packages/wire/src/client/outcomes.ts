@@ -11,8 +11,8 @@ import { outcomesOfRun } from '../compact/outcome-run.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// A reply's body: what became of each command of the request, in order. Protocol version 1 keeps these bytes in the
-// session table; stored-reply.ts has the form of later versions.
+// A reply's body holds the outcome of each command of the request, in order. Protocol version 1 keeps these bytes in
+// the session table; stored-reply.ts has the form of later versions.
 
 /** Characters of an error's message in a reply that had to be cut. */
 const cutMessageLengthMax = 200;
@@ -27,8 +27,8 @@ export const packedOutcome = (outcome: StoredOutcome): Packed =>
     : [outcome.position, outcome.error];
 
 /**
- * What stays of an outcome when all of them together are too large: never whether the command took effect.
- * The rows that writes return always stay, because the kernel bounds them to half a reply.
+ * Shortens an outcome for a reply that is too large. It still shows whether the command took effect. The rows that
+ * writes return are kept, because the kernel limits them to half a reply.
  */
 export function cutOutcome(outcome: Outcome): Outcome {
   if (outcome.ok) {
@@ -56,7 +56,7 @@ export function encodeOrCut(outcomes: readonly Outcome[], isTooMuch: boolean, cu
   return copied(reduced);
 }
 
-/** Out of the encoder's large buffer: a reply is kept for long. */
+/** A reply is kept for a long time, so it must not share the encoder's large buffer. */
 const copied = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 
 function isKernelError(value: unknown): value is KernelError {

@@ -1,17 +1,16 @@
 import type { ClientMessage, ServerMessage } from './client-message.ts';
 
-// Thousands of small reads are in flight at a time, and what stands around each of them costs more than it does
-// itself. So neighbours in a frame that share everything but number and body travel as one message, and come out of
-// the decoder as what they were.
+// The envelope of a small read costs more than the read, and thousands can be in flight. Adjacent messages that differ
+// only in number and body are therefore sent as one batch, which the decoder expands again.
 
 type QueryMessage = Extract<ClientMessage, { type: 'query' }>;
 type Reply = Extract<ServerMessage, { type: 'reply' }>;
 type Answer = Extract<Reply['reply'], { type: 'answer' }>;
 
-/** Number and body of each. */
+/** The number and body of each message in a batch. */
 export type Numbered = readonly (readonly [number: number, body: Uint8Array])[];
 
-/** Queries of one session, of one level, behind the same request. */
+/** Queries with the same session, consistency level and preceding request. */
 export interface QueryBatch extends Omit<QueryMessage['query'], 'query' | 'body'> {
   readonly type: 'queries';
   readonly queries: Numbered;
@@ -23,7 +22,7 @@ export interface AnswerBatch extends Pick<Answer, 'op' | 'timestamp'> {
   readonly answers: Numbered;
 }
 
-/** Gathers neighbours: `open` starts a run with an item, `joins` adds one to it or says that it does not belong. */
+/** Groups adjacent items. `open` starts a run with an item, and `joins` adds an item to the run or returns false. */
 function gather<Item, Run>(
   items: readonly Item[],
   open: (item: Item) => Run | null,
@@ -83,7 +82,7 @@ export function gatherAnswers(messages: readonly ServerMessage[]): readonly (Ser
   return messages.length < 2 ? messages : gather(messages, open, joins);
 }
 
-/** Messages that a frame stands for, so that their number is known before they are made. */
+/** Counts a frame's messages without expanding its batches. */
 export function countMessages(packed: readonly (ClientMessage | ServerMessage | QueryBatch | AnswerBatch)[]): number {
   let count = 0;
   for (const message of packed) {

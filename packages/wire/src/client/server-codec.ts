@@ -2,12 +2,12 @@ import { crc32, frameBytesMax, ownVersions, type Result } from '@kimberlite/base
 import { callFramesVersion, packCallReplies, unpackCalls } from '../compact/call-frames.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
-import { greetingVersion, openFrame, sealFrame } from '../frame.ts';
+import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
 import { valuesPerFrameMax } from '../limits.ts';
 import type { WireError } from '../wire-error.ts';
 import type { ClientCodecOptions } from './client-codec.ts';
 import type { ClientMessage, ServerMessage } from './client-message.ts';
-import { clientGreetingSchema, clientMessageSchema } from './client-schemas.ts';
+import { clientHandshakeSchema, clientMessageSchema } from './client-schemas.ts';
 import { fieldsBytesMax, groupByWeight, parseWith, spread } from './message-lists.ts';
 import { gatherAnswers, spreadQueries } from './query-batches.ts';
 import { toVersion } from './older-messages.ts';
@@ -19,7 +19,7 @@ export interface ServerCodec {
   readonly decodeClientFrame: (frame: Uint8Array) => Result<readonly ClientMessage[], WireError>;
 }
 
-/** More than a message with texts takes. */
+/** An upper bound on the bytes of a message with texts. */
 const textsBytesMax = 65_536;
 /** The weight of a list item, which keeps a frame within its bound on values too. */
 const valueWeight = frameBytesMax / valuesPerFrameMax;
@@ -40,17 +40,17 @@ function serverWeight(message: ServerMessage): number {
     : fieldsBytesMax;
 }
 
-const isServerGreeting = ({ type }: ServerMessage): boolean => type === 'welcome' || type === 'error';
+const isServerHandshake = ({ type }: ServerMessage): boolean => type === 'welcome' || type === 'error';
 
-/** Neighbours of the same kind together: greetings travel in frames of their own. A client may have asked for thousands. */
-function groupByGreeting<T>(messages: readonly T[], isGreeting: (message: T) => boolean): readonly (readonly T[])[] {
+/** Separates runs of handshake messages from the others, because they need their own frames. There may be thousands. */
+function groupByHandshake<T>(messages: readonly T[], isHandshake: (message: T) => boolean): readonly (readonly T[])[] {
   const groups: T[][] = [];
-  let wasGreeting: boolean | null = null;
+  let wasHandshake: boolean | null = null;
   for (const message of messages) {
-    const isOne = isGreeting(message);
-    if (isOne === wasGreeting) groups.at(-1)?.push(message);
+    const isOne = isHandshake(message);
+    if (isOne === wasHandshake) groups.at(-1)?.push(message);
     else groups.push([message]);
-    wasGreeting = isOne;
+    wasHandshake = isOne;
   }
   return groups;
 }
@@ -64,13 +64,13 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
   const { crc32: checksum = crc32, versions = ownVersions } = options;
   const { newest } = versions;
   const serverFrame = (messages: readonly ServerMessage[], version = newest): Uint8Array => {
-    const spoken = messages.every(isServerGreeting) ? greetingVersion : version;
+    const spoken = messages.every(isServerHandshake) ? handshakeVersion : version;
     const replies = spoken >= callFramesVersion ? packCallReplies(messages) : null;
     return sealFrame('server', spoken, replies ?? packFrameBody(gatherAnswers(toVersion(spoken, messages))), checksum);
   };
   const serverFrames: ServerCodec['encodeServerFrames'] = (messages, version) => {
     const frames: Uint8Array[] = [];
-    for (const run of groupByGreeting(messages, isServerGreeting)) {
+    for (const run of groupByHandshake(messages, isServerHandshake)) {
       for (const group of groupByWeight(run, serverWeight)) frames.push(serverFrame(group, version));
     }
     return frames;
@@ -91,7 +91,7 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
       const opened = openFrame(frame, { kind: 'client', crc32: checksum, versions });
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
-      if (version === greetingVersion) return parseWith(clientGreetingSchema, body);
+      if (version === handshakeVersion) return parseWith(clientHandshakeSchema, body);
       if (version >= callFramesVersion && isCompact(body)) return unpackCalls(body);
       return spread(parseWith(clientMessageSchema, body), spreadQueries);
     },

@@ -206,8 +206,8 @@ const serverMessages = [
   object({ type: literal('notice'), position: natural, notice: messageText, message: messageText }),
 ] as const;
 
-/** Greetings are the same in every version, so fields and codes that a later version adds are tolerated. */
-export const serverGreetingSchema: Schema<ServerMessage> = union([
+/** Handshake messages are the same in every version, so fields and codes that a later version adds are tolerated. */
+export const serverHandshakeSchema: Schema<ServerMessage> = union([
   object({ ...welcome.fields, members: list(object(member.fields, 'drop'), replicasMax) }, 'drop'),
   object({ ...error.fields, code: oneOf(connectionErrorCodes, 'bad-frame') }, 'drop'),
 ]);

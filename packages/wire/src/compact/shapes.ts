@@ -9,7 +9,7 @@ import type { SlabWriter } from './slab-writer.ts';
 //
 // A compact call starts with a heading: `compactMarker` · length of the shape u16 · tenant id i64 · shape.
 
-/** MessagePack never uses this byte, so it tells a compact body from a MessagePack one. */
+/** MessagePack never uses this byte, so it distinguishes a compact body from a MessagePack one. */
 export const compactMarker = 0xc1;
 
 export const isCompact = (body: Uint8Array): boolean => body[0] === compactMarker;

@@ -2,9 +2,9 @@ import { err, nestingMax, ok, type Result } from '@kimberlite/base';
 import { type JsonValue, toBase64 } from '@kimberlite/kernel';
 import { firstRoundedNumber } from './json-numbers.ts';
 
-// The edge where values become JSON for people and scripts: an int beyond ±(2^53 − 1) is a decimal string,
-// bytes are base64, a timestamp is its microseconds. The kernel accepts the same forms back, since only the
-// column's type can say what a text means.
+// Converts values to JSON for people and scripts: an int beyond ±(2^53 − 1) is a decimal string, bytes are base64, and
+// a timestamp is its microseconds. The kernel accepts the same forms as input, and interprets a string by its column's
+// type.
 
 export { toBase64 };
 
@@ -25,7 +25,7 @@ export function toJson(value: unknown): JsonValue {
 
 const jsonDepthMax = 2 * nestingMax;
 
-/** Finds what JSON allows and a command must not have; without recursion past a fixed depth. */
+/** Finds what is valid in JSON but not in a command. Recursion is bounded by a fixed depth. */
 function objection(value: unknown, depth: number): string | null {
   if (typeof value !== 'object' || value === null) return null;
   if (depth > jsonDepthMax) return `it nests deeper than ${jsonDepthMax}`;

@@ -2,13 +2,16 @@ import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 
 // MessagePack through msgpackr. Browser bundles get `browser-msgpack-engine.ts` instead (`browser` in package.json).
 //
-// `msgpackr/pack` never loads msgpackr's compiled part. That one makes a single string of all the texts of a body and
-// gives slices of it, so that a text which is kept would keep all the others in memory.
+// `msgpackr/pack` never loads msgpackr's native add-on. The add-on returns a body's texts as slices of one string, so
+// retaining one text would retain them all.
 
-// A member `toJSON` of what is packed is data, and no method.
+// A member named `toJSON` is data, not a method.
 const options = { useRecords: false, useToJSON: false, copyBuffers: true, encodeUndefinedAsNil: true };
 const packr = new Packr(options);
-/** For maps of more than 65,535 members, which the other refuses. It writes small ones in other bytes than replicas keep. */
+/**
+ * Only for maps of more than 65,535 members, which `packr` refuses. It encodes small maps differently from stored
+ * replies.
+ */
 const wide = new Packr({ ...options, variableMapSize: true });
 
 const viewing = new Packr({ useRecords: false, copyBuffers: false });

@@ -5,18 +5,18 @@ import { read, write } from './msgpack-engine.ts';
 import { readPlain } from './plain-reader.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// msgpackr behind a gate. By itself it honours record definitions and class extensions from whoever sends
-// them, recurses as deep as the input nests, repairs broken UTF-8 and renames keys; each of these would let a
-// peer choose what is built here, or let two replicas read one body differently. So bytes are walked first,
-// without recursion, and only plain nil, bool, numbers, text, bytes, arrays and maps with text keys get through.
+// Restricts msgpackr to plain data. By itself it accepts record definitions and class extensions from the sender,
+// recurses as deep as the input nests, repairs broken UTF-8 and renames keys. Each of these would let a peer choose
+// what is built here, or let two replicas read one body differently. The bytes are therefore scanned first, without
+// recursion. Only nil, booleans, numbers, text, bytes, arrays and maps with text keys pass.
 
-/** The value as msgpack. What is `undefined` becomes null. */
+/** Encodes a value as MessagePack. `undefined` becomes null. */
 export function pack(value: unknown): Uint8Array {
   const bytes = write(value, 0);
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** The same behind room for a frame header. */
+/** Like `pack`, after space for a frame header. */
 export function packFrameBody(value: unknown): Uint8Array {
   const bytes = write(value, frameHeaderBytes);
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -24,17 +24,17 @@ export function packFrameBody(value: unknown): Uint8Array {
 
 export interface Unpacked {
   readonly value: unknown;
-  /** What it takes on the heap, by and large: 64 times its length where it is all empty maps. */
+  /** An estimate of the heap that the value uses. A body of empty maps takes 64 times its length. */
   readonly heapBytes: number;
 }
 
-/** Plain data only, of at most so many values; byte strings are copies. Never throws. */
+/** Decodes plain data of at most `valuesMax` values. Byte strings are copies. Never throws. */
 export function unpack(bytes: Uint8Array, valuesMax?: number): Result<unknown, WireError> {
   const unpacked = unpackWith(bytes, true, valuesMax);
   return unpacked.ok ? ok(unpacked.value.value) : unpacked;
 }
 
-/** The same with byte strings as views of `bytes`: for who keeps neither, or both. */
+/** Like `unpack`, but byte strings are views, which keep `bytes` alive. */
 export const unpackViews = (bytes: Uint8Array): Result<Unpacked, WireError> => unpackWith(bytes, false);
 
 function unpackWith(
@@ -55,7 +55,7 @@ function unpackWith(
 }
 
 type Item =
-  /** A scalar with this many bytes behind its token. */
+  /** A scalar with this many bytes after its token. */
   | { readonly type: 'scalar'; readonly bytes: number }
   /** A string or byte string whose length has this many bytes. */
   | { readonly type: 'text' | 'bytes' | 'array' | 'map'; readonly lengthBytes: number; readonly length: number }
@@ -109,17 +109,20 @@ function itemOf(token: number): Item {
 
 const items: readonly Item[] = Array.from({ length: 256 }, (_, token) => itemOf(token));
 
-/** Bytes of the heap for a value beside what it takes here, and more of them for a map, a list or a byte string. */
+/** Heap bytes that a value takes beyond its encoded size. A map, list or byte string takes more. */
 const valueHeapBytes = 16;
 const objectHeapBytes = 64;
 
 interface Scanned {
-  /** A text in it begins with U+FEFF. */
+  /** Whether one of its texts begins with U+FEFF. */
   readonly marked: boolean;
   readonly heapBytes: number;
 }
 
-/** What is wrong, unless this is exactly one value of plain msgpack. Protocol version 1 can hash these texts. */
+/**
+ * Returns the problem unless the bytes are exactly one plain MessagePack value. Protocol version 1 can hash these
+ * texts.
+ */
 function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
   let marked = false;
   let values = 1;
@@ -128,7 +131,7 @@ function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
   const isMap: boolean[] = [false];
   let depth = 0;
   let at = 0;
-  // Each turn takes at least one byte or leaves one container, so it ends.
+  // Each iteration consumes at least one byte or leaves one container, so the loop ends.
   for (;;) {
     while (left[depth] === 0) {
       if (depth === 0) {

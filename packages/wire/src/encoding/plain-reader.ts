@@ -16,7 +16,7 @@ class PlainReader {
     this.data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** Recursion ends: the nesting was bounded before. */
+  /** Recursion is bounded, because the scan has checked the nesting. */
   value(): unknown {
     const token = this.data.getUint8(this.skip(1));
     if (token < 0x80) return token;
@@ -24,11 +24,11 @@ class PlainReader {
     if (token < 0xa0) return this.list(token & 0x0f);
     if (token < 0xc0) return this.text(token & 0x1f);
     if (token >= 0xe0) return token - 0x100;
-    return this.behind(token);
+    return this.afterToken(token);
   }
 
-  /** A value whose token says what follows. */
-  private behind(token: number): unknown {
+  /** Reads the value that follows its token. */
+  private afterToken(token: number): unknown {
     const { data } = this;
     switch (token) {
       case 0xc0:
@@ -71,7 +71,7 @@ class PlainReader {
     }
   }
 
-  /** Where the next bytes are, which are taken with this. */
+  /** Consumes `count` bytes and returns their offset. */
   private skip(count: number): number {
     this.at += count;
     return this.at - count;

@@ -41,8 +41,8 @@ import { frameHeaderBytes } from '../frame.ts';
 import { headersPerMessageMax, peerTextBytesMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
-// Messages between replicas, in fixed binary: they are few, hot, and their fields are numbers and checksums.
-// A prepare travels as the very bytes it is stored as (pitfall 66).
+// Messages between replicas have a fixed binary layout: they are few and frequent, and their fields are numbers and
+// checksums. A prepare is sent as the same bytes that the log stores, so it is never encoded twice.
 
 const codes: { readonly [Type in MessageType]: number } = {
   prepare: 1,
@@ -214,7 +214,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
   }
 }
 
-/** The message behind room for a frame header. */
+/** Encodes the message after space for a frame header. */
 export function encodePeerBody(message: Message, incarnation: number, version: number): Uint8Array {
   const writer = new FixedWriter(frameHeaderBytes + fixedBytesMax + peerTextBytesMax);
   writer.raw(headerRoom).u8(codes[message.type]).u8(message.from).u32(incarnation);
@@ -224,7 +224,7 @@ export function encodePeerBody(message: Message, incarnation: number, version: n
   return parts.length === 0 ? fields : concatBytes([fields, ...parts]);
 }
 
-/** Reads one message. A field that cannot be what it should makes `failed` true, checked once at the end. */
+/** Reads one message. An invalid field sets `failed`, which is checked once at the end. */
 class MessageReader {
   readonly fields: FixedReader;
   private readonly hasher: Hasher;
@@ -307,7 +307,7 @@ class MessageReader {
     if (part > checkpointPartsMax) this.fail(`checkpoint part ${part} exceeds the limit of ${checkpointPartsMax}`);
     return part;
   }
-  /** The rest of the message, copied out of the frame; null where it says that there is nothing. */
+  /** The rest of the message, copied out of the frame. Null if its flag marks it as absent. */
   partBytes(): Uint8Array | null {
     const flag = this.fields.u8();
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
@@ -460,7 +460,7 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
   }
 }
 
-/** Of the sender, out of the body of an intact frame. */
+/** Reads the sender's incarnation from the body of an intact frame. */
 export const incarnationOfBody = (body: Uint8Array): number => new FixedReader(body, 2).u32();
 
 /** Checks every field, every header's checksum and every prepare's id and body. Never throws. */
@@ -469,7 +469,7 @@ export function decodePeerBody(body: Uint8Array, hasher: Hasher): Result<Message
   const type = typeOfCode.get(reader.fields.u8());
   if (type === undefined) return wireError('shape', 'unknown message type');
   const from = reader.from();
-  // Read by whoever asks `incarnationOfBody`.
+  // Skips the incarnation, which `incarnationOfBody` reads.
   reader.fields.u32();
   const message = decodeFields(type, from, reader);
   if (reader.failure !== null) return wireError('shape', `${type}: ${reader.failure}`);

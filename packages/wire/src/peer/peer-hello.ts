@@ -46,7 +46,7 @@ const replicaNumber = z
 const beganLengthMax = 64;
 const address = z.string().max(addressLengthMax).nullable();
 
-/** A greeting: what a later release adds is overlooked. */
+/** A handshake message, so fields that a later release adds are ignored. */
 export const peerHelloSchema: z.ZodType<PeerHello> = z.object({
   cluster: z.string().regex(/^[0-9a-f]{32}$/) as unknown as z.ZodType<ClusterId>,
   replica: replicaNumber as unknown as z.ZodType<ReplicaId>,

@@ -2,7 +2,7 @@ import { type Checksum, requestQueueBytesMax } from '@kimberlite/base';
 import type { ClientCommand } from '@kimberlite/kernel';
 import { type Body, readCommands } from '../client/commands.ts';
 
-/** Bytes of the heap. Only a primary's queue that is full of small rows takes more, and has some of them decoded again. */
+/** The cache's size in heap bytes. Only a full queue of small rows exceeds it, and some of those are then decoded again. */
 const heapBytesMax = 4 * requestQueueBytesMax;
 /** The share of a small heap that the cache may take. */
 const heapShareMax = 1 / 24;
@@ -13,9 +13,9 @@ interface Entry {
 }
 
 /**
- * Commands of the requests admitted here, so that a primary need not decode and validate them again when they commit.
- * By the checksum of the body, which admission has verified: what is found is what decoding would give. The oldest
- * leave first; what is not found is decoded.
+ * Caches the commands of admitted requests, so that the primary need not decode and validate them again at commit. The
+ * key is the body's checksum, which admission has verified, so a hit equals what decoding would give. The oldest
+ * entries are evicted first.
  */
 export class AdmittedCommands {
   private readonly byChecksum = new Map<Checksum, Entry>();

@@ -46,7 +46,7 @@ export interface HeapModel<State> {
   readonly reclaim?: (state: State, limitBytes: number) => Uint8Array | null;
   /** Frees caches, so that a measurement of the heap does not count them. */
   readonly dropCaches: () => void;
-  /** Tells the operator how to make the state smaller. @default advice for tables */
+  /** Advice for the operator on making the state smaller. @default advice for tables */
   readonly shrinkAdvice?: string;
 }
 

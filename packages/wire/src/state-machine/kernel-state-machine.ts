@@ -76,15 +76,15 @@ import { requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 
-// The kernel as the replica sees it: bytes in, bytes out. Everything here runs on every replica for every
-// committed request, so it is total and depends on nothing but its arguments. What admission let through is
-// valid; the rest is here because a log may outlive the rules it was admitted under.
+// Adapts the kernel to the replica, which passes only bytes. This code runs on every replica for every committed
+// request, so it must not throw and may depend only on its arguments. Admitted commands are valid, but a log can
+// outlive the rules that admitted it, so invalid ones are handled too.
 
 type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
 
 const invalid = (message: string): KernelError => ({ code: 'InvalidCommand', message, retryable: false, path: '' });
 
-/** A rejected command takes its position all the same (pitfall 37); nothing but the header of the state moves. */
+/** Every command takes a position, even a rejected one. Only the state's header changes. */
 function passOver(state: KernelState, { op, timestamp }: When): KernelState {
   return { ...state, position: state.position + 1, op, timestamp };
 }
@@ -99,15 +99,15 @@ interface Run {
   /** The tenant of each outcome with returned rows, by its index. */
   readonly owners: Map<number, number>;
   readonly effects: Effect[];
-  /** Of the cursors among the outcomes, each of which may be as long as the row it names. */
+  /** The total length of the cursors in the outcomes. Each may be as long as its row. */
   cursorBytes: number;
-  /** Whether a Checkpoint ran: one that is the repetition of an earlier one has no effect. */
+  /** Whether a Checkpoint ran. An idempotent repeat does not count. */
   checkpoint: boolean;
   /** Whether a Compact ran. */
   compact: boolean;
   /** Whether a tenant was deleted. */
   deleted: boolean;
-  /** Whether a timer was set or cancelled: the replica arms it. */
+  /** Whether a timer was set or cancelled, so that the replica must arm it again. */
   dueChanged: boolean;
 }
 
@@ -136,7 +136,7 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   const { state, outcomes, effects } = applyBatch(run.state, entries, run.outcomes.at(-1));
   run.state = state;
   for (let i = 0; i < outcomes.length; i++) noteOutcome(run, commands[i] as LoggedCommand, outcomes[i] as Outcome);
-  // The notification is the reply; everything else is handed on.
+  // The notification becomes the reply. All other effects are passed on.
   for (const own of effects) {
     for (const effect of own) {
       if (effect.type === 'NotifyClient') continue;
@@ -149,8 +149,8 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
 }
 
 /**
- * A Query in the log. An op is applied in one turn of the event loop on every replica, so the queries of all its requests
- * share what one query may take: once they have taken it, those behind are rejected without being looked at.
+ * Applies a Query in the log. An op is applied in one event-loop iteration, so all its queries share the limits of one
+ * query. Once those are used up, later queries are rejected without being run.
  */
 function applyQuery(run: Run, command: QueryCommand, when: When, session: SessionNumber): void {
   const previous = run.chained?.[run.outcomes.length] === true ? run.outcomes.at(-1) : undefined;
@@ -176,7 +176,7 @@ function applyQuery(run: Run, command: QueryCommand, when: When, session: Sessio
   run.outcomes[run.outcomes.length - 1] = isTooMuch(run) ? cutOutcome(answered) : answered;
 }
 
-/** Whether the cursors alone fill the reply: then no answer is told in it, and no more of them are kept. */
+/** Whether the cursors alone fill the reply. It then carries no answers, and further ones are not kept. */
 const isTooMuch = ({ cursorBytes }: Run): boolean => cursorBytes > replyBytesMax;
 
 function reject(run: Run, error: KernelError, when: When): void {
@@ -189,7 +189,7 @@ function rejectInvalid(run: Run, error: KernelError, when: When): void {
   reject(run, hasStableReplies(run) && error.code === 'InvalidCommand' ? invalidInLog(error.path) : error, when);
 }
 
-/** Queries one by one, everything between them together. */
+/** Applies queries one by one, and the commands between them in batches. */
 function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError>[], request: AppliedRequest): void {
   let writes: LoggedCommand[] = [];
   for (const command of commands) {
@@ -281,7 +281,7 @@ function due(state: KernelState): DueCommand | null {
   return atUs === null ? null : { atUs, body: timerFired };
 }
 
-/** Rows that a query without an answer may have looked at. */
+/** Whether a rejected query may have examined the maximum number of rows. */
 const isCostly = (error: KernelError, asked: Query): boolean =>
   error.code === 'QueryTooExpensive' || asked.at !== undefined;
 

@@ -234,6 +234,6 @@ export function suggestIndex(
 /** A path as `explain` tells of it. */
 export function planOf({ access, whole, ordered }: Path, examined: number): Plan {
   const { kind, name } = access;
-  const told = whole && kind === 'primary-key' ? 'scan' : kind;
-  return { access: told, ...(name === '' ? {} : { index: name }), sorted: !ordered, examined };
+  const shown = whole && kind === 'primary-key' ? 'scan' : kind;
+  return { access: shown, ...(name === '' ? {} : { index: name }), sorted: !ordered, examined };
 }
