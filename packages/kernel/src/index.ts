@@ -14,7 +14,7 @@ export { changesOf } from './changes/change-log.ts';
 export { beginRestore, finishRestore } from './restore/restore.ts';
 export { refounded } from './version-1/restore.ts';
 export { showCell, showRow, toJson } from './values/cell.ts';
-export { columnRules } from './values/column-rules.ts';
+export { columnRules, columnTypes, isColumnType } from './values/column-rules.ts';
 export { toBase64 } from './values/text-forms.ts';
 export type * from './command.ts';
 export {
@@ -85,4 +85,4 @@ export { validateQuery } from './validation/validate-query.ts';
 export { isName } from './validation/validate-value.ts';
 export { isRecord } from './values/canonical-json.ts';
 export type { RowView } from './values/row-view.ts';
-export * from './values/value.ts';
+export type * from './values/value.ts';

@@ -4,8 +4,8 @@ import { showCell, toCell } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
 import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns } from './validate-value.ts';
-import { type Column, type ColumnType, columnTypes } from '../values/value.ts';
-import { columnRules } from '../values/column-rules.ts';
+import type { Column, ColumnType } from '../values/value.ts';
+import { columnRules, columnTypes } from '../values/column-rules.ts';
 
 interface TypeAndNull {
   readonly type: ColumnType;

@@ -49,6 +49,7 @@ function isoProblem(text: string): string {
   return 'is not in a supported time format; use ISO 8601 such as "2026-11-23T07:05:09Z" or "2026-11-23"';
 }
 
+/** The order is a wire format, and protocol version 1 hashes it in a rejection. Add new types at the end. */
 export const columnRules: Readonly<Record<ColumnType, ColumnRules>> = {
   int: {
     since: 1,
@@ -144,3 +145,8 @@ export const columnRules: Readonly<Record<ColumnType, ColumnRules>> = {
     explain: (kind) => `${kind === 'bigint' ? 'is a bigint, which ' : ''}has no JSON form; convert it to a string`,
   },
 };
+
+/** A type's index is its byte in compact answers. */
+export const columnTypes = Object.keys(columnRules) as readonly ColumnType[];
+
+export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);

@@ -1,9 +1,5 @@
-/** The types a column may have. A type's index is its byte in compact answers, so add new types at the end. */
-export const columnTypes = ['int', 'float', 'text', 'bool', 'bytes', 'timestamp', 'json'] as const;
-
-export type ColumnType = (typeof columnTypes)[number];
-
-export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);
+/** The types a column may have. */
+export type ColumnType = 'int' | 'float' | 'text' | 'bool' | 'bytes' | 'timestamp' | 'json';
 
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
