@@ -37,7 +37,7 @@ const grown = (rows: number, from?: KernelState): KernelState =>
   after([...schema, ...Array.from({ length: rows }, (_, id) => row(id + 1))].map(accept), from);
 
 /** Audits slices until the pass ends, and returns the result. */
-function lookThrough(state: KernelState): { readonly calls: number; readonly where: string | null } {
+function auditPass(state: KernelState): { readonly calls: number; readonly where: string | null } {
   const auditor = new Auditor();
   for (let calls = 1; calls < 10_000; calls++) {
     const step = auditor.next(state);
@@ -49,7 +49,7 @@ function lookThrough(state: KernelState): { readonly calls: number; readonly whe
 test('an intact state passes, also with commands between the slices', () => {
   fc.assert(
     fc.property(commands(60), (list) => {
-      expect(lookThrough(after(list)).where).toBe(null);
+      expect(auditPass(after(list)).where).toBe(null);
       const auditor = new Auditor();
       let state = initialState();
       for (const command of list) {
@@ -85,8 +85,8 @@ test('audits the current version of a table, and never rebuilds an old one', () 
 test('a large state takes many slices, and the audit resumes across inserts and deletes', () => {
   const rows = 3 * auditSliceEntries;
   let state = grown(rows);
-  expect(lookThrough(state)).toMatchObject({ where: null });
-  expect(lookThrough(state).calls).toBeGreaterThan(5);
+  expect(auditPass(state)).toMatchObject({ where: null });
+  expect(auditPass(state).calls).toBeGreaterThan(5);
   const auditor = new Auditor();
   let [rounds, calls] = [0, 0];
   for (let id = rows; rounds < 2; id--) {
@@ -202,9 +202,9 @@ const flips: readonly { readonly what: string; readonly where: RegExp; readonly 
 test.each(flips)('corruption of $what is detected and located', ({ flip, where }) => {
   for (const accounting of [1, 2] as const) {
     const state = grown(20, { ...initialState(), accounting });
-    expect(lookThrough(state).where).toBe(null);
+    expect(auditPass(state).where).toBe(null);
     flip(state);
-    expect(lookThrough(state).where).toMatch(where);
+    expect(auditPass(state).where).toMatch(where);
   }
 });
 
@@ -212,5 +212,5 @@ test('detects a corrupted cell that only the change log still holds', () => {
   const state = after([accept({ type: 'Delete', tenantId: 1, table: 'patients', key: { id: 1 } })], grown(2));
   const row = [...changesOf(first(state.changes))][2]?.before as RowView;
   flipByte(row.memory, row.locate(1) + 5);
-  expect(lookThrough(state).where).toMatch(/a change in the log/);
+  expect(auditPass(state).where).toMatch(/a change in the log/);
 });

@@ -67,7 +67,7 @@ test.each([
   ['a range of keys', { id: { gte: 3, lt: 5 } }, [3, 4]],
   ['a unique value', { email: '3@example.org' }, [3]],
   ['unique values', { email: { in: ['3@example.org', '5@example.org'] } }, [3, 5]],
-  ['null where null cannot be', { id: null }, []],
+  ['nulls in a column that is never null', { id: null }, []],
 ])('%s are looked up directly, even beside conditions that most rows match', (_, where, ids) => {
   const also = { state: 'active', role: 'member' };
   expect(asked({ where: { ...also, ...where } })).toMatchObject({ ids, examined: ids.length });

@@ -88,14 +88,14 @@ test('a command sees the writes of earlier ones, and returns its own result', ()
 });
 
 test.each<[string, unknown, object]>([
-  ['a column that is not as it has to be', transfer(11), { code: 'PreconditionFailed', at: 'if[0]', actualVersion: 4 }],
+  ['a guard whose condition fails', transfer(11), { code: 'PreconditionFailed', at: 'if[0]', actualVersion: 4 }],
   [
-    'a row that should not be there',
+    'a row that must not exist',
     transfer(1, { if: [{ table, key: { id: 2 }, exists: false }] }),
     { code: 'PreconditionFailed', at: 'if[0]', expectedVersion: 0, actualVersion: 6 },
   ],
   [
-    'a row that should be there',
+    'a row that must exist',
     transfer(1, {
       if: [
         { table, key: { id: 1 } },
@@ -147,7 +147,7 @@ test.each<[string, object, string]>([
   ['an id of its own', { commands: [{ type: 'Delete', table, key: { id: 1 }, idempotencyId: 'x' }] }, 'idempotencyId'],
   ['no commands', { commands: [] }, 'commands: must be a list of 1 to 256'],
   [
-    'columns of a row that is not to exist',
+    'a condition on a row that must not exist',
     { if: [{ table, key: { id: 1 }, exists: false, version: 2 }] },
     'if[0]: exists',
   ],
