@@ -4,7 +4,7 @@ import { type CampaignOptions, executeRun, repeatEvery, type Runner, type RunRep
 import { coverageMarks } from '../src/coverage-marks.ts';
 import { runSeed, type RunStats } from '../src/run.ts';
 import { Tally } from '../src/statistics.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const stats: RunStats = { ...runSeed(3, { nodes: 1, seconds: 1 }, platformHasher).stats };
 

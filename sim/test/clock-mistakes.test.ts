@@ -3,7 +3,7 @@ import { epochUs } from '../src/environment/clock.ts';
 import type { FaultAction } from '../src/nemesis/action.ts';
 import type { Plants } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const hourUs = 3_600_000_000;
 const workload = { keys: 4, window: 1, thinkUs: 60_000, plenty: 100, readRate: 0.1, sharedRate: 0, leases: 2 };

@@ -1,11 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { compareDegraded, degradedFailure, runDegraded } from '../src/degraded.ts';
-import { platformHasher } from './hasher.ts';
-import { sample } from './sample.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const hasher = platformHasher;
 
-describe.each(sample([3, 5], 1))('a group of %i', (nodes) => {
+describe.each([3, 5])('a group of %i', (nodes) => {
   test.each(['dead', 'stopped'] as const)(
     'pays at most a tenth more for a backup that is %s, delays fixed',
     (fault) => {

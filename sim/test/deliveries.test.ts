@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { timers } from '../src/checkers/deliveries.ts';
 import type { LedgerEntry } from '../src/checkers/ledger.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 /** The failures reported for a timer that is due at 1,000, and TimerFired ops that do or do not run it. */
 function judge(...ops: readonly (readonly [timestamp: number, runs: boolean])[]): readonly string[] {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { scenario } from '../canaries/canary.ts';
 import { runOptionsOf } from '../canaries/run-options.ts';
 import { cast, leads, settle, type Steps, steady, viewOf } from '../canaries/scenarios.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 /** Kills the primary and notifies both backups at once. Returns the simulated time until the next view starts. */
 function failoverMs(startVersion: number): number {

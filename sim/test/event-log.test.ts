@@ -4,7 +4,7 @@ import { formatEvent } from '../src/report/format-event.ts';
 import { recordRun } from '../src/report/record-run.ts';
 import type { RunEvent } from '../src/report/run-event.ts';
 import { type Execute, runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { staleReadAfter } from './stale-read.ts';
 
 const execute: Execute = (seed, options) => runSeed(seed, options, platformHasher);

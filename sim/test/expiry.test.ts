@@ -4,7 +4,7 @@ import type { Ledger, LedgerEntry } from '../src/checkers/ledger.ts';
 import { leaseTable } from '../src/workloads/leases.ts';
 import type { RunOptions } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const workload = { keys: 4, window: 1, thinkUs: 30_000, plenty: 200, readRate: 0.1, sharedRate: 0, leases: 2 };
 const calm: RunOptions = {

@@ -8,7 +8,7 @@ import { crashes } from '../src/explorer/own-events.ts';
 import { afterCrash } from '../src/explorer/run-event.ts';
 import { StateSpace } from '../src/explorer/state-space.ts';
 import { smallWorld } from './explorer-worlds.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 // The explorer's disk is a model. Whatever the log makes of a simulated disk after a crash has to be one of the
 // outcomes the model has: then an exploration of the model's outcomes is one of the log's.

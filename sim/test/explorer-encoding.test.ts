@@ -6,7 +6,7 @@ import { replicaFields, resetTimeFields, type Subject } from '../src/explorer/re
 import { EventRunner } from '../src/explorer/run-event.ts';
 import { StateSpace } from '../src/explorer/state-space.ts';
 import type { World } from '../src/explorer/world.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { explored, smallWorld } from './explorer-worlds.ts';
 
 const world: World = { ...smallWorld, crashes: 1, slowLog: true, slowSuperblock: true };

@@ -4,7 +4,7 @@ import { RecordList, type Spill } from '../src/explorer/records.ts';
 import { parseSchedule, replaySchedule, scheduleText } from '../src/explorer/schedule.ts';
 import { digestWords, PairTable, VisitedSet } from '../src/explorer/tables.ts';
 import { explore, smallWorld } from './explorer-worlds.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 test('a visited set knows what it was given, and nothing else', () => {
   const random = seedRandom(7);

@@ -2,7 +2,7 @@ import { Exploration, type ExplorationOptions } from '../src/explorer/exploratio
 import type { LocalEvent } from '../src/explorer/local.ts';
 import type { StateSpace } from '../src/explorer/state-space.ts';
 import type { World } from '../src/explorer/world.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 export const smallWorld: World = {
   name: 'small',

@@ -5,7 +5,7 @@ import { reportExploration } from '../src/explorer/report.ts';
 import type { StateSpace } from '../src/explorer/state-space.ts';
 import { knownWorlds } from '../src/explorer/worlds.ts';
 import { explore, smallWorld } from './explorer-worlds.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 test.each(knownWorlds.filter(({ quick }) => quick).map((known) => [known.world.name, known] as const))(
   'world %s: every property holds in every state, and what is expected is seen',

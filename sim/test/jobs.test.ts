@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { jobs } from '../src/checkers/jobs.ts';
 import type { LedgerEntry } from '../src/checkers/ledger.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 /** The failures that the checker reports for commands with these results. */
 function judge(version: number, ...steps: readonly (readonly [command: object, result: object])[]): readonly string[] {

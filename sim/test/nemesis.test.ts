@@ -16,7 +16,7 @@ import { PlainClient } from '../src/clients/plain-client.ts';
 import { runSeed } from '../src/run.ts';
 import { Scheduler } from '../src/environment/scheduler.ts';
 import { Workload } from '../src/workloads/workload.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 /** A healthy cluster with some ops in its log. */
 function grownCluster(

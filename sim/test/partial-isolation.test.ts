@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { scenario } from '../canaries/canary.ts';
 import { cast, settle, type Steps, steady } from '../canaries/scenarios.ts';
 import { runOptionsOf } from '../canaries/run-options.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 // Random faults end before clock samples expire, so these partitions are scripted.
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { compareEvery, executeRun } from '../src/entry.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const failure = { kind: 'performance', message: 'without a backup all is slower', atUs: 0 };
 vi.mock('../src/degraded.ts', () => ({ runDegraded: () => ({ failure }) }));

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { projections } from '../src/checkers/projections.ts';
 import { createProjections } from '../src/workloads/projections.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const rows = { tenantId: 1, table: 'rows' } as const;
 

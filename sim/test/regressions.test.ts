@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test, vi } from 'vitest';
 import { type FaultKind, faultKinds, type RunOptions } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 // A minute of simulated time each, perhaps.
 vi.setConfig({ testTimeout: 300_000 });

@@ -4,7 +4,7 @@ import { Scheduler } from '../src/environment/scheduler.ts';
 import { runSeed } from '../src/run.ts';
 import { simulate } from '../src/entry.ts';
 import { faultKinds } from '../src/options.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { sample } from './sample.ts';
 
 describe('one seed, one run', () => {

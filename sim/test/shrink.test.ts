@@ -1,8 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { FailureKind } from '../src/checkers/checker.ts';
 import type { FaultAction } from '../src/nemesis/action.ts';
-import type { Plants, RunOptions } from '../src/options.ts';
-import { type Execute, type RunResult, runSeed } from '../src/run.ts';
+import type { Execute, RunResult } from '../src/run.ts';
 import { type Candidate, isSameFailure, optionsOf, pinned, sizeOf } from '../src/shrink/candidate.ts';
 import {
   remapClients,
@@ -13,23 +12,8 @@ import {
   shorterGap,
 } from '../src/shrink/change-script.ts';
 import { formatSchedule, parseSchedule, type Schedule, scheduleOf } from '../src/shrink/schedule.ts';
-import { shrink, type ShrinkProgress, type Shrunk } from '../src/shrink/shrink.ts';
-import { platformHasher } from './hasher.ts';
-import { sample } from './sample.ts';
-import { executedTwice, readsBeforeInherited, viewBeforeDurable } from './plants.ts';
-import { staleReadAfter } from './stale-read.ts';
-
-const execute: Execute = (seed, options) => runSeed(seed, options, platformHasher);
-
-function drive(failing: RunResult, by: Execute, enough: (progress: ShrinkProgress) => boolean = () => false): Shrunk {
-  let done = false;
-  const steps = shrink(failing, by, () => !done);
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    done = enough(step.value);
-  }
-}
+import { drive, execute } from './drive-shrinker.ts';
+import { viewBeforeDurable } from './plants.ts';
 
 describe('a run that is pinned', () => {
   test('is the same run again', () => {
@@ -188,74 +172,6 @@ describe('lists of faults', () => {
     expect(remapClients(script, [0, 3])[3]).toMatchObject({ client: 1 });
     expect(remapClients(script, [0])).toHaveLength(4);
   });
-});
-
-interface Planted {
-  readonly name: string;
-  readonly plants: Plants;
-  readonly checker: FailureKind;
-  readonly options: RunOptions;
-  /** Where to begin looking for a run that is caught by it. */
-  readonly firstSeed: number;
-}
-
-const planted: readonly Planted[] = [
-  {
-    name: 'a read before the inherited ops',
-    plants: readsBeforeInherited,
-    checker: 'stale-read',
-    options: staleReadAfter(10_000_000),
-    firstSeed: 1,
-  },
-  {
-    name: 'a request executed twice',
-    plants: executedTwice,
-    checker: 'exactly-once',
-    options: { nodes: 3, faults: ['client-cut', 'crash'], seconds: 10 },
-    firstSeed: 30,
-  },
-];
-
-/** The first run of a kind worth shrinking: one that was long before it failed. */
-function findFailing({ plants, checker, options, firstSeed }: Planted): RunResult {
-  for (let seed = firstSeed; seed < 200; seed++) {
-    const result = execute(seed, { ...options, plants });
-    if (result.failure?.kind === checker && result.stats.events > 5_000) return result;
-  }
-  throw new Error(`no seed is caught by ${checker}`);
-}
-
-describe('a planted failure', () => {
-  test.each(sample(planted.toReversed(), 1))(
-    '$name shrinks to a tenth, and its file runs it again',
-    (plant) => {
-      const failing = findFailing(plant);
-      const withPlant: Execute = (seed, options) => execute(seed, { ...options, plants: plant.plants });
-      const { candidate, result, size, original } = drive(
-        failing,
-        withPlant,
-        (progress) => progress.runs === 250 || progress.smallest.events <= progress.original.events / 10,
-      );
-      expect(size.events).toBeLessThanOrEqual(original.events / 10);
-      expect(size.actions).toBeLessThanOrEqual(original.actions);
-      const schedule = scheduleOf({
-        candidate,
-        failure: result.failure ?? { kind: plant.checker, message: '', atUs: 0 },
-        traceHash: result.traceHash,
-        size,
-        original: { result: failing, size: original },
-      });
-      const read = parseSchedule(formatSchedule(schedule));
-      expect(read).toEqual({ ok: true, value: schedule });
-      const again = withPlant(schedule.seed, optionsOf(schedule));
-      expect(again.traceHash).toBe(schedule.traceHash);
-      expect(again.failure?.kind).toBe(plant.checker);
-      expect(sizeOf(again)).toEqual(size);
-      // Without the plant nothing is wrong with these very faults: what is left is the bug's own schedule.
-      expect(execute(schedule.seed, optionsOf(schedule)).failure).toBeNull();
-    },
-    480_000,
-  );
 });
 
 describe('a schedule in a file', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Plants } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
-import { platformHasher } from './hasher.ts';
+import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { watchesTwice, watchesWithGap, watchesWithoutChanges } from './plants.ts';
 
 // Clients that follow all changes, while the replicas that tell them die, are cut off and come back.

@@ -1,0 +1,78 @@
+import { describe, expect, test } from 'vitest';
+import type { FailureKind } from '../src/checkers/checker.ts';
+import type { Plants, RunOptions } from '../src/options.ts';
+import type { Execute, RunResult } from '../src/run.ts';
+import { optionsOf, sizeOf } from '../src/shrink/candidate.ts';
+import { formatSchedule, parseSchedule, scheduleOf } from '../src/shrink/schedule.ts';
+import { drive, execute } from './drive-shrinker.ts';
+import { executedTwice, readsBeforeInherited } from './plants.ts';
+import { staleReadAfter } from './stale-read.ts';
+
+interface Planted {
+  readonly name: string;
+  readonly plants: Plants;
+  readonly checker: FailureKind;
+  readonly options: RunOptions;
+  /** Where to begin looking for a run that is caught by it. */
+  readonly firstSeed: number;
+}
+
+const planted: readonly Planted[] = [
+  {
+    name: 'a read before the inherited ops',
+    plants: readsBeforeInherited,
+    checker: 'stale-read',
+    options: staleReadAfter(10_000_000),
+    firstSeed: 1,
+  },
+  {
+    name: 'a request executed twice',
+    plants: executedTwice,
+    checker: 'exactly-once',
+    options: { nodes: 3, faults: ['client-cut', 'crash'], seconds: 10 },
+    firstSeed: 30,
+  },
+];
+
+/** The first run of a kind worth shrinking: one that was long before it failed. */
+function findFailing({ plants, checker, options, firstSeed }: Planted): RunResult {
+  for (let seed = firstSeed; seed < 200; seed++) {
+    const result = execute(seed, { ...options, plants });
+    if (result.failure?.kind === checker && result.stats.events > 5_000) return result;
+  }
+  throw new Error(`no seed is caught by ${checker}`);
+}
+
+describe('a planted failure', () => {
+  test.each(planted)(
+    '$name shrinks to a tenth, and its file runs it again',
+    (plant) => {
+      const failing = findFailing(plant);
+      const withPlant: Execute = (seed, options) => execute(seed, { ...options, plants: plant.plants });
+      const { candidate, result, size, original } = drive(
+        failing,
+        withPlant,
+        (progress) => progress.runs === 250 || progress.smallest.events <= progress.original.events / 10,
+      );
+      expect(size.events).toBeLessThanOrEqual(original.events / 10);
+      expect(size.actions).toBeLessThanOrEqual(original.actions);
+      const schedule = scheduleOf({
+        candidate,
+        failure: result.failure ?? { kind: plant.checker, message: '', atUs: 0 },
+        traceHash: result.traceHash,
+        size,
+        original: { result: failing, size: original },
+      });
+      const read = parseSchedule(formatSchedule(schedule));
+      expect(read).toEqual({ ok: true, value: schedule });
+      const again = withPlant(schedule.seed, optionsOf(schedule));
+      expect(again.traceHash).toBe(schedule.traceHash);
+      expect(again.failure?.kind).toBe(plant.checker);
+      expect(sizeOf(again)).toEqual(size);
+      // Without the plant nothing is wrong with these very faults: what is left is the bug's own schedule.
+      expect(execute(schedule.seed, optionsOf(schedule)).failure).toBeNull();
+    },
+    480_000,
+  );
+});
+
