@@ -8,7 +8,7 @@ import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
 const stats: RunStats = { ...runSeed(3, { nodes: 1, seconds: 1 }, platformHasher).stats };
 
-/** Ends runs in an order of its own: of `width` that are under way the last one begun ends first. */
+/** Finishes runs out of order: of the `width` runs in progress, the one started last ends first. */
 function backwards(width: number, failing: readonly number[] = []): Runner {
   const waiting: (() => void)[] = [];
   const reportOf = (seed: number): RunReport => ({
@@ -39,7 +39,7 @@ test('a report does not depend on how many ran at once, nor on which ended first
   expect((await simulate({ seed: 11, runs: 20, runner: backwards(4) })).traceHash).not.toBe(alone.traceHash);
 });
 
-test('every so many runs one is done twice, and a difference is a failure', () => {
+test('a campaign repeats every nth run, and fails if the two differ', () => {
   const options = { nodes: 1, faults: ['crash'] } as const;
   let calls = 0;
   const counting: Hasher = (bytes) => {
@@ -48,7 +48,7 @@ test('every so many runs one is done twice, and a difference is a failure', () =
   };
   runSeed(repeatEvery, options, counting);
   const ofOneRun = calls;
-  // From the second run on other ids: what it takes from outside is not the same any more.
+  // Returns different ids from the second run on, which makes the run nondeterministic.
   const changing: Hasher = (bytes) => {
     calls += 1;
     const id = platformHasher(bytes);
@@ -60,7 +60,7 @@ test('every so many runs one is done twice, and a difference is a failure', () =
   expect(executeRun(repeatEvery + 1, options, changing).failure).toBeNull();
 });
 
-test('a summary says what was in the runs', () => {
+test('a summary aggregates the statistics of the runs', () => {
   const tally = new Tally();
   const seconds = [9.9, 10, 11, 30];
   for (const [i, simulatedSeconds] of seconds.entries()) {
@@ -82,7 +82,7 @@ test('a summary says what was in the runs', () => {
   });
 });
 
-test('a long campaign in which no run took some branch has failed, and names it', async () => {
+test('a long campaign fails if no run reached a coverage mark, and names the mark', async () => {
   const [left, ...taken] = coverageMarks;
   const of = (runs: number, options: CampaignOptions = {}) => {
     const run: Runner['run'] = async (seed) => ({
@@ -96,11 +96,11 @@ test('a long campaign in which no run took some branch has failed, and names it'
   };
   expect((await of(20_000)).untested).toEqual([left]);
   expect((await of(1000)).untested).toEqual([]);
-  // Not all there is can happen to three replicas that only crash.
+  // Three replicas that only crash cannot reach every mark.
   expect((await of(20_000, { nodes: 3, faults: ['crash'] })).untested).toEqual([]);
 });
 
-test('a run that is lost is a failure and counts for nothing else', async () => {
+test('a run without statistics counts as a failure and adds no simulated time', async () => {
   const lost: Runner = {
     width: 2,
     run: async (seed) => ({

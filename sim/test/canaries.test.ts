@@ -30,7 +30,7 @@ const pitfalls = (): readonly string[] => {
 const applyTo = (files, inFileWith = '') =>
   applyPatch(new Map(Object.entries(files)), { directory: 'some', find: 'a', replace: 'b', inFileWith });
 
-describe('the list', () => {
+describe('the canary list', () => {
   test('every pitfall has a canary or a reason why not, and every canary a pitfall', () => {
     const known = pitfalls();
     expect(new Set(known).size).toBe(known.length);
@@ -61,8 +61,8 @@ describe('the list', () => {
     expect(failures).toEqual([]);
   });
 
-  // One that uses what its file no longer imports would end the process at once, and be found by nobody.
-  test('every patched file knows the names it uses', () => {
+  // A patch that uses a missing import would crash the process at once, before any checker could find its bug.
+  test('every name that a patched file uses is in scope', () => {
     const directory = mkdtempSync(join(tmpdir(), 'kimberlite-patched-'));
     try {
       for (const canary of canaries) {
@@ -80,7 +80,7 @@ describe('the list', () => {
     }
   });
 
-  test('a canary is called by its id, its pitfall or the number of that', () => {
+  test("a canary is selected by its id, its pitfall or the pitfall's number", () => {
     expect(unknownCanaries(['12a', '20b', '20b.1', '60', '9c', '999', ''])).toEqual(['9c', '999', '']);
   });
 

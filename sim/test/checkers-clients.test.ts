@@ -15,7 +15,7 @@ import {
   upsert,
 } from './scene.ts';
 
-// What clients are told, and what they make of it: replies, reads, calls, and the order of it all.
+// The checkers of what clients observe: replies, reads, calls and their order.
 
 const write = (scene: Scene, value: string, number = 2): void =>
   void replicate(scene, [request(number, [upsert(value)])]);
@@ -43,7 +43,7 @@ const replies: Record<string, Rejected> = {
       scene.replyOutcome(0, 1, request(2, []));
     }),
   },
-  'an outcome of what was executed nowhere': {
+  'an outcome of a request that no replica executed': {
     kinds: ['replies'],
     says: /but no replica executed it for that client/,
     make: after((scene) => {
@@ -81,12 +81,12 @@ const replies: Record<string, Rejected> = {
     says: /gives client 0+1 session 9, not 1/,
     make: after((scene) => scene.reply(0, 1, { type: 'registered', session: request(1, [], { session: 9 }).session })),
   },
-  'a live session called evicted (pitfalls 36, 57)': {
+  'a live session reported as evicted (pitfalls 36, 57)': {
     kinds: ['replies'],
     says: /wrongly reports session 1 as evicted/,
     make: after((scene) => scene.reply(0, 1, { type: 'evicted', session: request(1, []).session })),
   },
-  'a mismatch that the client has not earned': {
+  'a mismatch that the client did not cause': {
     kinds: ['replies'],
     says: /checksum mismatch for request 2 of session 1/,
     make: after((scene) => {
@@ -98,7 +98,7 @@ const replies: Record<string, Rejected> = {
   },
 };
 
-test('a mismatch that the client has earned is accepted, and so is a reply told again', () => {
+test('a mismatch that the client caused is accepted, and so is a repeated reply', () => {
   const scene = settled();
   for (const value of ['a', 'b']) {
     const { session, number, floor, checksum, body } = request(2, [upsert(value)]);
@@ -117,7 +117,7 @@ const confirmed = (scene: Scene, round: number): void => {
 };
 
 const reads: Record<string, Rejected> = {
-  'an answer without a round (pitfall 41)': {
+  'an answer without a confirmation round (pitfall 41)': {
     kinds: ['read-confirmation'],
     says: /answers query 1, but only 1 of 2 confirmed round 1 of view 0/,
     make: after((scene) => {
@@ -146,7 +146,7 @@ const reads: Record<string, Rejected> = {
       scene.answer(0, 1, 1, 2);
     }),
   },
-  'an answer without the request it comes after': {
+  'an answer that misses the request it must follow': {
     kinds: ['issue-order'],
     says: /request 2, issued before it, is op 3/,
     make: after((scene) => {
@@ -156,7 +156,7 @@ const reads: Record<string, Rejected> = {
       scene.answer(0, 1, 1, 2);
     }),
   },
-  'an answer that has what was issued after it': {
+  'an answer that includes a request issued after the query': {
     kinds: ['issue-order'],
     says: /request 2, issued after it, is op 3/,
     make: after((scene) => {
@@ -184,7 +184,7 @@ test('answers that have been confirmed are accepted, in a group of five by two b
   expect(scene.failures).toEqual([]);
 });
 
-/** Writes a value at position 3, op 3, and says so to the caller. */
+/** Writes a value at position 3, op 3, and acknowledges it to the caller. */
 const calledAndDone = (scene: Scene, marker = 'a', more = {}): void => {
   const call = scene.invoke({ marker, ...more });
   write(scene, marker);
@@ -192,12 +192,12 @@ const calledAndDone = (scene: Scene, marker = 'a', more = {}): void => {
 };
 
 const calls: Record<string, Rejected> = {
-  'acknowledged, and executed nowhere': {
+  'an acknowledged call that no replica executed': {
     kinds: ['nothing-lost'],
     says: /client 0 received a reply that a has position 3, which no replica executed/,
     make: after((scene) => void scene.call({ marker: 'a' }, ok(3, 3))),
   },
-  'acknowledged, and something else is there': {
+  'an acknowledged call whose position holds another command': {
     kinds: ['nothing-lost'],
     says: /that position holds b/,
     make: after((scene) => {
@@ -223,7 +223,7 @@ const calls: Record<string, Rejected> = {
       scene.finish(call, ok(3, 3, { timestamp: 4 }));
     }),
   },
-  'told of a rejection that was none': {
+  'a rejection reported for a command that succeeded': {
     kinds: ['replies'],
     says: /and was rejected, DuplicateKey; it was applied/,
     make: after((scene) => {
@@ -232,7 +232,7 @@ const calls: Record<string, Rejected> = {
       scene.finish(call, { type: 'rejected', op: 3, position: 3, code: 'DuplicateKey' });
     }),
   },
-  'told of success where there was a rejection': {
+  'success reported for a rejected command': {
     kinds: ['replies'],
     says: /and was applied; it was rejected, DuplicateKey/,
     make: after((scene) => {
@@ -242,7 +242,7 @@ const calls: Record<string, Rejected> = {
       scene.finish(call, ok(4, 4));
     }),
   },
-  'not applied, and it was (pitfall 67)': {
+  'an applied call reported as not applied (pitfall 67)': {
     kinds: ['honest-outcomes'],
     says: /client 0 received not-applied for a, but it was executed at positions 3/,
     make: after((scene) => {
@@ -265,7 +265,7 @@ const calls: Record<string, Rejected> = {
   },
 };
 
-test('unknown may be either', () => {
+test('a call of unknown outcome is accepted whether or not it took effect', () => {
   const scene = settled();
   for (const marker of ['a', 'never']) scene.call({ marker }, { type: 'unknown' });
   write(scene, 'a');
@@ -316,7 +316,7 @@ const order: Record<string, Rejected> = {
       scene.end();
     }),
   },
-  'writes of one client the other way round': {
+  'writes of one client in reverse order': {
     kinds: ['issue-order'],
     says: /client 0 issued a before b; they took effect at positions 4 and 3/,
     make: after((scene) => {
@@ -339,7 +339,7 @@ const order: Record<string, Rejected> = {
       scene.end();
     }),
   },
-  'what no order explains': {
+  'a history that is not linearizable': {
     kinds: ['log-order', 'linearizability'],
     says: /row rows\/1 has no order that explains its 2 calls/,
     make: after((scene) => {
@@ -350,7 +350,7 @@ const order: Record<string, Rejected> = {
   },
 };
 
-test('reads beside a write may find either, and calls that share an idempotency id are one operation', () => {
+test('a read that overlaps a write may see either value; calls that share an idempotency id are one operation', () => {
   const scene = settled();
   const [old, fresh] = [scene.invoke({ ...get, client: 1 }), scene.invoke({ ...get, client: 2 })];
   const shared = { marker: 'a', idempotencyId: 'a' };

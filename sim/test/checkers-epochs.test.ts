@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { systemRequest } from '../../packages/vsr/src/protocol/system-op.ts';
 import { after, expectRejected, type Rejected, replicate, request, type Scene, settled, upsert } from './scene.ts';
 
-// From one group to the next, by hand: replica 2 loses its vote.
+// Scripted epoch changes in which replica 2 loses its vote.
 
 const group: Group = { ...foundingGroup(3), epoch: 1, voters: [0, 1], standbys: [2] };
 const other: Group = { ...group, standbys: [] };
@@ -39,7 +39,7 @@ const scenes: Record<string, Rejected> = {
       enter(scene, last, [1], other);
     }),
   },
-  'a group that its op does not make': {
+  'a group that differs from the one in its reconfiguration op': {
     kinds: ['epochs'],
     says: /op 3 makes epoch 1, voters 0 1, standbys 2/,
     make: after((scene) => enter(scene, endOfEpoch(scene), [0], other)),
@@ -54,7 +54,7 @@ const scenes: Record<string, Rejected> = {
       enter(scene, last, [0]);
     }),
   },
-  'something prepared behind the last op of an epoch': {
+  'a prepare after the last op of an epoch': {
     kinds: ['epochs'],
     says: /op 4 view 0 .* is prepared after the last op of its epoch/,
     make: after((scene) => {
@@ -62,7 +62,7 @@ const scenes: Record<string, Rejected> = {
       scene.sendPrepare(0, scene.prepare([request(2, [upsert('a')])]));
     }),
   },
-  'a primary that serves before a quorum of its group has come': {
+  'a primary that serves before a quorum of its group has joined': {
     kinds: ['epochs'],
     says: /replica 0 sends heartbeat of epoch 1, view 1, but only 1 of its voters have entered it/,
     make: after((scene) => {
@@ -85,7 +85,7 @@ const scenes: Record<string, Rejected> = {
       scene.ack(2, next, firstView);
     }),
   },
-  'an ack in an epoch of whose beginning a part is missing': {
+  'an ack from a replica that lacks ops before the start of the epoch': {
     kinds: ['epochs'],
     says: /replica 1 acknowledges ops of epoch 1, view 1 without op 3 from before the epoch; found: not written/,
     make: after((scene) => {
@@ -107,7 +107,7 @@ for (const [name, rejected] of Object.entries(scenes)) {
   test(`rejected: ${name}`, () => expectRejected(rejected));
 }
 
-test('an epoch that begins as it should, and commits with the quorum of its own group', () => {
+test('accepted: an epoch that begins correctly and commits with a quorum of its own group', () => {
   const scene = settled();
   const last = endOfEpoch(scene);
   enter(scene, last, [0, 1, 2]);

@@ -15,8 +15,8 @@ import {
   upsert,
 } from './scene.ts';
 
-// The second half of the checkers of replicas: what is durable when something is said, what is executed, and what is
-// made of it.
+// The replica checkers for durability before a message is sent, for execution, and for its results.
+// The checkers of prepares and commits are tested in checkers.test.ts.
 
 const suffixOf = (prepares: readonly Prepare[]) =>
   prepares.map(({ header }) => ({ op: header.op, id: header.id, header }));
@@ -116,12 +116,12 @@ const persistence: Record<string, Rejected> = {
       scene.ack(1, prepare);
     }),
   },
-  'an ack of a prepare that nobody has seen': {
+  'an ack of an unknown prepare': {
     kinds: ['persistence'],
     says: /which is not a known prepare/,
     make: after((scene) => scene.ack(1, scene.prepare([request(2, [upsert('a')])]))),
   },
-  'a client told of a view that is not on disk (pitfall 32)': {
+  'a view sent to a client before it is on disk (pitfall 32)': {
     kinds: ['persistence'],
     says: /directs a client to view 1 with view 0, log view 0 on disk/,
     make: after((scene) => {
@@ -132,7 +132,7 @@ const persistence: Record<string, Rejected> = {
       scene.tell(1, 1, [{ type: 'view', view: view.view, primary: replica.self }]);
     }),
   },
-  'a client told of a view that was joined, and whose log is not there (pitfall 32)': {
+  'a view sent to a client before its log is installed (pitfall 32)': {
     kinds: ['persistence'],
     says: /directs a client to view 1 with view 1, log view 0 on disk/,
     make: after((scene) => {
@@ -336,7 +336,7 @@ const requests: Record<string, Rejected> = {
       replicate(scene, [twice], [0]);
     }),
   },
-  'a committed request that nobody executes (pitfall 6)': {
+  'a committed request that no replica executes (pitfall 6)': {
     kinds: ['exactly-once'],
     says: /expected request 2 .* next/,
     make: after((scene) => {
@@ -349,7 +349,7 @@ const requests: Record<string, Rejected> = {
       replicate(scene, [first, second], [0]);
     }),
   },
-  'a whole op that nobody executes': {
+  'an op that no replica executes': {
     kinds: ['exactly-once', 'sessions', 'replay'],
     says: /request 2 of session 1 is committed at op 3 but no replica executed it/,
     make: after((scene) => {
@@ -381,7 +381,7 @@ const requests: Record<string, Rejected> = {
       replicate(scene, [foreign], [0]);
     }),
   },
-  'a session table that is not what the log makes': {
+  'a session table that does not match the log': {
     kinds: ['sessions'],
     says: /replica 2 ends with session 1 at floor 2/,
     make: after((scene) => {
@@ -403,7 +403,7 @@ const requests: Record<string, Rejected> = {
   },
 };
 
-/** Another outcome on every replica: only what the outcome says of itself can tell. */
+/** Changes the outcome on every replica alike, so comparing replicas cannot reveal it. */
 const outcomes = (change: (own: { position: number; op: number }) => Parameters<typeof encodeOutcomes>[0]): Twist => {
   return (_replica, applied) => {
     const { position, op } = applied.state;
@@ -452,14 +452,14 @@ const idempotency: Record<string, Rejected> = {
       twist: outcomes(({ position }) => [refused(position, 'DuplicateIdempotencyId')]),
     }),
   },
-  'a replay of nothing': {
+  'a replay of an id that was never executed': {
     kinds: ['idempotency'],
     says: /is new, but gets the outcome of another command/,
     make: after((scene) => void replicate(scene, [request(2, [upsert('a', 'id')])], [0]), {
       twist: outcomes(() => [done(2, 2, true)]),
     }),
   },
-  'an outcome that tells of another place': {
+  'an outcome that names another position': {
     kinds: ['idempotency'],
     says: /the outcome at position 3, op 3, reports a different place/,
     make: after((scene) => void third(scene), { twist: outcomes(({ op }) => [done(9, op)]) }),
@@ -467,7 +467,7 @@ const idempotency: Record<string, Rejected> = {
 };
 
 const effects: Record<string, Rejected> = {
-  'effects that are never handed on': {
+  'effects that are never delivered': {
     kinds: ['effects'],
     says: /replica 1 executed op 3 but never emitted its effects/,
     make: after((scene) => {
@@ -476,7 +476,7 @@ const effects: Record<string, Rejected> = {
       scene.end();
     }),
   },
-  'effects handed on twice (pitfall 40)': {
+  'effects delivered twice (pitfall 40)': {
     kinds: ['effects'],
     says: /emits the effects of op 3 after op 3/,
     make: after((scene) => {
@@ -486,7 +486,7 @@ const effects: Record<string, Rejected> = {
       }
     }),
   },
-  'some of the effects of an op': {
+  'only some of the effects of an op delivered': {
     kinds: ['effects'],
     says: /emits 1 effects of op 3, not 2 of op 3/,
     make: after((scene) => {
@@ -510,7 +510,7 @@ const effects: Record<string, Rejected> = {
       }
     }),
   },
-  'a new op called replayed': {
+  'a new op marked as replayed': {
     kinds: ['effects'],
     says: /replica 1 marks op 3 as replayed; op 0 was the last before its boot/,
     make: after((scene) => {
@@ -518,7 +518,7 @@ const effects: Record<string, Rejected> = {
       third(scene);
     }),
   },
-  'an op called new that the superblock knew committed': {
+  'an op marked as new although the superblock had it committed': {
     kinds: ['effects'],
     says: /replica 1 marks op 3 as new, but its superblock recorded it as committed/,
     make: after((scene) => {
@@ -528,7 +528,7 @@ const effects: Record<string, Rejected> = {
       for (const prepare of scene.log) scene.execute(1, prepare);
     }),
   },
-  'a primary that hands an op on as a backup and answers it': {
+  'a primary that delivers an op in the role of backup, yet answers it': {
     kinds: ['effects'],
     says: /replies for op 3 while emitting its effects as a backup/,
     make: after((scene) => {
@@ -552,7 +552,7 @@ const replays: Record<string, Rejected> = {
       scene.end();
     }),
   },
-  'a state that the log does not give': {
+  'a state that does not match the log': {
     kinds: ['replay'],
     says: /replica 0 ends at op 3 in a state that differs from a replay of the log/,
     make: after((scene) => {
@@ -573,7 +573,7 @@ const replays: Record<string, Rejected> = {
   },
 };
 
-test('an ack leaves before the header record, which is there in the end', () => {
+test('accepted: an ack sent before its header record is written', () => {
   const scene = settled();
   const prepare = scene.prepare([request(2, [upsert('a')])]);
   scene.sendPrepare(0, prepare);
@@ -594,7 +594,7 @@ describe.each(Object.entries({ persistence, nacks, neverBack, execution, request
   },
 );
 
-test('an op has another header record once the first one is synced, or lost in a crash', () => {
+test('accepted: a new header record for an op once the first is synced or lost in a crash', () => {
   const scene = settled();
   const [first, second] = twoForOneOp(scene);
   scene.write(1, first);

@@ -12,14 +12,14 @@ import {
   upsert,
 } from './scene.ts';
 
-// Each checker is shown streams of events made by hand: those it must accept, and one for each way to break its rule.
-// A checker that was never seen to catch anything is not a checker.
+// Each checker gets scripted event streams: some that it must accept, and one for each way to break its rule.
+// This shows that every checker can fail.
 
 const suffixOf = (prepares: readonly Prepare[]) =>
   prepares.map(({ header }) => ({ op: header.op, id: header.id, header }));
 const durable = (prepare: Prepare) => ({ prepare, present: true, nack: false });
 
-/** Replicas 1 and 2 leave view 0 with this log and settle in view 1; nothing they say is wrong. */
+/** Replicas 1 and 2 leave view 0 with this log and settle in view 1, sending only valid messages. */
 function toView1(scene: Scene, kept: Prepare): void {
   const { op } = kept.header;
   const suffix = suffixOf([kept]);
@@ -64,7 +64,7 @@ function longStory(): Scene {
 }
 
 const accepted: Record<string, () => Scene> = {
-  'nothing at all': () => {
+  'an empty stream': () => {
     const scene = new Scene();
     scene.end();
     return scene;
@@ -85,7 +85,7 @@ const accepted: Record<string, () => Scene> = {
     scene.heartbeat(0, { commit: 1 });
     return scene;
   },
-  'a replica alone commits what its disk has': () => {
+  'a sole replica commits what its disk has': () => {
     const scene = new Scene({ nodes: 1 });
     for (const requests of [[registration()], [request(1, [upsert('a')])]]) {
       const prepare = scene.prepare(requests);
@@ -95,7 +95,7 @@ const accepted: Record<string, () => Scene> = {
     scene.end();
     return scene;
   },
-  'a replica alone that has lost the op below a later one starts over from there': () => {
+  'a sole replica that lost an op below a later one starts over from there': () => {
     const scene = new Scene({ nodes: 1 });
     const first = scene.prepare([registration()]);
     scene.write(0, first);
@@ -202,7 +202,7 @@ const prepares: Record<string, Rejected> = {
       }
     }),
   },
-  'the second of them only on a disk': {
+  'two prepares for one op, the second only on a disk': {
     kinds: ['one-prepare-per-view'],
     says: /on the disk of replica 0/,
     make: after((scene) => {
@@ -211,7 +211,7 @@ const prepares: Record<string, Rejected> = {
       scene.write(0, scene.prepare([request(2, [upsert('b')])], { after: tip }));
     }),
   },
-  'the second of them only named in a do_view_change': {
+  'two prepares for one op, the second only named in a do_view_change': {
     kinds: ['one-prepare-per-view'],
     says: /from replica 2/,
     make: after((scene) => {
@@ -302,7 +302,7 @@ const prepares: Record<string, Rejected> = {
 };
 
 const commits: Record<string, Rejected> = {
-  'a commit number that no quorum of disks bears out': {
+  'a commit number above what a quorum of disks holds': {
     kinds: ['commit-quorum'],
     says: /replica 0 sends heartbeat with commit 3; no quorum has more than op 2/,
     make: after((scene) => {
@@ -361,7 +361,7 @@ const commits: Record<string, Rejected> = {
       scene.execute(0, prepare);
     }),
   },
-  'a superblock that knows too much': {
+  'a superblock whose commit number is too high': {
     kinds: ['commit-quorum'],
     says: /replica 2 writes a superblock with commit 7/,
     make: after((scene) => scene.superblock(2, { commit: 7 })),

@@ -14,7 +14,7 @@ describe.each([3, 5])('a group of %i', (nodes) => {
       expect(healthy.acknowledged).toBeGreaterThan(1000);
       expect(degraded.acknowledged).toBeGreaterThan(healthy.acknowledged * 0.9);
       for (const [name, value] of Object.entries(ratio)) expect(value, name).toBeLessThanOrEqual(1.1);
-      // Without chance every backup is as good as any other.
+      // With fixed delays, no backup is faster than another.
       expect(inherent).toEqual({ writeUs: 0, readUs: 0 });
     },
   );
@@ -24,13 +24,13 @@ let comparison;
 const withRandomDelays = () =>
   (comparison ??= compareDegraded({ seed: 1, nodes: 3, fault: 'dead', delays: 'random', hasher }));
 
-test('where delays vary, the loss of the faster of two acks is no fault of the protocol, and no more than that is lost', () => {
+test('with random delays, a dead backup costs only the benefit of the faster of two acks', () => {
   const compared = withRandomDelays();
   const { healthy, degraded, inherent, ratio } = compared;
   expect(degradedFailure(compared)).toBeNull();
-  // Taken as they are, the latencies differ by more than a tenth.
+  // The raw latencies differ by more than a tenth.
   expect(degraded.readMeanUs / healthy.readMeanUs).toBeGreaterThan(1.1);
-  // The order statistic says by how much, in advance, from the healthy run alone.
+  // The order statistic predicts the difference from the healthy run alone.
   expect(inherent.writeUs).toBeGreaterThan(100);
   expect(inherent.readUs).toBeGreaterThan(100);
   for (const value of [ratio.writeMean, ratio.readMean]) expect(Math.abs(value - 1)).toBeLessThan(0.05);

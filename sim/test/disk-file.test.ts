@@ -8,7 +8,7 @@ interface SectorVersion {
   readonly bytes: Uint8Array;
 }
 
-/** The file as one would write it down first: every version of every sector is a copy. What the fast one must equal. */
+/** The reference model for the fast file: it keeps a copy of every version of every sector. */
 class PlainFile {
   current: Uint8Array;
   /** False until the first sync: a crash may leave a new file of any length. */
@@ -54,7 +54,7 @@ class PlainFile {
     return this.sequence;
   }
 
-  /** A sync that started at `point` has ended well: later writes stay undecided. */
+  /** A sync that started at `point` has succeeded. Later writes stay undecided. */
   synced(point: number): void {
     this.everSynced = true;
     for (const sector of [...this.dirty.keys()]) this.syncedSector(sector, point);
@@ -202,7 +202,7 @@ function take({ fast, plain, random, points }: Pair, what: Step): void {
   }
 }
 
-test('pages that share what was not written are the same file as copies of every sector', () => {
+test('the file with shared pages behaves like the model that copies every sector', () => {
   const everSynced = fc.boolean();
   fc.assert(
     fc.property(
@@ -227,7 +227,7 @@ test('pages that share what was not written are the same file as copies of every
           expect(pair.fast.isSynced(offset, lengthBytes)).toBe(pair.plain.isSynced(offset, lengthBytes));
         }
         expect([...pair.fast.unreadable].sort()).toEqual([...pair.plain.unreadable].sort());
-        // The same draws from the same generator, so that a run is the same run.
+        // Both must make the same random draws, or a seed's run would change.
         expect(pair.random.fast).toEqual(pair.random.plain);
       },
     ),
@@ -235,7 +235,7 @@ test('pages that share what was not written are the same file as copies of every
   );
 });
 
-test('a crash leaves a grown file at any length from the durable one on, and zeros behind it when it grows again', () => {
+test('a crash leaves a grown file at least its durable length, and it reads as zeros when it grows again', () => {
   const lengths = new Set<number>();
   for (let seed = 1; seed <= 60; seed++) {
     const random = seedRandom(seed);

@@ -5,7 +5,11 @@ import { shrink, type ShrinkProgress, type Shrunk } from '../src/shrink/shrink.t
 export const execute: Execute = (seed, options) => runSeed(seed, options, platformHasher);
 
 /** Shrinks a failing run until it cannot get smaller or `enough` returns true. */
-export function drive(failing: RunResult, by: Execute, enough: (progress: ShrinkProgress) => boolean = () => false): Shrunk {
+export function drive(
+  failing: RunResult,
+  by: Execute,
+  enough: (progress: ShrinkProgress) => boolean = () => false,
+): Shrunk {
   let done = false;
   const steps = shrink(failing, by, () => !done);
   for (;;) {
@@ -14,4 +18,3 @@ export function drive(failing: RunResult, by: Execute, enough: (progress: Shrink
     done = enough(step.value);
   }
 }
-

@@ -20,12 +20,12 @@ describe('a recorded run', () => {
   const plain = execute(17, options);
   const { result, events, calls } = recordRun(17, options, execute);
 
-  test('is the same run: recording draws nothing and schedules nothing', () => {
+  test('equals the unrecorded run: recording draws nothing and schedules nothing', () => {
     expect(result.traceHash).toBe(plain.traceHash);
     expect(result.stats).toEqual(plain.stats);
   });
 
-  test('has every message between replicas, and what arrives was sent before', () => {
+  test('has every message between replicas, each sent before it arrives', () => {
     const sent = of(events, 'sent');
     const between = sent.filter(({ from, to }) => from.type === 'replica' && to.type === 'replica');
     expect(between).toHaveLength(result.stats.messages);
@@ -47,14 +47,14 @@ describe('a recorded run', () => {
     expect(of(events, 'power').filter(({ power }) => power === 'off')).toHaveLength(result.stats.crashes);
   });
 
-  test('says how each turn left its replica, where that changed', () => {
+  test('records the status of a replica after each step that changed it', () => {
     const states = events.flatMap((event) => ('after' in event && event.after !== null ? [event.after] : []));
     expect(Math.max(...states.map(({ commit }) => commit))).toBe(result.stats.commits);
     expect(states.some(({ isPrimary }) => isPrimary)).toBe(true);
     expect(states.some(({ status }) => status.startsWith('view-change'))).toBe(true);
   });
 
-  test('is in the order of time, a line an event', () => {
+  test('is in time order, one event per line', () => {
     expect(events.every((event, index) => index === 0 || (events[index - 1]?.atUs ?? 0) <= event.atUs)).toBe(true);
     const lines = events.map(formatEvent);
     expect(lines.filter((line) => line.includes('\n'))).toEqual([]);
@@ -72,7 +72,7 @@ test('recording changes no run, whatever the faults', () => {
   expect(result.traceHash).toBe(execute(5, options).traceHash);
 });
 
-test('the failure is in its place among the events', () => {
+test('a recorded failure appears in order among the events', () => {
   const options = staleReadAfter(500_000);
   const failing = Array.from({ length: 20 }, (_, index) => index + 5).find(
     (seed) => execute(seed, options).failure?.kind === 'stale-read',

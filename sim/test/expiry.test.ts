@@ -14,7 +14,7 @@ const calm: RunOptions = {
   plan: { clients: ['sdk', 'plain'], workload, broken: [] },
 };
 
-test('clients fight over leases, and every one of them is over in the end', () => {
+test('clients compete for leases, and every lease eventually expires', () => {
   const { failure, stats } = runSeed(1, calm, platformHasher);
   expect(failure).toBeNull();
   expect(stats.marks).toContain('timer-due');
@@ -38,7 +38,7 @@ const lease = (type: string, ttlMs?: number) => ({
 const timer = { type: 'TimerFired' };
 const expire = { change: 'expire', before: { cells: [1, 'c0'] } };
 
-/** What the checker says of commands executed one an op, at these milliseconds. */
+/** The checker's failures for commands executed one per op, at these times in milliseconds. */
 function judge(...log: readonly { atMs: number; command: object; ok?: boolean; effects?: readonly unknown[] }[]) {
   const said: string[] = [];
   const listeners: ((entry: LedgerEntry) => void)[] = [];
@@ -66,6 +66,6 @@ test.each([
   ['one that is refused though it is free', [{ ...taken, ok: false }], /is refused although it has no holder/],
   ['one that is renewed after its end', [taken, fired, { ...taken, command: lease('Update', 5) }], /has no holder/],
   ['one that is never over', [taken], /still exists/],
-])('of leases the checker finds %s', (_, log, says) => {
+])('the lease checker finds %s', (_, log, says) => {
   expect(judge(...log)).toMatch(says);
 });

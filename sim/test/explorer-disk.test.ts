@@ -7,8 +7,8 @@ import type { Local } from '../src/explorer/local.ts';
 import { crashes } from '../src/explorer/own-events.ts';
 import { afterCrash } from '../src/explorer/run-event.ts';
 import { StateSpace } from '../src/explorer/state-space.ts';
-import { smallWorld } from './explorer-worlds.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
+import { smallWorld } from './explorer-worlds.ts';
 
 // The explorer's disk is a model. Whatever the log makes of a simulated disk after a crash has to be one of the
 // outcomes the model has: then an exploration of the model's outcomes is one of the log's.
@@ -16,7 +16,7 @@ import { platformHasher } from '../src/front-end/platform-hasher.ts';
 const space = new StateSpace({ world: { ...smallWorld, crashes: 1 }, hasher: platformHasher });
 const anyLocal = space.locals.at(space.root[0] ?? 0);
 
-/** What a restart is told, as text. */
+/** The recovery result that a restart receives, as text. */
 const told = (log: RecoveredLog): string =>
   JSON.stringify([log.head, log.headCertain, log.slots.map(({ op, id, state }) => [op, id, state])]);
 
@@ -47,7 +47,7 @@ const cases: readonly Case[] = [
   },
 ];
 
-/** What the log says after a crash so many completions of the disk after the last write was begun. */
+/** What the log recovers when the crash comes that many disk completions after the last write began. */
 function reallyTold({ logView, done, begun, suffix }: Case, seed: number, steps: number): string {
   const b = bench(seed);
   unwrap(format(b));

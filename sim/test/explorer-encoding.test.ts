@@ -64,7 +64,7 @@ test('a change of the disk changes the encoding', () => {
   for (const image of [superblock, slots]) expect(textOf({ ...root, image })).not.toBe(textOf(root));
 });
 
-test('every field that is not encoded says why, and a field that is set back is', () => {
+test('every field that is not encoded has a reason, and reset fields are reset', () => {
   for (const [field, rule] of rules) {
     if (rule.kind === 'state' || rule.kind === 'mutable') continue;
     expect(rule.why.length, field).toBeGreaterThan(0);
@@ -90,7 +90,7 @@ function changedWithin(field: string): unknown {
   }
 }
 
-test('what is set back makes no difference to what a replica does', () => {
+test('reset fields do not affect what a replica does', () => {
   const { space: seen, events } = explored({ ...world, crashes: 0 });
   const runner = new EventRunner(world, platformHasher, new Set());
   const write = new CanonicalText();
@@ -124,7 +124,7 @@ const disturbance = {
   'recovery.recovered': { slots: [], head: 3 as never, headCertain: false },
 };
 
-test('remembered texts are those that would be written again', () => {
+test('cached encodings equal fresh ones', () => {
   const { space: seen } = explored({ ...world, crashes: 0 });
   const remembering = new CanonicalText();
   const forgetful = new CanonicalText(false);

@@ -16,13 +16,13 @@ function decodeAll(bytes: Uint8Array, size: number): ReturnType<ReturnType<typeo
   return finish();
 }
 
-test.each([1, 4, 1_000])('the list gives itself back from pieces of %i bytes', (size) => {
+test.each([1, 4, 1_000])('the list is restored from pieces of %i bytes', (size) => {
   for (const state of [after(), after(7), after(1, 0, 255)]) {
     expect(decodeAll(concatBytes([...listMachine.encode(state)]), size)).toEqual({ ok: true, value: state });
   }
 });
 
-test('a list that is cut off or has something else in it is none', () => {
+test('a truncated or malformed list is rejected', () => {
   const bytes = concatBytes([...listMachine.encode(after(1, 2))]);
   for (let end = 0; end < bytes.length; end++) expect(decodeAll(bytes.subarray(0, end), 4).ok).toBe(false);
   expect(decodeAll(Uint8Array.of(65, 44, 10), 4).ok).toBe(false);

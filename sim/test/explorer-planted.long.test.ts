@@ -6,7 +6,7 @@ import { afterAll, expect, test } from 'vitest';
 import { type Patch, patchedCopy } from '../canaries/patched-copy.ts';
 import type { WorldReport } from '../src/explorer/report.ts';
 
-// Bugs planted in copies of the built packages: the exploration of the copy, by the copy, has to find them.
+// Each test plants a bug in a copy of the built packages. The explorer of that copy must find it.
 
 /** A prepare is acknowledged as soon as its write has begun (pitfall 20). */
 const ackBeforeDurable: readonly Patch[] = [
@@ -61,7 +61,7 @@ function violationIn(text: string): NonNullable<WorldReport['violation']> {
   return violation;
 }
 
-test('an acknowledgement before the prepare is durable: seen at once, and by what is lost', {
+test('finds an ack sent before the prepare is durable, both directly and by the lost op', {
   timeout: 300_000,
 }, () => {
   const run = copyWith(ackBeforeDurable);
@@ -84,7 +84,7 @@ test('an acknowledgement before the prepare is durable: seen at once, and by wha
   expect(replayed.text).toContain('crash and restart: write of op 2 lost');
 });
 
-test('the longest log wins instead of the one of the highest log view', { timeout: 300_000 }, () => {
+test('finds a view change that prefers the longest log to the highest log view', { timeout: 300_000 }, () => {
   const run = copyWith(longestLogWins);
   const found = run(['--world', 'two-ops-two-views', '--json']);
   expect(found.ok).toBe(false);
@@ -95,10 +95,10 @@ test('the longest log wins instead of the one of the highest log view', { timeou
   expect(replayed.text).toContain(violation.message);
 });
 
-test('a log that never commits is one on which the replicas cannot agree', { timeout: 300_000 }, () => {
+test('finds that replicas cannot converge when inherited ops never commit', { timeout: 300_000 }, () => {
   const run = copyWith(inheritedForEver);
   const world = ['--requests', '1', '--view-changes', '1', '--prompt-log', '--prompt-superblock', '--json'];
-  // Nothing is lost or wrong: every property of single states holds, and only the search for a way on sees it.
+  // Every property of single states holds, so only the convergence search finds this bug.
   expect(run(world).ok).toBe(true);
   const found = run([...world, '--converge']);
   expect(found.ok).toBe(false);

@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import { RecordList, type Spill } from '../src/explorer/records.ts';
 import { parseSchedule, replaySchedule, scheduleText } from '../src/explorer/schedule.ts';
 import { digestWords, PairTable, VisitedSet } from '../src/explorer/tables.ts';
-import { explore, smallWorld } from './explorer-worlds.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
+import { explore, smallWorld } from './explorer-worlds.ts';
 
-test('a visited set knows what it was given, and nothing else', () => {
+test('a visited set contains exactly the digests added to it', () => {
   const random = seedRandom(7);
   const set = new VisitedSet();
   const known = new Set<string>();
   for (let i = 0; i < 60_000; i++) {
-    // Few values a word, so that digests collide in places and come again.
+    // Few values per word, so that digests partly collide and repeat.
     const digest = Uint32Array.from({ length: digestWords }, () => randomInt(random, 0, 11) * 0x1357_9bdf);
     const text = digest.join();
     if (text === '0,0,0,0') continue;
@@ -22,7 +22,7 @@ test('a visited set knows what it was given, and nothing else', () => {
   expect(set.size).toBe(known.size);
 });
 
-test('a pair table gives back what was put in', () => {
+test('a pair table returns the stored values', () => {
   const table = new PairTable(8);
   for (let a = 0; a < 100; a++) for (let b = 0; b < 50; b++) table.set(a, b, a * 50 + b + 1);
   for (let a = 0; a < 100; a++) for (let b = 0; b < 50; b++) expect(table.get(a, b)).toBe(a * 50 + b + 1);
@@ -62,7 +62,7 @@ test('records that were spilled are read back, and forgotten ones are removed', 
   expect(record[0]).toBe(count - 1);
 });
 
-test('an exploration that spills is the same exploration', () => {
+test('spilling does not change an exploration', () => {
   const spill = memorySpill();
   const world = { ...smallWorld, slowLog: true };
   const spilling = explore(world, { spill, blocksKept: 1, blockWords: 500 });
@@ -70,7 +70,7 @@ test('an exploration that spills is the same exploration', () => {
   expect(spilling.counts).toEqual(explore(world).counts);
 });
 
-test('a schedule is text and back', () => {
+test('a schedule round-trips through text', () => {
   const schedule = [
     { replica: 1, event: 'q1' },
     { replica: 0, event: 't-heartbeat-timeout' },
@@ -80,7 +80,7 @@ test('a schedule is text and back', () => {
   for (const wrong of ['', 'q1', '1', '1q1;2q2']) expect(parseSchedule(wrong)).toBeNull();
 });
 
-test('a schedule runs again, and says what cannot happen', () => {
+test('a schedule can be replayed, and an impossible step is reported', () => {
   const options = { world: smallWorld, hasher: platformHasher };
   const timeouts = parseSchedule('0t-heartbeat-timeout,2t-heartbeat-timeout,1q1') ?? [];
   const replay = replaySchedule(options, timeouts);

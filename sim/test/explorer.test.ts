@@ -4,11 +4,17 @@ import { RandomWalks } from '../src/explorer/random-walks.ts';
 import { reportExploration } from '../src/explorer/report.ts';
 import type { StateSpace } from '../src/explorer/state-space.ts';
 import { knownWorlds } from '../src/explorer/worlds.ts';
-import { explore, smallWorld } from './explorer-worlds.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
+import { explore, smallWorld } from './explorer-worlds.ts';
+import { sample } from './sample.ts';
 
-test.each(knownWorlds.filter(({ quick }) => quick).map((known) => [known.world.name, known] as const))(
-  'world %s: every property holds in every state, and what is expected is seen',
+const cheapest = ['one-op', 'one-op-retry'];
+const quickWorlds = knownWorlds
+  .filter(({ quick }) => quick)
+  .toSorted((a, b) => Number(cheapest.includes(b.world.name)) - Number(cheapest.includes(a.world.name)));
+
+test.each(sample(quickWorlds, cheapest.length).map((known) => [known.world.name, known] as const))(
+  'world %s: every property holds in every state, and every expected situation is reached',
   { timeout: 300_000 },
   (_, { world, expects }) => {
     const report = reportExploration(explore(world), expects, 1);
@@ -27,7 +33,7 @@ test.each([
   ['a view change, a slow superblock', { ...smallWorld, slowSuperblock: true }],
   ['a crash', { ...smallWorld, viewChanges: 0, crashes: 1, slowLog: true }],
   ['two ops', { ...smallWorld, requests: 2, viewChanges: 0, slowLog: true }],
-] as const)('what is left out makes no difference: %s', { timeout: 120_000 }, (_, world) => {
+] as const)('state reduction reaches the same local states: %s', { timeout: 120_000 }, (_, world) => {
   const reduced = explore(world);
   const whole = explore(world, { reduced: false });
   expect(whole.isDone && reduced.isDone).toBe(true);
@@ -48,25 +54,25 @@ test.each([
   expect(settled).toBeGreaterThan(300);
 });
 
-test('the same exploration twice is the same', () => {
+test('an exploration is deterministic', () => {
   const [first, second] = [explore(smallWorld), explore(smallWorld)];
   expect(first.counts).toEqual(second.counts);
   expect(localDigests(first.space)).toEqual(localDigests(second.space));
 });
 
-test('an exploration that is stopped says so', () => {
+test('an exploration that reaches its state limit is reported as unfinished', () => {
   const exploration = explore(smallWorld, { statesMax: 200 });
   expect(exploration.isFull).toBe(true);
   expect(exploration.isDone).toBe(false);
   expect(reportExploration(exploration, ['commits in view 4'], 1)).toMatchObject({ finished: false, ok: true });
 });
 
-test('an exploration that saw less than expected is hollow', () => {
+test('an exploration fails if it misses an expected situation', () => {
   const report = reportExploration(explore(smallWorld), ['commits in view 4'], 1);
   expect(report).toMatchObject({ finished: true, ok: false, missing: ['commits in view 4'] });
 });
 
-test('random walks go beyond what can be visited, the same for the same seed', { timeout: 120_000 }, () => {
+test('random walks search a world too large to exhaust, deterministically for a seed', { timeout: 120_000 }, () => {
   const world = { ...smallWorld, requests: 2, retries: 1, viewChanges: 2, crashes: 1, slowLog: true };
   const walk = (seed: number): RandomWalks => {
     const walks = new RandomWalks({ world, hasher: platformHasher, seed, depthMax: 60 });

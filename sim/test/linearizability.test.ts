@@ -182,7 +182,7 @@ describe('histories with known verdicts', () => {
   });
 });
 
-test('a violation names its key and the shortest beginning that shows it', () => {
+test('a violation names its key and the shortest prefix that shows it', () => {
   const history = [
     write('a', 0, 1, 'good'),
     write('a', 0, 1),
@@ -251,7 +251,7 @@ describe('random histories of a real register', () => {
     expect(verdict(history)).toBe('ok');
   });
 
-  test('and with one read falsified mostly are not', () => {
+  test('are mostly not linearizable once one read is falsified', () => {
     let caught = 0;
     for (let seed = 1; seed <= 20; seed++) {
       const history = generate(seed, { calls: 300, keys: 3, clients: 5, unknownRate: 0 });
@@ -290,7 +290,7 @@ test('a partition too hard for its budget is reported, not guessed', () => {
   expect(checkLinearizability(registerModel, history).type).toBe('violation');
 });
 
-test('many unknown outcomes do not multiply: whoever used fewer of them can do all the others can', () => {
+test('many unknown outcomes do not make the search exponential', () => {
   const history = [
     write('a', 0, 1),
     ...Array.from({ length: 60 }, (_, i) => write(`u${i}`, 2 + i / 1000, null)),
@@ -302,12 +302,12 @@ test('many unknown outcomes do not multiply: whoever used fewer of them can do a
   expect(found.steps).toBeLessThan(100_000);
 });
 
-/** Every order of every choice of the unknown ones: slow, and too plain to be wrong. */
+/** Tries every order of every subset of the unknown calls. Slow, but simple enough to serve as the reference. */
 function bruteForce(history: readonly Call[]): boolean {
   const explains = (state: { value: string | null }, left: readonly Call[]): boolean => {
     if (left.every((call) => call.returned === null)) return true;
     return left.some((call) => {
-      // Somebody who returned before this one was called has to go first.
+      // A call that returned before this one began must come first.
       if (left.some((other) => other.returned !== null && other.returned.at < call.invokedAt)) return false;
       const next = registerModel.step(state, call.input, call.returned?.output ?? null);
       return (
@@ -359,7 +359,7 @@ test('the search and brute force over all orders agree on small random histories
   expect(Math.min(verdicts.ok, verdicts.violation)).toBeGreaterThan(500);
 });
 
-test('the shortest beginning that cannot be explained can be without its last return', () => {
+test('the reported prefix is minimal: it is linearizable without its last return', () => {
   fc.assert(
     fc.property(smallHistories, (history) => {
       const found = checkLinearizability(registerModel, history);

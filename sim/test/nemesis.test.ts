@@ -89,7 +89,7 @@ describe('the damage budget', () => {
     budget = new DamageBudget(cluster, [weak]);
   });
 
-  test('a prepare may rot where another replica that is not weak has it, and then nowhere else but at the weak one', () => {
+  test('a prepare may be corrupted only at a weak replica, or while another non-weak replica has it intact', () => {
     expect([0, 1, weak].map((replica) => budget.allows(prepareAt(replica)))).toEqual([true, true, true]);
     const { file, offset } = prepareAt(0);
     cluster.machines[0]?.storage.flipBit(file, offset, 3);
@@ -102,7 +102,7 @@ describe('the damage budget', () => {
     const { file, offset } = prepareAt(0);
     const storage = cluster.machines[0]?.storage;
     const bytes = storage?.bytesAt(file, offset, 1) ?? new Uint8Array(0);
-    // Whole again as reads see it, with a version on the way that a crash could bring back.
+    // Reads see the intact bytes again, but a crash could still bring back the unsynced damaged version.
     for (const written of [bytes.map((byte) => byte ^ 1), bytes]) {
       storage?.write(file, offset, written, () => {});
       cluster.scheduler.runUntil(cluster.scheduler.nowUs + 1_000);
@@ -113,13 +113,13 @@ describe('the damage budget', () => {
     expect(budget.allows(prepareAt(1))).toBe(true);
   });
 
-  test('header records are touched at the weak replica alone, and the op that is named must be there', () => {
+  test('header records may be damaged only at the weak replica, and only for an op that exists', () => {
     expect([0, 1, weak].map((replica) => budget.allows(headerAt(replica)))).toEqual([false, false, true]);
     expect(budget.allows({ ...prepareAt(0), op: op + 1 })).toBe(false);
     expect(budget.allows({ ...prepareAt(0), replica: 7 })).toBe(false);
   });
 
-  test('an op whose segment is gone is nowhere, though its header record may be there still', () => {
+  test('an op whose segment is removed cannot be damaged, even if its header record remains', () => {
     const { cluster: trimmed, workload } = grownCluster(1);
     const { world } = worldOf(trimmed, workload, [0]);
     const lost = { kind: 'lost-write', atUs: 0, replica: 0, target: 'segment', op } as const;
@@ -131,7 +131,7 @@ describe('the damage budget', () => {
     expect(applyAction(world, lost)).toBe('nothing');
   });
 
-  test('a checkpoint that a crash has left empty has no place for damage', () => {
+  test('no damage is drawn for a checkpoint that a crash left empty', () => {
     const { cluster: young } = grownCluster(1);
     young.machines[0]?.storage.create('checkpoint-0000000000000012.ckp', 0, () => {});
     young.scheduler.runUntil(young.scheduler.nowUs + 1_000);
@@ -144,7 +144,7 @@ describe('the damage budget', () => {
     expect(drawDamage(draw, 'rot-checkpoint')).toBeNull();
   });
 
-  test('one copy of a superblock at a time', () => {
+  test('only one copy of a superblock may be damaged at a time', () => {
     const at = (copy: number) => ({ replica: 1, file: 'superblock', offset: copy * 16_384 + 40 });
     expect(budget.allows(at(0))).toBe(true);
     cluster.machines[1]?.storage.flipBit('superblock', at(0).offset, 1);
@@ -224,7 +224,7 @@ const samples: { readonly [Kind in FaultKind]: FaultAction & { readonly kind: Ki
   'change-members': { kind: 'change-members', atUs: 0, joins: 3, leaves: null },
 };
 
-/** What a script that was cut down to a smaller cluster may still say: a replica, client or file that is not there. */
+/** An action that names a missing replica, client or file, as a script shrunk to a smaller cluster may. */
 function outOfReach(action: FaultAction): FaultAction {
   return {
     ...action,
@@ -237,7 +237,7 @@ function outOfReach(action: FaultAction): FaultAction {
 }
 
 describe('actions', () => {
-  test('every kind has its action, each does something or waits to, and none minds what is not there', () => {
+  test('every fault kind has an action that takes effect or waits, and ignores a missing target', () => {
     const { cluster, workload } = grownCluster(3, 200);
     const { world } = worldOf(cluster, workload, [0]);
     const ambient = (kind: FaultKind) => faultTraits[kind].ambient === true && !('replica' in samples[kind]);
@@ -256,14 +256,14 @@ describe('actions', () => {
       cluster.machines.forEach((_, index) => cluster.boot(index));
       cluster.scheduler.runUntil(cluster.scheduler.nowUs + 300_000);
       expect([kind, applyAction(world, samples[kind])]).not.toEqual([kind, 'nothing']);
-      // What is being tried here leaves a mess; the next one is to find running machines.
+      // Undo the action's effects, so that the next action finds running machines.
       for (const machine of cluster.machines) machine.disarm();
       for (const replica of cluster.machines.keys()) world.traps(replica)?.clear();
       Object.assign(cluster, { failure: null });
     }
   });
 
-  test('a write of a superblock goes astray only over four equal copies', () => {
+  test('a superblock write is misdirected only when all four copies are equal', () => {
     const { cluster, workload } = grownCluster(3);
     const { scheduler, machines } = cluster;
     const primary = cluster.primary?.self ?? 0;
@@ -281,7 +281,7 @@ describe('actions', () => {
     expect(struck).toEqual(['superblock-astray']);
   });
 
-  test('a kind is drawn only where it means something, and every run has two', () => {
+  test('a fault kind is drawn only for clusters large enough, and every run gets at least two', () => {
     const random = new Scheduler(3).random('kinds');
     const seen = new Set<FaultKind>();
     for (let i = 0; i < 400; i++) {
@@ -297,7 +297,7 @@ describe('actions', () => {
   });
 });
 
-test('a value that changed in memory is gone only when the boot that is without it has executed like the others', () => {
+test('a memory flip counts as gone only after the restarted replica has executed like its peers', () => {
   const state = grownCluster(3).cluster.state(0);
   if (state === undefined) throw new Error('the replica runs');
   const flips = new Flips();
@@ -313,7 +313,7 @@ test('a value that changed in memory is gone only when the boot that is without 
   expect(flips.has(0)).toBe(false);
 });
 
-test('old frames of every type are kept, the first among them', () => {
+test('the frame archive keeps a bounded sample of every frame type', () => {
   const random = new Scheduler(1).random('archive');
   const archive = new FrameArchive();
   const frame = (type: number, number: number) => {
@@ -332,7 +332,7 @@ test('old frames of every type are kept, the first among them', () => {
   expect(heartbeats.size).toBeLessThanOrEqual(6);
 });
 
-describe('what a run makes of it', () => {
+describe('faults in a run', () => {
   test('a run in which a drawn fault never struck is a failure of the simulator', () => {
     const drawn = { nodes: 3, seconds: 2, plan: { faults: ['crash', 'rot'] as const } };
     const result = runSeed(1, { ...drawn, script: [{ kind: 'calm', atUs: 2_000_000 }] }, platformHasher);
@@ -340,7 +340,7 @@ describe('what a run makes of it', () => {
     expect(result.failure?.message).toContain('crash, rot');
   });
 
-  test('a fault that ends the run by an assertion is on its list', () => {
+  test('a fault that throws is still recorded in the script', () => {
     const fatal: FaultAction = {
       kind: 'kill',
       atUs: 1_000,
@@ -354,12 +354,12 @@ describe('what a run makes of it', () => {
     expect(result.script).toHaveLength(1);
   });
 
-  test('so is one that acknowledged too little', () => {
+  test('a run that acknowledged too few commands fails', () => {
     const options = { nodes: 3, seconds: 2, faults: ['skew'] as const, plan: { acknowledgedMin: 100_000 } };
     expect(runSeed(2, options, platformHasher).failure?.message).toContain('commands were acknowledged');
   });
 
-  test('whoever replaces a machine that was to stay broken is as broken', () => {
+  test('the replacement of a machine that must stay broken is broken too', () => {
     const broken = [{ replica: 1, how: 'down' }] as const;
     const plan = { weak: [1], broken, mendsBroken: false, finalBlackout: false, simulatedSecondsMin: 2 };
     const script = [
@@ -371,7 +371,7 @@ describe('what a run makes of it', () => {
     expect(result.stateHashes).toHaveLength(2);
   });
 
-  test('damage beyond what the protocol needs may stop the cluster, and is neither a fork nor a silent loss', () => {
+  test('damage beyond the budget may stop the cluster, but causes no fork or silent loss', () => {
     const outcomes = new Set<string>();
     for (let seed = 1; seed <= 12 && !outcomes.has('stopped'); seed++) {
       const options = { nodes: 3, seconds: 2, faults: ['rot'] as const, plan: { exceeds: true } };

@@ -6,7 +6,7 @@ import type { Plants } from '../src/options.ts';
 // Broken parts for test clusters. The shipped code has no switch for any of them: they are ports, or state that
 // is changed from outside after a turn.
 
-/** A disk that says "synced" without having synced what `lies` picks; a file's first sync, at its creation, is honest. */
+/** A disk that skips the syncs that `lies` selects but reports success. A new file's first sync is real. */
 const lyingDisk = (disk: CrashableDisk, lies: (file: string) => boolean): CrashableDisk => {
   const created = new Set<string>();
   return {
@@ -47,7 +47,7 @@ export const ackBeforeDurable: Plants = {
 /** Pitfall 21: do_view_change and start_view go out before the superblock has the view. */
 export const viewBeforeDurable: Plants = { disk: (disk) => lyingDisk(disk, (file) => file === 'superblock') };
 
-/** Pitfall 41: a query is answered without a round that starts after it; the replicas count as heard for ever. */
+/** Pitfall 41: a query is answered without a later confirmation round, as if all peers always answered. */
 export const readsWithoutRound: Plants = { turned: (state) => void state.reading.rounds.fill(state.reading.nextRound) };
 
 /** Pitfall 41: a new primary answers before the ops it inherited have committed, confirmed as it should be. */
@@ -62,7 +62,7 @@ export const executedTwice: Plants = {
         outcomes.clear();
         state.clientTable.outcomeBytes -= entry.outcomeBytes;
         entry.outcomeBytes = 0;
-        // A bug, and not memory that fails: nothing is found by looking through it.
+        // Reseal the entry: this plants a logic bug, which the memory check must not detect as corruption.
         seal(entry);
       }
       const admission = state.intake.admissions.get(`${client}/${session}`);
@@ -72,7 +72,7 @@ export const executedTwice: Plants = {
   },
 };
 
-/** A watcher that comes back is taken for one that has seen `more` positions than it has. */
+/** Adds `more` to the position from which a watcher resumes. */
 const misplaced = (more: number): Plants => ({
   codec: (codec) => ({
     ...codec,
@@ -88,12 +88,12 @@ const misplaced = (more: number): Plants => ({
   }),
 });
 
-/** Whoever comes back misses a change. */
+/** A watcher that resumes misses a change. */
 export const watchesWithGap: Plants = misplaced(1);
-/** Whoever comes back is told of one again. */
+/** A watcher that resumes receives a change twice. */
 export const watchesTwice: Plants = misplaced(-1);
 
-/** A replica says how far its log has come, and leaves the changes out. */
+/** A replica reports its position to watchers but omits the changes. */
 export const watchesWithoutChanges: Plants = {
   codec: (codec) => ({
     ...codec,

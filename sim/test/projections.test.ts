@@ -23,7 +23,7 @@ function stateWith(values: readonly string[]): KernelState {
   }, initialState());
 }
 
-/** What the checker says of a replica that goes on from this state. */
+/** The checker's failures for a replica that continues from this state. */
 function judge(state: KernelState): readonly string[] {
   const said: string[] = [];
   const world = { flips: { has: () => false } } as unknown as Parameters<typeof projections>[0];

@@ -5,7 +5,7 @@ import { type FaultKind, faultKinds, type RunOptions } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
 
-// A minute of simulated time each, perhaps.
+// Each case can take about a minute of simulated time.
 vi.setConfig({ testTimeout: 300_000 });
 
 // Each file is a seed that once found a real bug: its name, what was wrong, and the options of the run.
@@ -41,6 +41,6 @@ test.skipIf(files.length === 0).each(files)('%s stays fixed', (name) => {
   expect(runSeed(seed, options, platformHasher).failure).toBeNull();
 });
 
-test('the folder is there', () => {
+test('the regressions folder exists', () => {
   expect(Array.isArray(files)).toBe(true);
 });

@@ -7,7 +7,7 @@ import { faultKinds } from '../src/options.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { sample } from './sample.ts';
 
-describe('one seed, one run', () => {
+describe('determinism', () => {
   test('the same seed gives the same trace hash and the same numbers', () => {
     const once = runSeed(11, { nodes: 3, seconds: 2 }, platformHasher);
     const again = runSeed(11, { nodes: 3, seconds: 2 }, platformHasher);
@@ -35,7 +35,7 @@ describe('one seed, one run', () => {
     }
   }, 240_000);
 
-  test('keeping the trace changes nothing, and a line says what happened', () => {
+  test('keeping the trace does not change the run, and its lines describe the events', () => {
     const plain = runSeed(13, { nodes: 3, seconds: 2, faults: ['crash'] }, platformHasher);
     const kept = runSeed(13, { nodes: 3, seconds: 2, faults: ['crash'], recordTrace: true }, platformHasher);
     expect(kept.traceHash).toBe(plain.traceHash);
@@ -52,13 +52,13 @@ test.each(faultKinds)('a cluster outlives %s', (kind) => {
   expect(result.stats.acknowledged).toBeGreaterThan(30);
 });
 
-test.each([1, 5])('a group of %i outlives crashes of everybody', (nodes) => {
+test.each([1, 5])('a group of %i survives a crash of all replicas', (nodes) => {
   const result = runSeed(31, { nodes, seconds: 2, faults: ['crash-all', 'crash-mid-turn'] }, platformHasher);
   expect(result.failure).toBeNull();
   expect(result.stats.crashes).toBeGreaterThan(nodes);
 });
 
-test('a cluster that is asked for little is not taken for one that does not answer', () => {
+test('a cluster with too little load fails as hollow, not as unresponsive', () => {
   const { plan } = runSeed(1, { nodes: 1, faults: [], seconds: 1 }, platformHasher);
   const failureOf = (acknowledgedMin: number) => {
     const quiet = { ...plan, acknowledgedMin, simulatedSecondsMin: 0, patienceSeconds: 5 };
@@ -66,12 +66,12 @@ test('a cluster that is asked for little is not taken for one that does not answ
     return runSeed(1, { plan: { ...quiet, workload }, script: [{ kind: 'calm', atUs: 0 }] }, platformHasher).failure;
   };
   expect(failureOf(200)).toMatchObject({ kind: 'hollow', message: expect.stringContaining('too few calls') });
-  // A run that was shrunk has nothing to prove.
+  // A shrunk run has no minimum of acknowledged commands.
   expect(failureOf(0)).toBeNull();
 });
 
-test('a log that has risen to a newer protocol version is played again as the newest release would', () => {
-  // A single node: nobody starts late, so nobody but the checker has played the log.
+test('a log that was upgraded to a newer protocol version replays as the newest release would', () => {
+  // With a single node no replica starts late, so only the checker replays the log.
   expect(runSeed(1, { nodes: 1, seconds: 1, faults: ['upgrade'] }, platformHasher).failure).toBeNull();
 });
 
@@ -102,7 +102,7 @@ test('the seed chooses among all upgrade paths', () => {
   expect(new Set(paths)).toEqual(new Set(['1', '1,2', '2']));
 });
 
-test('a machine that comes when all others speak a newer version has a release that speaks it too', () => {
+test('a machine that joins after an upgrade runs a release that supports the new version', () => {
   const upgrade = (replica: number) => ({ kind: 'upgrade', atUs: 400_000 * replica, replica, forUs: 50_000 }) as const;
   const joins = { kind: 'change-members', atUs: 2_000_000, joins: 3, leaves: null } as const;
   const script = [upgrade(0), upgrade(1), upgrade(2), joins, { kind: 'calm', atUs: 2_500_000 } as const];
@@ -112,7 +112,7 @@ test('a machine that comes when all others speak a newer version has a release t
   expect(result.stateHashes).toHaveLength(4);
 });
 
-test('many seeds make one report', async () => {
+test('a campaign of many seeds gives one report', async () => {
   const progress: number[] = [];
   const report = await simulate({
     seed: 1000,

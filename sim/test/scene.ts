@@ -55,7 +55,7 @@ import { type Call, type CallEnd, History } from '../src/clients/history.ts';
 import type { CrashableDisk } from '../src/environment/machine.ts';
 
 const cluster = clusterId('c0'.repeat(16));
-/** Of a checkpoint that only its op matters of. */
+/** For a checkpoint of which only the op matters. */
 const noChecksum = checksum('0'.repeat(32));
 const headerAt = (op: number): PrepareHeader =>
   makePrepare({ cluster, op, view: 0, parent: noChecksum, timestamp: op, body: new Uint8Array(0) }, sha256Hasher)
@@ -66,7 +66,7 @@ const headers = 'headers-00000001.wal';
 
 export const client = (number: number): ReturnType<typeof clientId> => clientId(`${number}`.padStart(32, '0'));
 
-/** What a planted state machine makes of what the real one gave. */
+/** How a planted state machine changes the result of the real one. */
 export type Twist = (replica: number, applied: ReturnType<StateMachine<KernelState>['apply']>) => typeof applied;
 
 export interface Write {
@@ -85,8 +85,8 @@ interface Node {
 }
 
 /**
- * A stream of events made by hand: the real checkers behind the real observer, real prepares, disks and state machines,
- * and nobody between them who would do the right thing by itself. What the checkers say is in `failures`.
+ * A scripted stream of events. It uses the real checkers, observer, prepares, disks and state machines,
+ * but no replica logic, so a test can break any rule. The checkers report to `failures`.
  */
 export class Scene {
   readonly failures: { readonly kind: FailureKind; readonly message: string }[] = [];
@@ -214,7 +214,7 @@ export class Scene {
     replica.logView = logView;
   }
 
-  /** A prepare behind the latest one, or wherever the options say. */
+  /** A prepare that follows the latest one, unless the options place it elsewhere. */
   prepare(
     requests: readonly ClientRequest[],
     options: { readonly view?: number; readonly after?: PrepareHeader; readonly timestamp?: number } = {},
@@ -333,7 +333,7 @@ export class Scene {
     this.send(index, { type: 'start-view', from: replicaId(index), view: toView(view), suffix, ...rest });
   }
 
-  /** Applies an op and hands its effects on. */
+  /** Applies an op and delivers its effects. */
   execute(index: number, prepare: Prepare, handOn = true): void {
     const { replica } = this.node(index);
     replica.out = [];
@@ -356,7 +356,7 @@ export class Scene {
     this.tell(index, connection, [{ type: 'reply', reply }]);
   }
 
-  /** The outcome that the replica keeps for a request, told to its client. */
+  /** Sends the client the outcome that the replica keeps for its request. */
   replyOutcome(index: number, connection: number, request: ClientRequest): void {
     const outcome = this.node(index).replica.clientTable.sessions.get(request.client)?.outcomes.get(request.number);
     assert(outcome !== undefined, 'the request was executed here');
@@ -495,7 +495,7 @@ export function settled(options: ConstructorParameters<typeof Scene>[0] = {}): S
 
 /** A stream that breaks a rule. */
 export interface Rejected {
-  /** All that find fault with it, in the order in which they do. */
+  /** The checkers that reject it, in the order in which they do. */
   readonly kinds: readonly FailureKind[];
   readonly says: RegExp;
   readonly make: () => Scene;

@@ -5,7 +5,7 @@ import { SimClock } from '../src/environment/clock.ts';
 import { Scheduler } from '../src/environment/scheduler.ts';
 import { createTrace } from '../src/trace.ts';
 
-test('events run by time, and at one time in the order they were scheduled', () => {
+test('events run in time order, and simultaneous ones in the order they were scheduled', () => {
   const scheduler = new Scheduler(1);
   const seen: string[] = [];
   const note = (name: string) => () => seen.push(`${name}@${scheduler.nowUs}`);
@@ -79,7 +79,7 @@ test('loss, duplication, reordering and replay happen, are counted, and repeat w
   expect(runNetwork(5, faults, keepOld).arrived).not.toEqual(one.arrived);
 });
 
-test('cuts are one-way, clogs hold, healing lets go', () => {
+test('a cut drops one direction, a clog holds messages, and healing releases them', () => {
   const oneWay = runNetwork(6, {}, (network) => network.cut(1, 0, true));
   expect(oneWay.arrived).toHaveLength(200);
   expect(runNetwork(6, {}, (network) => network.cut(0, 1, true)).arrived).toHaveLength(0);
@@ -88,7 +88,7 @@ test('cuts are one-way, clogs hold, healing lets go', () => {
   expect(clogged.network.counts.clogged).toBe(200);
 });
 
-test('clocks skew and drift, and a boot starts the monotonic one anywhere', () => {
+test('clocks skew and drift, and a boot starts the monotonic clock at an arbitrary value', () => {
   const scheduler = new Scheduler(1);
   const clock = new SimClock(scheduler);
   const truth = new SimClock(scheduler);

@@ -13,7 +13,7 @@ interface Planted {
   readonly plants: Plants;
   readonly checker: FailureKind;
   readonly options: RunOptions;
-  /** Where to begin looking for a run that is caught by it. */
+  /** The first seed to try when searching for a failing run. */
   readonly firstSeed: number;
 }
 
@@ -34,7 +34,7 @@ const planted: readonly Planted[] = [
   },
 ];
 
-/** The first run of a kind worth shrinking: one that was long before it failed. */
+/** The first run that is worth shrinking: one that ran for long before it failed. */
 function findFailing({ plants, checker, options, firstSeed }: Planted): RunResult {
   for (let seed = firstSeed; seed < 200; seed++) {
     const result = execute(seed, { ...options, plants });
@@ -45,7 +45,7 @@ function findFailing({ plants, checker, options, firstSeed }: Planted): RunResul
 
 describe('a planted failure', () => {
   test.each(planted)(
-    '$name shrinks to a tenth, and its file runs it again',
+    '$name shrinks to a tenth, and its schedule file reproduces it',
     (plant) => {
       const failing = findFailing(plant);
       const withPlant: Execute = (seed, options) => execute(seed, { ...options, plants: plant.plants });
@@ -69,10 +69,9 @@ describe('a planted failure', () => {
       expect(again.traceHash).toBe(schedule.traceHash);
       expect(again.failure?.kind).toBe(plant.checker);
       expect(sizeOf(again)).toEqual(size);
-      // Without the plant nothing is wrong with these very faults: what is left is the bug's own schedule.
+      // The same faults pass without the planted bug, so the bug causes the failure.
       expect(execute(schedule.seed, optionsOf(schedule)).failure).toBeNull();
     },
     480_000,
   );
 });
-

@@ -15,15 +15,15 @@ import { formatSchedule, parseSchedule, type Schedule, scheduleOf } from '../src
 import { drive, execute } from './drive-shrinker.ts';
 import { viewBeforeDurable } from './plants.ts';
 
-describe('a run that is pinned', () => {
-  test('is the same run again', () => {
+describe('a pinned run', () => {
+  test('repeats the original run', () => {
     const drawn = execute(3, { seconds: 2 });
     const again = execute(3, optionsOf(pinned(drawn)));
     expect(again.traceHash).toBe(drawn.traceHash);
     expect(again.script).toEqual(drawn.script);
   });
 
-  test('may be cut off, undecided', () => {
+  test('is undecided when it reaches its event limit', () => {
     const result = execute(3, { nodes: 3, seconds: 2, eventsMax: 500 });
     expect(result.failure?.kind).toBe('undecided');
     expect(result.stats.events).toBe(501);
@@ -65,7 +65,7 @@ describe('shrinking', () => {
     expect(candidate.script).toMatchObject([{ kind: 'crash', replica: 1 }]);
   });
 
-  test('takes no failure of another checker for this one', () => {
+  test("does not accept another checker's failure as the same one", () => {
     const { size, original } = drive(
       failing('agreement'),
       fake(drawn, (run) => (needsTwo(run) && run.plan.clients.length === 5 ? 'agreement' : 'liveness')),
@@ -74,7 +74,7 @@ describe('shrinking', () => {
     expect(size).toMatchObject({ actions: 1, clients: 5, nodes: 2 });
   });
 
-  test('takes no hang for one that ends when it is given its time', () => {
+  test('does not accept a hang that ends when given the full timeout', () => {
     const hangs = ({ plan }: Candidate): boolean => plan.patienceSeconds < 20 || plan.clients.length > 2;
     const { candidate } = drive(
       failing('liveness'),
@@ -83,7 +83,7 @@ describe('shrinking', () => {
     expect(candidate.plan.clients).toHaveLength(3);
   });
 
-  test('stops when it is told to, with what it has', () => {
+  test('stops on request and returns the smallest run so far', () => {
     const { runs, size } = drive(
       failing('agreement'),
       fake(drawn, (run) => (needsTwo(run) ? 'agreement' : null)),
@@ -93,7 +93,7 @@ describe('shrinking', () => {
     expect(size.events).toBeLessThan(100_000);
   });
 
-  test('leaves a hollow run alone: less of it would be as hollow', () => {
+  test('does not shrink a hollow run, since a smaller one would be hollow too', () => {
     const { runs, candidate } = drive(
       failing('hollow'),
       fake(drawn, () => 'hollow'),
@@ -102,7 +102,7 @@ describe('shrinking', () => {
     expect(candidate.script).toEqual(script);
   });
 
-  test('tells one end of a replica from another by what its assertion says', () => {
+  test('distinguishes fatal failures by their assertion message, ignoring numbers', () => {
     const fatal = (message: string) => ({ kind: 'fatal' as const, message, atUs: 1 });
     const one = fatal('replica 0: op 17 is linked to 16\n at step');
     expect(isSameFailure(one, fatal('replica 2: op 3 is linked to 2\n at stop'))).toBe(true);
@@ -110,7 +110,7 @@ describe('shrinking', () => {
   });
 });
 
-describe('lists of faults', () => {
+describe('fault scripts', () => {
   const script: readonly FaultAction[] = [
     { kind: 'loss', atUs: 0, rate: 0.1 },
     { kind: 'crash', atUs: 100, forUs: 50, replica: 2 },
@@ -127,7 +127,7 @@ describe('lists of faults', () => {
     { kind: 'calm', atUs: 900 },
   ];
 
-  test('start later without what is over, and with what goes on', () => {
+  test('a later start drops finished faults and keeps ongoing ones', () => {
     expect(laterStart(script, 400)).toEqual([
       { kind: 'loss', atUs: 0, rate: 0.1 },
       {
@@ -143,7 +143,7 @@ describe('lists of faults', () => {
     ]);
   });
 
-  test('end earlier', () => {
+  test('an earlier calm drops the faults after it', () => {
     expect(earlierCalm(script, 250).map(({ kind, atUs }) => [kind, atUs])).toEqual([
       ['loss', 0],
       ['crash', 100],
@@ -152,12 +152,12 @@ describe('lists of faults', () => {
     ]);
   });
 
-  test('lose the time between two of them, or a part of all of it', () => {
+  test('one gap can be shortened, or all times scaled', () => {
     expect(shorterGap(script, 2, 0).map(({ atUs }) => atUs)).toEqual([0, 100, 100, 200, 800]);
     expect(faster(script, 0.5).map(({ atUs }) => atUs)).toEqual([0, 50, 100, 150, 450]);
   });
 
-  test('lose what was done to replicas and clients that are no more', () => {
+  test('remapping drops the faults of removed replicas and clients', () => {
     expect(remapReplicas(script, (replica) => (replica < 2 ? replica : null))).toEqual([
       script[0],
       script[3],
@@ -184,7 +184,7 @@ describe('a schedule in a file', () => {
     original: { result: failing, size: sizeOf(failing) },
   });
 
-  test('comes back as it went, a fault a line', () => {
+  test('round-trips, with one fault per line', () => {
     const text = formatSchedule(schedule);
     expect(parseSchedule(text)).toEqual({ ok: true, value: schedule });
     expect(schedule.script.length).toBeGreaterThan(1);
@@ -192,13 +192,13 @@ describe('a schedule in a file', () => {
   });
 
   test.each([
-    ['no text of JSON', '{', 'it is not JSON'],
+    ['invalid JSON', '{', 'it is not JSON'],
     ['a list', '[]', 'it is not an object'],
     ['another format', { ...schedule, format: 'x' }, 'format is not one of kimberlite-schedule-1'],
-    ['a word too many', { ...schedule, more: 1 }, 'more is an unknown field'],
-    ['a seed that is none', { ...schedule, seed: -1 }, 'seed is not a whole number'],
+    ['an unknown field', { ...schedule, more: 1 }, 'more is an unknown field'],
+    ['an invalid seed', { ...schedule, seed: -1 }, 'seed is not a whole number'],
     [
-      'a fault that is none',
+      'an unknown fault kind',
       { ...schedule, script: [{ kind: 'earthquake', atUs: 1 }] },
       'script[0].kind is not one of loss, ',
     ],
@@ -213,7 +213,7 @@ describe('a schedule in a file', () => {
       'script[0].links[0] is not a pair',
     ],
     ['a plan without its nodes', { ...schedule, plan: { ...schedule.plan, nodes: null } }, 'plan.nodes is not a whole'],
-  ])('is refused with the place: %s', (_, value, message) => {
+  ])('is refused with the path of the error: %s', (_, value, message) => {
     const text = typeof value === 'string' ? value : JSON.stringify(value);
     const read = parseSchedule(text);
     expect(read.ok ? '' : read.error).toContain(message);

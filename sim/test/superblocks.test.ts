@@ -40,7 +40,7 @@ function watched(): {
   return { storage, disk, heard };
 }
 
-test('a superblock is heard of once the sync of its last copies has ended', () => {
+test('a superblock is reported once the sync of its last copies has ended', () => {
   const { disk, heard } = watched();
   writeCopies(disk, [0, 1], 6);
   disk.sync('superblock', done);
@@ -60,7 +60,7 @@ test('copies that outlived their process count once the next one has synced them
   expect(heard).toEqual([5, 6]);
 });
 
-test('copies that went with the power never count', () => {
+test('copies lost in a power failure never count', () => {
   const { storage, disk, heard } = watched();
   writeCopies(disk, [0, 1, 2, 3], 6);
   storage.nextCrashKeeps = 'nothing';
@@ -81,12 +81,12 @@ test('a write that was cut short counts once the copies it lacks are written', (
   expect(heard).toEqual([5, 6]);
 });
 
-test('of a write that was cut short nothing has to be left', () => {
+test('an interrupted write that leaves no copy is never reported', () => {
   const { storage, disk, heard } = watched();
   writeCopies(disk, [0, 1], 6);
   disk.sync('superblock', done);
   disk.crash();
-  // One copy went where the other lies.
+  // A misdirected write put one copy in the place of the other.
   storage.replaceBytes('superblock', 0, copyOfView(5));
   storage.replaceBytes('superblock', copyBytes, new Uint8Array(copyBytes));
   disk.sync('superblock', done);

@@ -4,7 +4,7 @@ import { runSeed } from '../src/run.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { watchesTwice, watchesWithGap, watchesWithoutChanges } from './plants.ts';
 
-// Clients that follow all changes, while the replicas that tell them die, are cut off and come back.
+// Clients watch all changes while the replicas that serve them crash, are cut off and return.
 
 const faults = ['crash', 'partition', 'pause'] as const;
 const run = (seed: number, plants?: Plants) =>
@@ -14,7 +14,7 @@ const run = (seed: number, plants?: Plants) =>
     platformHasher,
   );
 
-test.each([1, 2, 3])('every watcher hears of every change once, in order (seed %i)', (seed) => {
+test.each([1, 2, 3])('every watcher receives every change once, in order (seed %i)', (seed) => {
   expect(run(seed).failure).toBeNull();
 });
 
@@ -22,6 +22,6 @@ test.each([
   ['misses a change on coming back', watchesWithGap],
   ['is told of one again on coming back', watchesTwice],
   ['is told how far the log has come without its changes', watchesWithoutChanges],
-])('it is seen when a watcher %s', (_, plants) => {
+])('the checker notices when a watcher %s', (_, plants) => {
   expect([4, 5, 6, 7, 8].some((seed) => run(seed, plants).failure?.kind === 'watch')).toBe(true);
 });
