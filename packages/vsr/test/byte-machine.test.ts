@@ -19,7 +19,7 @@ function decodeAll(bytes: Uint8Array, size: number): ReturnType<ReturnType<typeo
   return finish();
 }
 
-test.each([1, 5, 1_000])('the machine of the tests gives its state back from pieces of %i bytes', (size) => {
+test.each([1, 5, 1_000])('the test state machine restores its state from pieces of %i bytes', (size) => {
   for (const state of [after(), after('a'), after('one', 'line\n', '', '\u00ff\u0000 7')]) {
     expect(decodeAll(concatBytes([...byteMachine.encode(state)]), size)).toEqual({ ok: true, value: state });
   }

@@ -47,8 +47,8 @@ function decode(pieces: readonly Uint8Array[]): Result<ByteState, string> {
 }
 
 /**
- * Applies by remembering; rejects a body that begins with "bad", which is an outcome all the same. One that begins with
- * "compact" or "checkpoint" asks for that as well.
+ * Records each body that it applies. A body that begins with "bad" is rejected, which is still an outcome. One with
+ * the prefix "compact" or "checkpoint" also requests that action.
  */
 export const byteMachine: StateMachine<ByteState> = {
   initial: () => initial,

@@ -66,7 +66,7 @@ const answers = (effects: readonly Effect[]): readonly string[] =>
     effect.type === 'notify-client' && effect.reply.type === 'answer' ? [textOf(effect.reply.body)] : [],
   );
 
-test('what is written while a query waits for its round leaves it the state that it is answered from', () => {
+test('a query keeps the state that it is answered from while later writes are applied', () => {
   const { machine, costly } = costlyPast();
   const { node, ok, write } = primary(machine);
   write(request('c', 0, 0));
@@ -77,7 +77,7 @@ test('what is written while a query waits for its round leaves it the state that
   expect(costly).toEqual([]);
 });
 
-test('a time is still to come while an op from before it is on its way', () => {
+test('the latest time that a query may read is before any uncommitted op', () => {
   const latest: number[] = [];
   const { node, ok, write } = primary({
     ...byteMachine,
@@ -94,6 +94,6 @@ test('a time is still to come while an op from before it is on its way', () => {
   node.send({ type: 'client-queries', queries: [ask('what was', 0)] });
   ok(commit, node.replica.reading.startedRound);
   expect([node.replica.applied, node.replica.head]).toEqual([commit, commit + 1]);
-  // Whoever asks for a time from then on has to find the op in it, now and ever after.
+  // A query for that time or a later one must always see the op.
   expect(latest).toEqual([onItsWay - 1]);
 });

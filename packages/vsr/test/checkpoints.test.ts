@@ -45,7 +45,7 @@ const interval = 4;
 const systemCommand = (text: string): ClientRequest =>
   systemRequest(sha256Hasher, { type: 'command', body: bytesOf(text) });
 
-/** A backup of view 1 that has heard, written and applied so many ops, and the disk its checkpoints go to. */
+/** A backup of view 1 that has received, written and applied that many ops, and the disk for its checkpoints. */
 function grownBackup(ops: number, requests?: ReadonlyMap<number, readonly ClientRequest[]>) {
   const node = replicaOfThree({ self: 0, durable: { view: 1 }, checkpointInterval: interval });
   const prepares = chain(1, ops + 1, undefined, requests);
@@ -65,7 +65,7 @@ const writesOf = (effects: readonly Effect[]): readonly (Effect & { type: 'write
   effects.filter((effect): effect is Effect & { type: 'write-checkpoint' } => effect.type === 'write-checkpoint');
 
 describe('checkpoints of a backup', () => {
-  test('one at every fourth op; it counts when the superblock names it', () => {
+  test('one is written at every fourth op, and counts once the superblock names it', () => {
     const { node, disk, written, hear } = grownBackup(6);
     hear(0, 6);
     const [write, ...rest] = writesOf(written);
@@ -79,7 +79,7 @@ describe('checkpoints of a backup', () => {
     expect(node.replica.durable.checkpoint).toBe(4);
   });
 
-  test('the superblock does not name one whose op the own log lacks: a log never ends below it', () => {
+  test('the superblock does not name a checkpoint beyond the end of the log', () => {
     const { node, prepares, disk, written, hear } = grownBackup(6);
     hear(0, 3);
     hear(3, 5, false);
@@ -91,7 +91,7 @@ describe('checkpoints of a backup', () => {
     expect(types(node.written(last))).toContain('flush-to-disk');
   });
 
-  test('where there was no space it is tried again', () => {
+  test('a checkpoint is retried after the disk was full', () => {
     const { node, written, hear } = grownBackup(6);
     hear(0, 6);
     const [write] = writesOf(written);
@@ -102,7 +102,7 @@ describe('checkpoints of a backup', () => {
     expect(writesOf(node.send({ type: 'timer', timer: 'checkpoint' }))).toMatchObject([{ header: { op: 4 } }]);
   });
 
-  test('the log is let go of only below a second checkpoint, and only where a quorum has one', () => {
+  test('the log is trimmed only below a second checkpoint, and only where a quorum has one', () => {
     const { node, disk, written, hear } = grownBackup(17);
     const marks: CheckpointMark[] = [];
     const finish = (): readonly Effect[] => {
@@ -138,7 +138,7 @@ describe('checkpoints of a backup', () => {
     expect(kept()).toEqual([16, 12]);
   });
 
-  test('none is removed that the superblock on its way to the disk names, also when two newer ones are there', () => {
+  test('a checkpoint named by a pending superblock write is kept, even if two newer ones exist', () => {
     const { node, disk, written, hear } = grownBackup(22);
     const finish = (): readonly Effect[] => {
       const write = writesOf(written.splice(0))[0];
@@ -162,7 +162,7 @@ describe('checkpoints of a backup', () => {
       [8, 4],
       [16, 12],
     ]);
-    // Its state was wrong: what is on its way is removed when it has come, and with it whatever nobody needs.
+    // Its state was wrong. The pending checkpoint is removed once written, along with all that are no longer needed.
     hear(17, 21);
     discardWriting(replica);
     const trim = finish().find((effect) => effect.type === 'trim-log');
@@ -170,7 +170,7 @@ describe('checkpoints of a backup', () => {
   });
 });
 
-test('a compaction waits for a quorum, then leaves the newest checkpoint alone and lets go of the log below it', () => {
+test('a compaction waits for a quorum, then keeps only the newest checkpoint and trims the log below it', () => {
   const { node, disk, written, hear } = grownBackup(12, new Map([[10, [systemCommand('compact')]]]));
   const finish = (): CheckpointMark => {
     const write = writesOf(written.splice(0))[0];
@@ -201,7 +201,7 @@ test('a compaction waits for a quorum, then leaves the newest checkpoint alone a
   expect([named(), node.replica.checkpointing.compaction]).toEqual([[8], 'none']);
 });
 
-test('until its checkpoint is read a replica does not call the first state that of the checkpoint, nor answers from it', () => {
+test('until its checkpoint is read, a replica reports no state hash for it and refuses queries', () => {
   const { node, disk, written, hear } = grownBackup(6);
   hear(0, 6);
   const [write] = writesOf(written);
@@ -282,13 +282,13 @@ describe('the only checkpoint cannot be read, and no peer offers one', () => {
     return { replica, effects, ref, disk };
   }
 
-  test('it makes its state from the first op, and writes the checkpoint again', () => {
+  test('the replica rebuilds its state from the first op, and rewrites the checkpoint', () => {
     const { replica, effects, ref, disk } = bootDamaged((prepare) => prepare ?? null);
     expect(replicaStatus(replica)).toMatchObject({ status: 'normal', applied: 4 });
     expect(writesOf(effects).map(({ header, content }) => disk.write(header, content))).toEqual([ref]);
   });
 
-  test('it goes on asking where its log does not reach back so far', () => {
+  test('the replica keeps asking if its log does not reach back to the first op', () => {
     const { replica } = bootDamaged((prepare) => (prepare === undefined || prepare.header.op < 2 ? null : prepare));
     expect(replicaStatus(replica)).toMatchObject({ status: 'recovering' });
     expect(replica.stateSync.syncing).toMatchObject({ phase: 'asking', rounds: 5 });
@@ -335,7 +335,7 @@ describe('the content of a checkpoint', () => {
   };
   const bytes = concatBytes([...encodeContent(content, byteMachine)]);
 
-  test('comes back the same from pieces of any size, and does not depend on the order of the sessions', () => {
+  test('round-trips through pieces of any size, and does not depend on the order of the sessions', () => {
     for (const size of [1000, 4096, 262_144]) {
       const decoder = new ContentDecoder(byteMachine);
       for (let at = 0; at < bytes.length; at += size) {
@@ -347,7 +347,7 @@ describe('the content of a checkpoint', () => {
     expect(sha256Hasher(concatBytes([...encodeContent(turned, byteMachine)]))).toBe(sha256Hasher(bytes));
   });
 
-  test('is total: what is cut off or strange is an error, never a throw', () => {
+  test('decoding truncated or malformed content returns an error and never throws', () => {
     const read = (piece: Uint8Array): boolean => {
       const decoder = new ContentDecoder(byteMachine);
       return decoder.push(piece).ok && decoder.finish().ok;
@@ -358,7 +358,7 @@ describe('the content of a checkpoint', () => {
   });
 });
 
-test('an op that was let go of is not rot: nobody can bring it back, and nobody needs it', () => {
+test('a trimmed op that cannot be read is not marked as damaged', () => {
   const { node, prepares, hear } = grownBackup(12);
   hear(0, 12);
   node.replica.checkpointing.trimmed = 6;
@@ -371,7 +371,7 @@ test('an op that was let go of is not rot: nobody can bring it back, and nobody 
   expect([...node.replica.repair.damaged]).toEqual([7]);
 });
 
-test('a replay is none of the replicas: a fence in the log stops none of it', () => {
+test('a fence in the log does not stop a replay', () => {
   const replay = createReplay({ cluster, hasher: sha256Hasher, stateMachine: byteMachine });
   const body = new FixedWriter(6).u8(1).u8(0).u32(3).bytes;
   const numbers = { session: sessionNumber(0), number: requestNumber(0), floor: requestNumber(0) };

@@ -4,12 +4,12 @@ import { replicaStatus } from '../src/index.ts';
 import { byteMachine, type ByteState, bytesOf } from './byte-machine.ts';
 import { optionsFor, Walk } from './walk.ts';
 
-// Replicas whose states differ, and nobody there who could say which one is right.
+// Replicas whose states differ, with no majority to decide which one is right.
 
 const quiet = { drop: 0, duplicate: 0, crashEvery: 0, cutEvery: 0, pauseEvery: 0, loseEvery: 0, changeEvery: 0 };
 const calm = { ...quiet, flipEvery: 0, rot: 0, crashAll: 0, ambush: 0, upgrades: false as const, clients: 2 };
 
-/** As if something else had been applied last, with every hash in order: nothing but a comparison shows it. */
+/** Changes the last applied body but keeps the hashes consistent, so that only a comparison reveals it. */
 function anotherState({ before }: ByteState, what: string): ByteState {
   if (before === null) throw new Error('something was applied');
   const body = bytesOf(what);
@@ -26,30 +26,33 @@ function goWrong(walk: Walk, replicas: readonly number[]): void {
   }
 }
 
-/** Looks every millisecond whether it is time, and acts once. */
+/** Checks the condition every millisecond, and acts once when it holds. */
 function once(walk: Walk, isTime: () => boolean, act: () => void): void {
   const look = (): void => (isTime() ? act() : walk.agenda.add(walk.nowUs + 1_000, look));
   look();
 }
 
-test.each([1, 2, 3, 4])('the checkpoint that all had alike is there for one that lost it just then (%i)', (seed) => {
-  const sizes = { replicas: 3, requestsPerClient: 200, troubleSeconds: 8, checkpointInterval: 400 };
-  const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
-  const [lost] = walk.nodes;
-  if (lost === undefined) throw new Error('a machine');
-  const isCompact = (): boolean =>
-    walk.nodes.every(({ replica }) => {
-      const { refs = [], trimmed = 0 } = replica?.checkpointing ?? {};
-      return refs.length === 1 && trimmed > 0 && (replica?.applied ?? 0) > trimmed;
+test.each([1, 2, 3, 4])(
+  'a replica that has just lost the common checkpoint recovers while another diverges (%i)',
+  (seed) => {
+    const sizes = { replicas: 3, requestsPerClient: 200, troubleSeconds: 8, checkpointInterval: 400 };
+    const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
+    const [lost] = walk.nodes;
+    if (lost === undefined) throw new Error('a machine');
+    const isCompact = (): boolean =>
+      walk.nodes.every(({ replica }) => {
+        const { refs = [], trimmed = 0 } = replica?.checkpointing ?? {};
+        return refs.length === 1 && trimmed > 0 && (replica?.applied ?? 0) > trimmed;
+      });
+    once(walk, isCompact, () => {
+      lost.disk.checkpoints.damageAll();
+      walk.crash(lost, 1_000_000);
+      goWrong(walk, [1]);
     });
-  once(walk, isCompact, () => {
-    lost.disk.checkpoints.damageAll();
-    walk.crash(lost, 1_000_000);
-    goWrong(walk, [1]);
-  });
-  walk.run();
-  expect(walk.marks.get('diverged-from-majority')).toBeGreaterThan(0);
-});
+    walk.run();
+    expect(walk.marks.get('diverged-from-majority')).toBeGreaterThan(0);
+  },
+);
 
 describe.each([
   { replicas: 2, wrong: [1] },
@@ -58,7 +61,7 @@ describe.each([
   test.each([
     { how: 'one after the other', everyUs: 3_000_000 },
     { how: 'all at once', everyUs: 0 },
-  ])('started again, $how, they agree, though their checkpoints are wrong too', ({ everyUs }) => {
+  ])('restarted, $how, they agree, although their checkpoints are wrong too', ({ everyUs }) => {
     for (const seed of [1, 2, 3, 4]) {
       const sizes = { replicas, requestsPerClient: 60, troubleSeconds: 25, checkpointInterval: 400 };
       const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
@@ -81,7 +84,7 @@ describe.each([
   });
 });
 
-test('where nobody has a state, views do not change as fast as disks write them', () => {
+test('while no replica has a state, views do not change as fast as disks can write them', () => {
   const sizes = { replicas: 3, requestsPerClient: 200, troubleSeconds: 8, calmSeconds: 20, checkpointInterval: 16 };
   const walk = new Walk({ ...optionsFor(1), ...calm, ...sizes });
   walk.agenda.add(walk.nowUs + 2e6, () => {

@@ -4,19 +4,19 @@ import { byteMachine, type ByteState, bytesOf } from './byte-machine.ts';
 import { chain, doViewChange, ofType, replicaOfThree, slot } from './replica-of-three.ts';
 import { calm, optionsFor, Walk } from './walk.ts';
 
-// Whole clusters whose checkpoints are hurt, or whose states differ, and which are then started again. A walk ends well
-// only if everybody is normal and agrees in the end.
+// Clusters that restart with damaged checkpoints or differing states. A run passes only if all replicas
+// end in normal status and agree.
 
 const lookEveryUs = 1_000;
 const downUs = 100_000;
 
-/** Does something as soon as it is time for it. */
+/** Acts as soon as the condition holds. */
 function once(walk: Walk, isTime: () => boolean, act: () => void): void {
   const look = (): void => (isTime() ? act() : walk.agenda.add(walk.nowUs + lookEveryUs, look));
   look();
 }
 
-test.each([7, 10, 13, 17, 21])('two nodes go on whose newest checkpoints were rotten at their start (%i)', (seed) => {
+test.each([7, 10, 13, 17, 21])('two nodes that start with corrupt newest checkpoints continue (%i)', (seed) => {
   const sizes = { replicas: 2, clients: 2, requestsPerClient: 200, troubleSeconds: 8, checkpointInterval: 16 };
   const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
   // Both have the newest alike, and the one that a quorum knows of lies further back.
@@ -49,7 +49,7 @@ describe.each([
   { replicas: 2, wrong: [1], seeds: [19, 24] },
   { replicas: 4, wrong: [1, 2, 3], seeds: [1, 2, 3, 4] },
 ])('$replicas nodes of which no majority agrees', ({ replicas, wrong, seeds }) => {
-  test.each(seeds)('come to agree when they are started again one after the other (%i)', (seed) => {
+  test.each(seeds)('agree after being restarted one after the other (%i)', (seed) => {
     const sizes = { replicas, clients: 2, requestsPerClient: 120, troubleSeconds: 25, checkpointInterval: 16 };
     const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
     const isTime = (): boolean => walk.nodes.every(({ replica }) => (replica?.applied ?? 0) > 70);
@@ -69,7 +69,7 @@ describe.each([
 });
 
 test.each([1, 2, 3])(
-  'three nodes whose only checkpoint is damaged everywhere make it again of their logs (%i)',
+  'three nodes whose only checkpoint is damaged everywhere rebuild it from their logs (%i)',
   (seed) => {
     const sizes = { replicas: 3, clients: 1, requestsPerClient: 4, troubleSeconds: 6, checkpointInterval: 10_000 };
     const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
@@ -102,7 +102,7 @@ test('a new primary that has a state at last, and installs its log, does not vot
   expect(ofType(out, 'start-view-change')).toEqual([]);
 });
 
-test('a replica that replays its log answers nothing from a state that the cluster left long ago', () => {
+test('a replica that replays its log answers no query from an outdated state', () => {
   const log = chain(0, 40);
   const slots = log.map((prepare) => slot(prepare, 'durable'));
   const node = replicaOfThree({ self: 0, durable: { view: 1, logView: 1, commit: 40 }, slots });

@@ -14,7 +14,7 @@ import { defaultTiming } from '../src/protocol/timing.ts';
 import { byteMachine, type ByteState, bytesOf } from './byte-machine.ts';
 import { doViewChange, ofType, replicaOfThree } from './replica-of-three.ts';
 
-// A disk with no room, or a very slow one: a write that does not end. And clocks that nobody tells of.
+// A full or very slow disk, modelled as a write that does not finish, and peers that do not report their clocks.
 
 const registration: ClientRequest = {
   client: 'a'.repeat(32) as ClientId,
@@ -74,7 +74,7 @@ const refusals = (effects: readonly Effect[]): readonly string[] =>
     effect.type === 'notify-client' && effect.reply.type === 'refused' ? [effect.reply.refusal.reason] : [],
   );
 
-test('requests are refused while the disk has no room, and taken again when it has', () => {
+test('requests are refused while the disk is full, and accepted again once it has space', () => {
   const { node } = primaryWithWrite();
   node.send({ type: 'disk-full', full: true });
   const other = { ...registration, client: 'b'.repeat(32) as ClientId };
@@ -87,7 +87,7 @@ test('requests are refused while the disk has no room, and taken again when it h
   expect(taken.some((effect) => effect.type === 'write-to-log')).toBe(true);
 });
 
-test('a primary whose disk lags behind what the others committed hands over; alone with its lag it stays', () => {
+test('a primary whose disk lags behind the commits of its backups hands over, but not if no backup is ahead', () => {
   const { node, prepare } = primaryWithWrite();
   const votesAfter = (ms: number): number => {
     node.later(ms);
@@ -118,7 +118,7 @@ test('a disk that catches up in time costs the primary nothing', () => {
 type Node = ReturnType<typeof replicaOfThree>;
 type Due = ReturnType<NonNullable<StateMachine<ByteState>['due']>>;
 
-/** What a primary that cannot tell the time has to put off. */
+/** The work that a primary must defer while it cannot determine the time. */
 const wishes: Readonly<Record<string, (node: Node) => void>> = {
   'a write': (node) => {
     const client = 'd'.repeat(32) as ClientId;
@@ -133,7 +133,7 @@ const wishes: Readonly<Record<string, (node: Node) => void>> = {
   'the replacement of a member': (node) => void node.send({ type: 'replace-member', replica: replicaId(2), ticket: 1 }),
 };
 
-/** The primary of view 1 is wanted again and again for a second, and a peer answers its heartbeats or not. */
+/** Sends the primary of view 1 work repeatedly for a second, while a peer does or does not answer heartbeats. */
 function givesUp(wish: (node: Node) => void, isHeard: boolean): boolean {
   let due: Due = null;
   const { node, prepare } = primaryWithWrite({ ...byteMachine, due: () => due });
@@ -154,9 +154,6 @@ function givesUp(wish: (node: Node) => void, isHeard: boolean): boolean {
   return node.replica.detector.silent;
 }
 
-test.each(Object.entries(wishes))(
-  'a primary that puts off %s gives up if nobody answers it, and only then',
-  (_, wish) => {
-    expect([givesUp(wish, false), givesUp(wish, true)]).toEqual([true, false]);
-  },
-);
+test.each(Object.entries(wishes))('a primary that defers %s abdicates only if no backup answers it', (_, wish) => {
+  expect([givesUp(wish, false), givesUp(wish, true)]).toEqual([true, false]);
+});

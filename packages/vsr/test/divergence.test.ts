@@ -61,7 +61,7 @@ function requests(count: number): readonly Prepare[] {
   }
   return prepares;
 }
-/** Beyond what stays in memory of a log, and on to an op whose hash is told. */
+/** An op beyond what the log keeps in memory, and one whose state hash is reported. */
 const many = Math.ceil((headersKept + 600) / stateHashInterval) * stateHashInterval;
 const log = requests(many);
 
@@ -115,7 +115,7 @@ function sound(ops: number): StateReport {
 const good = sound(stateHashInterval);
 const other = (report: StateReport, hash: string): StateReport => ({ ...report, hash });
 
-describe('who has diverged', () => {
+describe('detecting divergence', () => {
   test.each([
     [['a', 'a', 'b'], 'agreed'],
     [['a', 'b', 'b'], 'against'],
@@ -123,7 +123,7 @@ describe('who has diverged', () => {
     [['a', 'b', 'c'], 'split'],
     [['a', 'b'], 'split'],
     [['a', null], 'open'],
-    // A standby: its own word does not count.
+    // A standby's own report does not count.
     [['b', 'b', null], 'against'],
     [[null, null], 'open'],
   ] as const)('%j: %s', (said, type) => {
@@ -137,7 +137,7 @@ describe('who has diverged', () => {
   });
 });
 
-test('one that differs is no majority: a backup goes on until the third has spoken, and then steps aside', () => {
+test('a backup that differs from one peer continues until the third replica reports, then steps aside', () => {
   const { node, ping, apply } = backup(stateHashInterval);
   ping(1, [other(good, 'ff')]);
   expect(replicaStatus(node.replica).status).toBe('normal');
@@ -147,11 +147,11 @@ test('one that differs is no majority: a backup goes on until the third has spok
     status: 'quarantined',
     divergence: { cause: 'state', op: stateHashInterval, own: good.hash, majority: 'ff' },
   });
-  // Its own log gives that very state again: it is not the memory, so it does not try for ever.
+  // Its log gives the same state again, so memory is not the cause and it stops retrying.
   expect(replicaStatus(node.replica)).toMatchObject({ divergence: { progress: 'diverged-again' } });
 });
 
-test('where all three differ nobody acks, confirms or answers, until two agree again', () => {
+test('when all three differ, no replica acks, confirms or answers until two agree again', () => {
   const { node, ping } = backup(stateHashInterval);
   ping(1, [other(good, 'ff')]);
   ping(2, [other(good, 'ee')]);
@@ -200,7 +200,7 @@ test('sessions are compared too, though the state machine knows nothing of them'
   expect(again.node.replica.divergence.quarantine).toMatchObject({ cause: 'sessions' });
 });
 
-test('a state at rest is compared where it is, however far the next 64th op', () => {
+test('an idle state is compared at its current op, without waiting for the next 64th op', () => {
   const last = toOp(stateHashInterval + 10);
   const pingFrom = (node: ReturnType<typeof backup>['node']) => {
     const [ping] = ofType(node.send({ type: 'timer', timer: 'ping' }), 'ping');
@@ -218,7 +218,7 @@ test('a state at rest is compared where it is, however far the next 64th op', ()
   expect(node.replica.divergence.quarantine).toMatchObject({ cause: 'state', op: last });
 });
 
-test('it heals from its first op where there is no checkpoint, and is normal again', () => {
+test('a diverged replica without a checkpoint rebuilds from the first op and returns to normal', () => {
   const flipped = backup(10);
   const { node, apply, ping } = flipped;
   node.replica.state = { ...node.replica.state, hash: 1, seal: 0 };
@@ -233,7 +233,7 @@ test('it heals from its first op where there is no checkpoint, and is normal aga
   expect(node.replica.durable.quarantined).toBe(0);
 });
 
-test('it heals from further back than its memory of the log reaches', () => {
+test('a diverged replica rebuilds from ops that are no longer in memory', () => {
   const { node, apply, ping } = backup(many - 10);
   expect(node.replica.wal.low).toBeGreaterThan(0);
   node.replica.state = { ...node.replica.state, hash: 1, seal: 0 };
@@ -245,7 +245,7 @@ test('it heals from further back than its memory of the log reaches', () => {
   expect([node.replica.applied, node.replica.audit.report]).toEqual([many, whole]);
 }, 60_000);
 
-test('its own newest checkpoint is not trusted, unless another replica has the very same', () => {
+test('a diverged replica trusts its newest checkpoint only if another replica has the same one', () => {
   const clean = backup(stateHashInterval, 16);
   const { node, refs, apply, ping } = backup(20, 16);
   const [first] = refs;
@@ -257,7 +257,7 @@ test('its own newest checkpoint is not trusted, unless another replica has the v
   const marks = clean.refs.map(({ header, checksum }) => ({ op: header.op, checksum }));
   ping(1, [good], marks[0] ?? null);
   ping(2, [good]);
-  // Neither of its own is what another has: it asks for theirs, and says so in its superblock meanwhile.
+  // No peer has either of its checkpoints. It asks for theirs, and records the quarantine in its superblock.
   expect(node.replica.stateSync.syncing).not.toBe(null);
   expect(replicaStatus(node.replica)).toMatchObject({
     status: 'quarantined',
@@ -267,7 +267,7 @@ test('its own newest checkpoint is not trusted, unless another replica has the v
   expect(ofType(node.hear({ type: 'request-checkpoint', from: replicaId(2) }), 'checkpoint-offer')).toEqual([]);
 });
 
-test('a wrong checkpoint that a newer one replaced is not spoken for while the superblock still names it', () => {
+test('a replaced wrong checkpoint is not offered while the superblock still names it', () => {
   const { node, refs, disk, apply } = backup(20, 16);
   const offered = () =>
     ofType(node.hear({ type: 'request-checkpoint', from: replicaId(2) }), 'checkpoint-offer').flatMap(({ offers }) =>
@@ -288,14 +288,14 @@ test('a wrong checkpoint that a newer one replaced is not spoken for while the s
   expect(node.replica.checkpointing.damaged.size).toBe(0);
 });
 
-test('damage that it finds in its own memory needs nobody to confirm it; its good checkpoint is read again', () => {
+test('a replica that finds damage in its memory rereads its good checkpoint without confirmation from peers', () => {
   const { node, refs, take } = backup(20, 16);
   const [ref] = refs;
   if (ref === undefined) throw new Error('a checkpoint');
   node.replica.checkpointing.stable = { op: ref.header.op, checksum: ref.checksum };
   const { hash } = node.replica.state;
   node.replica.state = { ...node.replica.state, hash: 1 };
-  // The sessions have their turn before the state.
+  // Sessions are audited before the state.
   node.send({ type: 'timer', timer: 'audit' });
   const effects = take(node.send({ type: 'timer', timer: 'audit' }));
   expect(effects).toContainEqual({ type: 'read-checkpoint-part', ref, part: 0, to: null });
@@ -303,7 +303,7 @@ test('damage that it finds in its own memory needs nobody to confirm it; its goo
   expect([node.replica.applied, node.replica.state.hash]).toEqual([20, hash]);
 });
 
-test('a look through memory that began in the damaged state says nothing of the one that took its place', () => {
+test('an audit that began in the damaged state does not quarantine the rebuilt one', () => {
   const { node } = backup(pipelineMax);
   node.replica.audit.auditor = { next: () => ({ type: 'damaged', where: 'the state before' }) };
   const look = () => {
@@ -311,12 +311,12 @@ test('a look through memory that began in the damaged state says nothing of the 
     node.send({ type: 'timer', timer: 'audit' });
     return replicaStatus(node.replica).status;
   };
-  // The sessions have their turn before the state, and what is found is told before it is mended.
+  // Sessions are audited before the state, and damage is reported before it is repaired.
   expect([look(), look(), look()]).toEqual(['normal', 'quarantined', 'normal']);
   expect([look(), look(), look()]).toEqual(['normal', 'normal', 'normal']);
 });
 
-test('a state that is made anew at once is in quarantine until the next step, or nobody would be told', () => {
+test('a state that is rebuilt at once stays quarantined until the next step, so that the damage is reported', () => {
   const ops = pipelineMax;
   const { node } = backup(ops);
   node.replica.state = { ...node.replica.state, hash: 1 };
@@ -329,7 +329,7 @@ test('a state that is made anew at once is in quarantine until the next step, or
 });
 
 test.each(['floor', 'executed', 'lastOp'] as const)(
-  'a session whose %s changes by itself is found in its turn, and when it is used',
+  'a session whose %s is corrupted is detected by the audit, and when it is used',
   (field) => {
     const { node } = backup(20);
     const [entry] = [...node.replica.clientTable.sessions.values()];
@@ -344,7 +344,7 @@ test.each(['floor', 'executed', 'lastOp'] as const)(
   },
 );
 
-test('an outcome of which one byte changes is found', () => {
+test('an outcome with one corrupted byte is detected', () => {
   const { node } = backup(20);
   for (const { outcomes } of node.replica.clientTable.sessions.values()) {
     for (const [number, outcome] of outcomes) outcomes.set(number, { ...outcome, body: bytesOf('20 other') });
@@ -353,7 +353,7 @@ test('an outcome of which one byte changes is found', () => {
   expect(node.replica.divergence.quarantine ?? node.replica.divergence.healed).toMatchObject({ own: 'session 1' });
 });
 
-test('a primary that has diverged asks to be replaced, and neither heartbeats nor counts its own word', () => {
+test('a diverged primary asks to be replaced, sends no heartbeats and does not count itself', () => {
   const node = replicaOfThree({ self: 1, durable: { view: 1, logView: 0 } });
   node.start();
   node.hear(doViewChange(0, 1, 0, [], 0));
@@ -373,7 +373,7 @@ test('a primary that has diverged asks to be replaced, and neither heartbeats no
   const said = { view: toView(1), round: 0, checkpoint: toOp(0), report: null };
   node.hear({ type: 'prepare-ok', from: replicaId(0), op, id, ...said });
   expect(node.replica.applied).toBe(1);
-  // What was applied is no longer in memory, so its state is not made anew in the same moment.
+  // The applied ops are no longer in memory, so the state is not rebuilt at once.
   node.replica.wal.bodies.clear();
   node.replica.state = { ...node.replica.state, hash: 1 };
   node.send({ type: 'timer', timer: 'audit' });

@@ -27,7 +27,7 @@ function wanting(afterMs: number): StateMachine<ByteState> & { readonly timestam
   };
 }
 
-test('what falls due is put into the log once, not before its time, and with nobody asking', () => {
+test('due work is logged once, not early, and without a client request', () => {
   const machine = wanting(3500);
   const node = alone(machine);
   const session = register(node, '1');
@@ -52,7 +52,7 @@ test('what falls due is put into the log once, not before its time, and with nob
   expect(bodiesOf(node.replica.state)).toEqual(['11', 'work', 'ring']);
 });
 
-test('unfinished work goes on only while no client wants anything', () => {
+test('unfinished work continues only while no client request is waiting', () => {
   const node = alone(wanting(60_000));
   const session = register(node, '1');
   const requests = Array.from({ length: 40 }, (_, i) => request('1', session, i + 1));

@@ -62,7 +62,7 @@ test('a dead backup costs the others no messages, no bytes and no latency', () =
     latencies.healthy.push(...healthy.latencies);
     latencies.degraded.push(...degraded.latencies);
   }
-  // Of several walks together: what a single one draws moves its median by some hundredths.
+  // Combines several runs, because the median of a single one varies by a few percent.
   const median = (times: readonly number[]): number =>
     [...times].sort((a, b) => a - b)[Math.floor(times.length / 2)] ?? 0;
   expect(median(latencies.degraded)).toBeLessThan(1.1 * median(latencies.healthy));

@@ -39,7 +39,7 @@ function requests(count: number): readonly Prepare[] {
 }
 
 // As with the state itself (`kernel/test/flipped-state.slow.test.ts`): a wrong session stops no replica that goes on from it.
-test('ops apply to whatever can be read of a checkpoint with a flipped bit', () => {
+test('ops can be applied to any checkpoint that still decodes with a flipped bit', () => {
   const options = { cluster, hasher: sha256Hasher, stateMachine: byteMachine };
   const log = requests(60);
   const before = createReplay(options);

@@ -18,11 +18,11 @@ function chosenFor(views: readonly number[], checkpoint: number) {
   return node.replica;
 }
 
-test('a new primary whose next op the others may have let go of leaves the view to one that has come further', () => {
+test('a new primary forfeits the view if its peers may have trimmed its next op', () => {
   expect(chosenFor([1], 0)).toMatchObject({ view: 1, logView: 1 });
   expect(chosenFor([1], 48)).toMatchObject({ view: 2, logView: 0 });
 });
 
-test('once each replica has had its turn it stays, for nobody else may be able to lead', () => {
+test('a new primary keeps the view once every replica has had a chance to lead', () => {
   expect(chosenFor([1, 4, 7], 48)).toMatchObject({ view: 7, logView: 7 });
 });

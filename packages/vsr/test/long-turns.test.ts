@@ -8,12 +8,12 @@ import { alone, register, request } from './replica-alone.ts';
 import { chain, cluster, prepareOf, replicaOfThree, slot } from './replica-of-three.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
 
-// What a replica that comes back has to do takes seconds, and it hears nobody while a step runs.
+// A returning replica has seconds of work to do, and receives no messages while a step runs.
 
 const goesOn = (effects: readonly Effect[]): boolean =>
   effects.some((effect) => effect.type === 'set-timer' && effect.timer === 'go-on' && effect.delayMs === 0);
 
-test('a replica that is behind applies as many ops in a turn as a pipeline holds, and goes on by itself', () => {
+test('a lagging replica applies one pipeline of ops per step, and continues by itself', () => {
   const prepares = chain(1, 2 * pipelineMax + 3);
   const slots = prepares.map((prepare) => slot(prepare, 'durable'));
   const node = replicaOfThree({ self: 0, durable: { view: 1, commit: prepares.length }, slots });
@@ -34,7 +34,7 @@ test('a replica that is behind applies as many ops in a turn as a pipeline holds
   expect(node.replica.applied).toBe(prepares.length);
 });
 
-/** Says of every piece that it was much. */
+/** Reports every piece as expensive. */
 const laborious: StateMachine<ByteState> = {
   ...byteMachine,
   decoder: () => {
@@ -48,7 +48,7 @@ const laborious: StateMachine<ByteState> = {
   },
 };
 
-test('a part of a checkpoint that has much in it is decoded in several turns', () => {
+test('a large checkpoint part is decoded over several steps', () => {
   const node = replicaOfThree({ self: 0, durable: { view: 1 }, checkpointInterval: 4 });
   const disk = new TestCheckpoints();
   node.start();
@@ -88,7 +88,7 @@ test('a part of a checkpoint that has much in it is decoded in several turns', (
   expect(byteMachine.stateHash(replica.state)).toBe(byteMachine.stateHash(state));
 });
 
-/** Says of every query that it was much. */
+/** Reports every query as expensive. */
 const slow: StateMachine<ByteState> = {
   ...byteMachine,
   query: (state, body, present) => {
@@ -106,7 +106,7 @@ const ask = (client: string, number: number, level: ClientQuery['level'] = { typ
   body: bytesOf(''),
 });
 
-test('queries that look at much are answered one in a turn, clients take turns, and each sees the state of its time', () => {
+test('expensive queries are answered one per step, round-robin by client, each from the state at its time', () => {
   const node = alone(slow);
   const session = register(node, 'c');
   node.replies.length = 0;
@@ -126,7 +126,7 @@ test('queries that look at much are answered one in a turn, clients take turns, 
   expect(new Set(answers.map(({ body }) => textOf(body)))).toEqual(new Set(['0 ']));
 });
 
-test('a query that waited too long for its turn is refused, and a local read tells how old its answer has become', () => {
+test('a query that waited too long is refused, and a local read reports how stale its answer has become', () => {
   const node = alone(slow);
   const queries = [1, 2, 3].map((number) => ask('a', number, { type: 'local' }));
   node.send({ type: 'client-queries', queries });
@@ -142,7 +142,7 @@ test('a query that waited too long for its turn is refused, and a local read tel
   expect(node.replica.armed.has('answer')).toBe(false);
 });
 
-test('answers that wait are refused when the state is in doubt, and none of them is given later', () => {
+test('waiting queries are refused when the state may have diverged, and are never answered later', () => {
   const node = alone(slow);
   const queries = [1, 2, 3].map((number) => ask('a', number));
   node.send({ type: 'client-queries', queries });
@@ -153,7 +153,7 @@ test('answers that wait are refused when the state is in doubt, and none of them
   expect(node.replies).toMatchObject([{ type: 'answer', query: 1 }]);
 });
 
-test('a moment that was still to come when a query took effect is so too when the answer had to wait', () => {
+test('a delayed answer uses the latest readable time from when its query took effect', () => {
   const latest: number[] = [];
   const node = alone({
     ...slow,

@@ -5,14 +5,14 @@ import { systemOpIn } from '../src/protocol/system-op.ts';
 import { bytesOf, textOf } from './byte-machine.ts';
 import { calm, optionsFor, Walk } from './walk.ts';
 
-// Whole clusters in which somebody changes the members at a bad moment.
+// Clusters whose membership an operator changes at a bad moment.
 
 type ResultOf<Type extends Effect['type']> = Extract<
   Effect,
   { readonly type: Type; readonly result: unknown }
 >['result'];
 
-/** What a walk does by itself, and is done otherwise here: the people, the network and a client are played. */
+/** The internals of a random run that these tests script: the operator, the network and a client. */
 interface Inside {
   act: (client: unknown) => void;
   transmit: (node: { readonly id: number }, to: number, message: Message) => void;
@@ -49,7 +49,7 @@ function countAt(walk: Walk, at: (seconds: number, act: () => void) => void, ...
   return counts;
 }
 
-test('a fence that nobody could agree on does not keep two of three apart', () => {
+test('a fence that never committed does not keep two of three replicas apart', () => {
   const { walk, at } = started(3, 1, 14);
   const played = inside(walk);
   const act = played.act.bind(walk);
@@ -64,7 +64,7 @@ test('a fence that nobody could agree on does not keep two of three apart', () =
     if (lost === undefined || away === undefined) throw new Error('there are three');
     walk.crash(lost, 12_000_000);
     walk.crash(away, 4_000_000);
-    // Somebody gives up the one that will come back after all.
+    // An operator replaces a replica that later returns.
     at(3, () => played.deliver(primary, { type: 'replace-member', replica: away.id, ticket: 1 }));
   });
   at(6, () => void (isNight = false));
@@ -73,9 +73,9 @@ test('a fence that nobody could agree on does not keep two of three apart', () =
   expect(counts[1]).toBeGreaterThan(counts[0] ?? 0);
 });
 
-describe('a cluster that writes goes on writing', () => {
+describe('a cluster keeps accepting writes', () => {
   // Of four two are enough to commit, but a new epoch begins with a view change, and that takes three.
-  test('when somebody wants to add a fifth while two of four are down', () => {
+  test('when an operator tries to add a fifth while two of four are down', () => {
     const { walk, at } = started(4, 1, 12);
     at(1, () => {
       for (const node of others(walk, primaryOf(walk)).slice(0, 2)) walk.crash(node, 10_000_000);
@@ -86,7 +86,7 @@ describe('a cluster that writes goes on writing', () => {
     expect(counts[1]).toBeGreaterThan(counts[0] ?? 0);
   });
 
-  test('when somebody wants to remove one of three while another has no state yet', () => {
+  test('when an operator tries to remove one of three while another has no state yet', () => {
     const { walk, at } = started(3, 1, 12, 900, 8);
     const played = inside(walk);
     const transmit = played.transmit.bind(walk);
@@ -110,7 +110,7 @@ describe('a cluster that writes goes on writing', () => {
     expect(counts[1]).toBeGreaterThan(counts[0] ?? 0);
   });
 
-  test('when somebody wants to remove one of three while the disk of another is full', () => {
+  test('when an operator tries to remove one of three while the disk of another is full', () => {
     const { walk, at } = started(3, 1, 12);
     const played = inside(walk);
     const effect = played.effect.bind(walk);
@@ -138,7 +138,7 @@ describe('a cluster that writes goes on writing', () => {
     expect(counts[1]).toBeGreaterThan(counts[0] ?? 0);
   });
 
-  test('when somebody wants to remove one of three while another has diverged for good', () => {
+  test('when an operator tries to remove one of three while another has diverged permanently', () => {
     const { walk, at } = started(3, 1, 12);
     let wrong = -1;
     at(0.5, () => {
@@ -163,7 +163,7 @@ describe('a cluster that writes goes on writing', () => {
   });
 });
 
-/** Reads at whoever serves of these, again and again; gives those that were answered with less than had been told before. */
+/** Reads repeatedly from whichever of these replicas serves, and returns the stale reads. */
 function staleReads(walk: Walk, at: (seconds: number, act: () => void) => void, of: () => readonly number[]): string[] {
   const played = inside(walk);
   const client = 'f'.repeat(32) as ClientId;

@@ -5,7 +5,7 @@ import { byteMachine, type ByteState } from './byte-machine.ts';
 import { request } from './replica-alone.ts';
 import { TestDisk } from './test-disk.ts';
 
-// A cluster of one has nobody to repair it: what is damaged is made again of what is left, or named.
+// A sole replica has no peer to repair it. It rebuilds damaged data from what remains, or names it in an error.
 
 const interval = 4;
 
@@ -91,7 +91,7 @@ function grown(
   return { node, before: replicaStatus(replica) };
 }
 
-test('its only checkpoint is damaged and its log is whole: it makes the state again, and the checkpoint', () => {
+test('a sole replica with a damaged checkpoint and an intact log rebuilds the state and the checkpoint', () => {
   const { node, before } = grown(interval + 2);
   expect(before).toMatchObject({ status: 'normal', applied: interval + 2, checkpoint: interval });
   node.disk.checkpoints.damage();
@@ -106,7 +106,7 @@ test('its only checkpoint is damaged and its log is whole: it makes the state ag
   expect(node.marks).not.toContain('checkpoint-damaged');
 });
 
-test('both checkpoints are damaged, and the log begins behind the older one: it says so, and what can be done', () => {
+test('with both checkpoints damaged and the log trimmed, the error gives the problem and the remedy', () => {
   const { node } = grown(2 * interval + 2);
   const [newer, older] = node.disk.superblock.checkpoints;
   expect([newer?.header.op, older?.header.op]).toEqual([2 * interval, interval]);
@@ -114,14 +114,14 @@ test('both checkpoints are damaged, and the log begins behind the older one: it 
   expect(() => node.boot()).toThrow(/checkpoint at op 8 and at op 4.*op 3 of the log is missing.*kimberlite restore/);
 });
 
-test('an op that the state would have to be made of is damaged: it is named beside the checkpoint', () => {
+test('a damaged op that the rebuild needs is named in the error beside the checkpoint', () => {
   const { node } = grown(interval + 2);
   node.disk.checkpoints.damage();
   node.disk.slot(2).body = 'bad';
   expect(() => node.boot()).toThrow(/checkpoint at op 4.*op 2 of the log is missing or damaged/);
 });
 
-test('a committed op is gone without a trace, and so is the next, which would have named it: it is named all the same', () => {
+test('a missing committed op is named in the error, even if the next op is missing too', () => {
   const { node } = grown(pipelineMax + interval, 1000);
   node.disk.slots.delete(interval);
   node.disk.slots.delete(interval + 1);

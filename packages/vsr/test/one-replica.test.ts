@@ -39,7 +39,7 @@ const request = (client: ClientId, session: number, number: number, text: string
   body: bytesOf(text),
 });
 
-test('a request that stands in the log twice takes effect once', () => {
+test('a request that is in the log twice takes effect once', () => {
   const client = clientId('a'.repeat(32));
   const put = request(client, 1, 1, 'put');
   const requests = new Map([
@@ -75,7 +75,7 @@ test('installing a log leaves fault marks where they are: what is damaged is not
   ]);
 });
 
-test('what nothing could be told of after a boot is not nacked when the log turns out to have an op there', () => {
+test('a slot that was undecided at boot is not nacked when the log turns out to have an op there', () => {
   const prepares = chain(1, 2);
   const slots = prepares.slice(0, 1).map((prepare) => slot(prepare, 'durable'));
   const node = replicaOfThree({ self: 0, durable: { view: 1 }, slots, undecided: [2] });
@@ -88,14 +88,14 @@ test('what nothing could be told of after a boot is not nacked when the log turn
   expect(said?.suffix.at(-1)).toMatchObject({ op: 2, present: false, nack: false });
 });
 
-test('an op that was prepared after the boot was never behind the damage that the boot found in its slot', () => {
+test('an op prepared after the boot may be nacked, although its slot was undecided at boot', () => {
   const prepares = chain(1, 3);
   const [, two, three] = prepares;
   if (two === undefined || three === undefined) throw new Error('three prepares');
   const slots = prepares.slice(0, 1).map((prepare) => slot(prepare, 'durable'));
   const node = replicaOfThree({ self: 0, durable: { view: 1 }, slots, undecided: [2, 3] });
   node.start();
-  // Its primary had prepared the second when it was asked, and not the third; of that nothing but its header comes here.
+  // When asked, its primary had prepared op 2 but not op 3. Only the header of op 3 arrives here.
   node.hear({ ...startView(1, [two], 1), nonce: 'n' } as Message);
   node.flushed();
   node.hear(startView(1, [two, three], 1));
@@ -160,7 +160,7 @@ function primary() {
   return node;
 }
 
-test('a primary that stops writes nothing behind its last word', () => {
+test('a stopping primary emits no write after its stopped effect', () => {
   const node = primary();
   node.send({ type: 'stop' });
   node.hear(vote(0, 1));
@@ -199,7 +199,7 @@ test('a candidate far behind what is committed leaves the view to one that can s
   expect(near.replica.viewChange.phase).toBe('installing');
 });
 
-test('a primary whom nobody brings a committed op gives up', () => {
+test('a primary abdicates if no peer supplies a committed op that it lacks', () => {
   const [one, two, three] = chain(1, 3);
   if (one === undefined || two === undefined || three === undefined) throw new Error('three prepares');
   const node = replicaOfThree({ self: 1, durable: { view: 2 }, slots: [slot(one, 'durable')] });
@@ -219,7 +219,7 @@ test('a primary whom nobody brings a committed op gives up', () => {
   expect(backup.replica.view).toBe(5);
 });
 
-test('a backup that slept itself reads what has arrived before it votes against the primary', () => {
+test('a backup that was stalled reads pending messages before it votes against the primary', () => {
   const node = replicaOfThree({ self: 0, durable: { view: 1 } });
   const due = node.start().find((e) => e.type === 'set-timer' && e.timer === 'heartbeat-timeout');
   if (due?.type !== 'set-timer') throw new Error('no heartbeat timeout is set');
@@ -236,7 +236,7 @@ test('a backup that slept itself reads what has arrived before it votes against 
   ]);
 });
 
-test('a backup is more patient once a prepare has come too late, of a view that it has left', () => {
+test('a backup lengthens its timeout after a late prepare from a view that it has left', () => {
   const [one] = chain(1, 1) as [Prepare];
   const patience = (wasLate: boolean): number => {
     const node = replicaOfThree({ self: 0, durable: { view: 2 } });
@@ -251,7 +251,7 @@ test('a backup is more patient once a prepare has come too late, of a view that 
   expect(patience(true)).toBeGreaterThan(0.8 * defaultTiming.heartbeatTimeoutCeilingMs);
 });
 
-test('damage found in an applied op is repaired, and its slot does not hold the window of headers for ever', () => {
+test('damage in an applied op is repaired, and its slot does not block the header window forever', () => {
   const count = headersKept + 300;
   const long = chain(1, count);
   const node = replicaOfThree({ self: 0, durable: { view: 1 } });
@@ -270,14 +270,14 @@ test('damage found in an applied op is repaired, and its slot does not hold the 
   expect(types(asked)).toEqual(['read-from-log']);
   const found = node.send({ type: 'prepare-read', op, id, prepare: null });
   expect(ofType(found, 'request-prepare')).toMatchObject([{ op, id }]);
-  // Nobody answers for long: memory does not wait for it.
+  // No peer answers for a long time, but the op must still leave memory.
   grow(long.slice(200));
   expect(node.replica.wal.low).toBe(node.replica.applied - headersKept);
   expect(node.replica.wal.entries.size).toBeLessThan(headersKept + 10);
   expect(node.replica.repair.damaged.size).toBe(0);
 });
 
-test('what the log has let go of is not acknowledged, for it may have ended unwritten', () => {
+test('a trimmed op is not acknowledged, because it may never have reached disk', () => {
   const acksOf = (trimmed: number): number => {
     const node = replicaOfThree({ self: 2, durable: { view: 1 } });
     node.start();
@@ -313,7 +313,7 @@ test('damage found in an applied op is rewritten when a peer brings it', () => {
   expect(node.replica.repair.damaged.size).toBe(0);
 });
 
-test('a primary answers a vote in an older view with its own: a replica that missed it would never learn of it', () => {
+test('a primary answers a vote from an older view with the current view', () => {
   const [one] = chain(1, 1) as [Prepare];
   if (one === undefined) throw new Error('a prepare');
   const node = replicaOfThree({ self: 1, durable: { view: 2 }, slots: [slot(one, 'durable')] });
@@ -326,7 +326,7 @@ test('a primary answers a vote in an older view with its own: a replica that mis
   expect(node.replica).toMatchObject({ status: 'normal', view: 4 });
 });
 
-test('a primary that gave up says where it is, or two of them would wait for each other', () => {
+test('an abdicated primary announces its view, so that two of them do not wait for each other', () => {
   const [one, two] = chain(1, 2);
   if (one === undefined || two === undefined) throw new Error('two prepares');
   const node = replicaOfThree({ self: 1, durable: { view: 2 }, slots: [slot(one, 'durable'), slot(two, 'durable')] });
@@ -345,7 +345,7 @@ test('a primary that gave up says where it is, or two of them would wait for eac
   expect(abdicate()).toMatchObject([{ view: 4 }]);
 });
 
-test('a query behind a request of an inherited op sees all of that op: others may have been told of it (pitfall 41)', () => {
+test('a query after a request of an inherited op sees that entire op (pitfall 41)', () => {
   const clients = ['a', 'b'].map((letter) => clientId(letter.repeat(32)));
   const root = rootHeader(cluster, sha256Hasher);
   const of = (after: typeof root, requests: readonly ClientRequest[]): Prepare =>
@@ -382,7 +382,7 @@ test('a query behind a request of an inherited op sees all of that op: others ma
   expect(answers.map(({ body }) => textOf(body))).toEqual(['2 put 1']);
 });
 
-test('a client is sent to the latest view whose log is here, not to one that was only joined (pitfall 32)', () => {
+test('a client is redirected to the latest view whose log is installed, not one only joined (pitfall 32)', () => {
   const [one] = chain(5, 1);
   if (one === undefined) throw new Error('a prepare');
   const node = replicaOfThree({ self: 1, durable: { view: 5, commit: 1 }, slots: [slot(one, 'durable')] });
@@ -409,7 +409,7 @@ test('a client is sent to the latest view whose log is here, not to one that was
   expect(told()).toMatchObject([refused(6, 0)]);
 });
 
-test('a primary fences off nobody whom it hears, and a machine that was fenced off stops (Table H)', () => {
+test('a primary does not fence a reachable replica, and a fenced machine stops (replica replacement, Table H)', () => {
   const [one] = chain(1, 1) as [Prepare];
   if (one === undefined) throw new Error('a prepare');
   const node = replicaOfThree({ self: 1, durable: { view: 2 }, slots: [slot(one, 'durable')] });
@@ -429,7 +429,7 @@ test('a primary fences off nobody whom it hears, and a machine that was fenced o
     },
   ]);
   node.later(2000);
-  // Nobody is fenced off whom the others could not agree on.
+  // No replica is fenced unless the remaining ones can commit the fence.
   expect(ask()).toMatchObject([{ type: 'member-replaced', ticket: 7, result: { ok: false } }]);
   node.hear({ type: 'prepare-ok', from: replicaId(0), view: toView(4), ...said });
   // The clocks agree, or nothing would be prepared.
@@ -452,7 +452,7 @@ test('a primary fences off nobody whom it hears, and a machine that was fenced o
   expect(() => old.hear({ ...fence, commit: toOp(2) })).toThrow(/was replaced by another machine/);
 });
 
-test('whoever is unsure of its head asks everybody when its primary is itself, or does not answer', () => {
+test('a replica unsure of its head asks all peers if it is the primary itself or the primary does not answer', () => {
   const asked = (effects: readonly Effect[]) =>
     effects.flatMap((e) =>
       'message' in e && e.message.type === 'request-start-view' ? [e.type === 'broadcast' ? e.to : [e.to]] : [],

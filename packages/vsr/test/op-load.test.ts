@@ -69,7 +69,7 @@ test('a large bulk request gets an op of its own, and is not passed by small one
   expect(commit().filter(Boolean)).toEqual(['111', '2', '111']);
 });
 
-test('groups take turns at bulk requests, however many clients they have', () => {
+test('groups get bulk ops round-robin, however many clients they have', () => {
   const { send, commit } = primary({ 1: bulk(1, 1), 2: bulk(1, 1), 3: bulk(1, 1), 4: bulk(1, 1), a: bulk(2, 1) });
   send('12341234');
   send('aa');

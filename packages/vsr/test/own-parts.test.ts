@@ -13,9 +13,9 @@ import { chain, cluster, doViewChange, slot, startUs } from './replica-of-three.
 import { replicaWithDisk } from './replica-with-disk.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
 
-// Replica 2 is away. Replica 1 restarts, its checkpoint is damaged; that of replica 0 is too, in another part, so nobody offers one. While
-// replica 1 puts its own together out of what both have, it is the primary, and the last op of its log is written to its disk.
-test('a primary that put its own checkpoint together has acknowledged what became durable meanwhile', () => {
+// Replica 2 is down. Replicas 0 and 1 have checkpoints that are damaged in different parts, so neither offers one.
+// Replica 1 restarts and assembles its own from both. Meanwhile it is the primary, and its last op reaches its disk.
+test('a primary that reassembled its checkpoint acknowledges the ops that became durable meanwhile', () => {
   const prepares = chain(1, 50);
   const other = replicaWithDisk({ self: 0, checkpointInterval: 48 });
   other.apply(prepares.slice(0, 48));

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { type MemberChange } from '../src/index.ts';
 import { optionsFor, Walk } from './walk.ts';
 
-// A number is given to another machine while the one that had it is away, and does not know that it was removed.
+// A replica number is reassigned while its previous machine is down and does not know that it was removed.
 
 const quiet = { drop: 0, duplicate: 0, crashEvery: 0, cutEvery: 0, pauseEvery: 0, loseEvery: 0, changeEvery: 0 };
 const calm = { ...quiet, flipEvery: 0, rot: 0, crashAll: 0, ambush: 0, upgrades: false as const };
 
-test.each([1, 2, 3])('a machine whose number another one has is told so when it comes back, and stops (%i)', (seed) => {
+test.each([1, 2, 3])('a replaced machine that returns is notified and stops (%i)', (seed) => {
   const sizes = { replicas: 4, clients: 2, requestsPerClient: 60, troubleSeconds: 8, checkpointInterval: 8 };
   const walk = new Walk({ ...optionsFor(seed), ...calm, ...sizes });
   const at = (seconds: number, act: () => void): void => walk.agenda.add(walk.nowUs + seconds * 1e6, act);

@@ -20,7 +20,7 @@ const large = new Uint8Array(1_048_576);
 
 const gapClients = ['1', '2', '3', '4', '5', '6', '7', '8', '9'];
 
-test('requests whose predecessor never comes do not keep the queue from others', () => {
+test('requests whose predecessor never arrives do not block the queue for other clients', () => {
   const node = alone();
   const sessions = gapClients.map((client) => register(node, client));
   const honest = register(node, 'a');
@@ -36,7 +36,7 @@ test('requests whose predecessor never comes do not keep the queue from others',
   expect(node.replies.at(-1)).toMatchObject({ type: 'outcome', session: honest, number: 1 });
 });
 
-test('a floor above them lets go of what waited below', () => {
+test('a higher floor releases the requests that waited below it', () => {
   const node = alone();
   const session = register(node, '1');
   node.send({ type: 'client-requests', requests: [request('1', session, 3), request('1', session, 4)] });
@@ -47,8 +47,8 @@ test('a floor above them lets go of what waited below', () => {
   expect(node.replica.intake.queuedBytes).toBe(0);
 });
 
-// Its caller had given up the predecessor, which was refused: the next one waited for it until its own time was over.
-test('a request that waited is taken once it says that its predecessor will not come', () => {
+// The caller gave up on the refused predecessor. Its successor must not wait for it until its own timeout.
+test('a waiting request is admitted once its floor shows that its predecessor will not come', () => {
   const node = alone();
   const session = register(node, '1');
   node.send({ type: 'client-requests', requests: [request('1', session, 2)] });
@@ -59,7 +59,7 @@ test('a request that waited is taken once it says that its predecessor will not 
   expect(node.replica.intake.queuedCount).toBe(0);
 });
 
-test('outcomes nobody fetches cost their own session, not the memory and not the others', () => {
+test('unfetched outcomes affect only their own session, and their memory is bounded', () => {
   const node = alone({ ...byteMachine, apply: (state, r) => ({ ...byteMachine.apply(state, r), reply: large }) });
   const hog = register(node, '1');
   const honest = register(node, '2');
@@ -70,7 +70,7 @@ test('outcomes nobody fetches cost their own session, not the memory and not the
     expect(node.replica.clientTable.outcomeBytes).toBeLessThanOrEqual(sessionTableBytesMax);
   }
   node.send({ type: 'client-requests', requests: [request('1', hog, enough + 1)] });
-  // Its client learns first that this very transmission came to nothing.
+  // The client first learns that this transmission had no effect.
   expect(node.replies.slice(-2)).toMatchObject([
     { type: 'refused', session: hog, number: enough + 1 },
     { type: 'evicted', session: hog },
@@ -79,12 +79,12 @@ test('outcomes nobody fetches cost their own session, not the memory and not the
   expect(node.replies.at(-1)).toMatchObject({ type: 'outcome', session: honest, number: 1 });
 });
 
-test('one client alone cannot fill the queue: there is room for whoever comes next', () => {
+test('one client cannot fill the queue, so the next client is still admitted', () => {
   const node = alone({ ...byteMachine, apply: (state) => ({ state, reply: new Uint8Array(0), effects: [] }) });
   const hog = register(node, '1');
   const honest = register(node, 'a');
   const sized = (number: number, bytes: number) => ({ ...request('1', hog, number), body: new Uint8Array(bytes) });
-  // To the last byte, if it were let in.
+  // These requests would fill the queue to the last byte if they were admitted.
   const headBytes = requestBytes({ body: new Uint8Array(0) });
   const flood = Array.from({ length: 31 }, (_, n) => sized(n + 1, requestBodyBytesMax));
   flood.push(sized(32, requestQueueBytesMax - 31 * (requestBodyBytesMax + headBytes) - headBytes));
@@ -97,7 +97,7 @@ test('one client alone cannot fill the queue: there is room for whoever comes ne
   });
 });
 
-test('who asks for one thing is in the next prepare, however much others have asked for before', () => {
+test('a single request gets into the next prepare, however much other clients have queued', () => {
   const node = alone();
   const floods = ['1', '2', '3', '4', '5', '6', '7'].map((client) => ({ client, session: register(node, client) }));
   const honest = register(node, 'a');
@@ -121,7 +121,7 @@ describe('what fits into one prepare', () => {
   const names = (requests: readonly ClientRequest[]): readonly string[] =>
     requests.map(({ client, number }) => `${client[0]}${number}`);
 
-  test('all of it, as it came, while there is room', () => {
+  test('all requests, in arrival order, while there is capacity', () => {
     const queue = [sized('1', 1, 10), sized('2', 1, 10), sized('1', 2, 10)];
     expect(takeFairBatch(queue)).toEqual({ batch: queue, rest: [] });
   });
@@ -133,7 +133,7 @@ describe('what fits into one prepare', () => {
     expect(turn.batch.length + turn.rest.length).toBe(4_002);
   });
 
-  test('clients take turns where not even one request of each fits, and those of one stay in order', () => {
+  test('clients are served round-robin when not even one request of each fits, each in its own order', () => {
     const half = prepareBodyBytesMax / 2 - 1_000;
     let queue = ['1', '2', '3', '4', '5'].flatMap((client) => many(client, 2, half));
     const turns: (readonly string[])[] = [];
@@ -151,14 +151,14 @@ describe('what fits into one prepare', () => {
     ]);
   });
 
-  test('one that is as large as may be goes alone', () => {
+  test('a request of the maximum size gets its own prepare', () => {
     const largest = [sized('1', 1, requestBodyBytesMax), sized('2', 1, requestBodyBytesMax)];
     expect(names(takeFairBatch(largest).batch)).toEqual(['11']);
   });
 });
 
-// As many as may wait would take eight gigabytes.
-test('large queries wait only as far as their bytes have room, and small ones beside them', () => {
+// The maximum number of waiting queries would take eight gigabytes at this size.
+test('large queries wait only up to the byte limit, and small ones still fit beside them', () => {
   const node = alone();
   const asked = (number: number, body: Uint8Array): ClientQuery => {
     const { client, session } = request('1', 0, 0);

@@ -2,8 +2,8 @@ import { type RandomState, randomInt, randomPick, seedRandom } from '@kimberlite
 import { expect, test } from 'vitest';
 import { optionsFor, Walk } from './walk.ts';
 
-// As in walk.slow.test.ts, and prepares rot on running replicas, whichever they are: each while another voter has it, or while
-// most voters have a checkpoint behind it; and of a checkpoint another has one as new. That is all the protocol needs to come right again.
+// Like walk.slow.test.ts, but prepares are corrupted on any running replica while another voter has them or most voters
+// have a later checkpoint. A checkpoint is corrupted only if a peer has one as new. That suffices for recovery.
 
 const from = Number(process.env['WALK_FROM'] ?? 1040);
 const count = Number(process.env['WALK_COUNT'] ?? 40);
@@ -40,7 +40,7 @@ class RottingWalk extends Walk {
     const op = randomPick(this.own, randomInt(this.own, 0, 1) === 0 ? ops : ops.slice(-8));
     const slot = node.disk.slot(op);
     const { body } = slot;
-    // One record at a time: with both gone nobody knows what was there.
+    // One record at a time: with both gone, the slot's contents would be unknown.
     if (body === null || body === 'bad' || slot.header === null || slot.header === 'bad') return;
     const isElsewhere = this.nodes.some((other) => other !== node && other.disk.read(op, body.header.id) !== null);
     if (!isElsewhere && this.nodes.filter((each) => isPast(each, op)).length * 2 <= this.nodes.length) return;
@@ -66,13 +66,13 @@ type Node = Walk['nodes'][number];
 const wholeCheckpoints = ({ disk }: Node) =>
   [...disk.checkpoints.stored.values()].filter(({ parts }) => parts.every((part) => part !== null));
 
-/** Whether it has a checkpoint at this op or behind it, and names it. */
+/** Whether its superblock names a checkpoint at or after this op. */
 const isPast = (node: Node, op: number): boolean =>
   node.disk.superblock.checkpoints.some(
     ({ header, checksum }) => header.op >= op && wholeCheckpoints(node).some(({ ref }) => ref.checksum === checksum),
   );
 
-test('walks in which prepares rot on any running replica: nothing is lost, and all come right in the end', {
+test('random runs that corrupt prepares on any running replica lose nothing, and all replicas recover', {
   timeout: 3_600_000,
 }, () => {
   const failed: string[] = [];

@@ -5,11 +5,11 @@ import { systemRequest } from '../src/protocol/system-op.ts';
 import { chain, prepareOf, replicaOfThree } from './replica-of-three.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
 
-// What a replica writes again while it makes its state anew has to be what it was.
+// A checkpoint that a replica rewrites while rebuilding its state must equal the original.
 
 const fence: ClientRequest = systemRequest(sha256Hasher, { type: 'fence', replica: 2, incarnation: 1 });
 
-test('a checkpoint that is written again knows nothing of a fence that came behind it', () => {
+test('a rebuilt checkpoint does not include a fence from a later op', () => {
   const node = replicaOfThree({ self: 0, durable: { view: 1 }, checkpointInterval: 4 });
   const prepares = chain(1, 10, undefined, new Map([[10, [fence]]]));
   const disk = new TestCheckpoints();

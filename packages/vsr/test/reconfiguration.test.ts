@@ -20,7 +20,7 @@ import {
 import { systemRequest } from '../src/protocol/system-op.ts';
 import { chain, cluster, doViewChange, messages, ofType, replicaOfThree, startView, vote } from './replica-of-three.ts';
 
-// The group of three becomes another, seen from one replica whose peers are played by hand.
+// Reconfiguration of a group of three, seen from one replica whose peers are scripted.
 
 type Node = ReturnType<typeof replicaOfThree>;
 
@@ -94,7 +94,7 @@ describe('at the primary', () => {
       effect.type === 'broadcast' && effect.message.type === 'new-epoch' ? effect.to : [],
     );
     expect([...told].sort()).toEqual([0, 2, 3]);
-    // One superblock write has view, log view and group; before it is done nothing speaks for the new view.
+    // One superblock write holds view, log view and group. No message of the new view is sent before it finishes.
     expect(done.find((effect) => effect.type === 'flush-to-disk')?.state).toMatchObject({
       view: viewsPerEpoch + 1,
       logView: viewsPerEpoch,
@@ -103,7 +103,7 @@ describe('at the primary', () => {
     expect(messages(done).filter((m) => 'view' in m && m.view >= viewsPerEpoch)).toEqual([]);
   });
 
-  test('behind the last op of an epoch nothing is prepared', () => {
+  test('nothing is prepared after the last op of an epoch', () => {
     const node = primary();
     const asked = change(node, add);
     const again = change(node, { type: 'remove', replica: 0 });
@@ -121,12 +121,12 @@ describe('at the primary', () => {
     expect(node.replica.head).toBe(preparedIn(asked).header.op);
   });
 
-  test('a change that the next primary may commit is not said to have been refused', () => {
+  test('a change that the next primary may commit is not reported as refused', () => {
     const node = primary();
     const asked = change(node, add);
     const left = node.hear(doViewChange(2, 2, 1, [preparedIn(asked)], 0));
     expect(resultOf(left)).toMatchObject({ ok: false });
-    // `again` in an answer is the primary's word that the members stay as they are.
+    // `again` in an answer is the primary's promise that the membership is unchanged.
     expect(resultOf(left)).not.toHaveProperty('again');
   });
 
@@ -152,7 +152,7 @@ describe('at the primary', () => {
     expect(result?.ok === false ? result.reason : '').toMatch(reason);
   });
 
-  test('the only one with a vote is told to give one to another first: nobody could take over from it', () => {
+  test('removing the only voter is refused with the advice to promote another replica first', () => {
     const node = primary();
     node.replica.group = { ...node.replica.group, voters: [1], standbys: [0, 2] };
     const refused = resultOf(change(node, { type: 'replace', replica: 1, by: 0 }));
@@ -161,7 +161,7 @@ describe('at the primary', () => {
     );
   });
 
-  test('nobody leaves whose clock the others need to agree on the time: nothing could be written after it, not even another change', () => {
+  test('a replica cannot leave if the rest need its clock to agree on the time', () => {
     const node = primary();
     const hour = 3_600_000_000;
     node.later(5000);
@@ -175,7 +175,7 @@ describe('at the primary', () => {
     expect(resultOf(change(node, { type: 'remove', replica: 2 }, true))).toMatchObject({ ok: true });
   });
 
-  test('what would cost the quorum is refused until those who would vote are heard', () => {
+  test('a change that would lose the quorum is refused until the new voters are reachable', () => {
     const node = primary();
     node.later(5000);
     node.hear(heartbeatOk(node, 2));
@@ -198,8 +198,8 @@ function boundaryTo(group: Partial<Group>, before: readonly Prepare[] = []) {
   return { prepare, membership, told: { type: 'new-epoch' as const, from: replicaId(1), membership } };
 }
 
-describe('at the others', () => {
-  test('whoever is told of an epoch is where those are who applied its first op, and asks for what it lacks', () => {
+describe('at the other replicas', () => {
+  test('a replica notified of a new epoch moves to its start, and asks for what it lacks', () => {
     const node = replicaOfThree({ self: 0, durable: { view: 1 } });
     node.start();
     const { prepare, told } = boundaryTo({ voters: [1, 2, 0], standbys: [3] });
@@ -210,7 +210,7 @@ describe('at the others', () => {
     expect(sent).toMatchObject({ logView: viewsPerEpoch, head: 1, commit: 1, suffix: [{ id: prepare.header.id }] });
   });
 
-  test('an old epoch is answered, and moves nobody', () => {
+  test('a message from an old epoch is answered with the new epoch and changes no view', () => {
     const node = replicaOfThree({ self: 0, durable: { view: 1 } });
     node.start();
     node.hear(boundaryTo({ voters: [1, 2, 0], standbys: [3] }).told);
@@ -226,7 +226,7 @@ describe('at the others', () => {
     ]);
   });
 
-  test('a message of an epoch that is not known here is a question for it', () => {
+  test('a message from an unknown epoch triggers a request_start_view', () => {
     const node = replicaOfThree({ self: 0, durable: { view: 1 } });
     node.start();
     const effects = node.hear(vote(2, viewsPerEpoch * 4 + 2));
@@ -302,7 +302,7 @@ describe('at the others', () => {
     expect(gone.map(({ type }) => type)).toEqual(['removed', 'stopped']);
   });
 
-  test('what a machine had is not taken for what another has that got its number, however much was missed between', () => {
+  test('checkpoints reported by a previous incarnation are forgotten, even across skipped epochs', () => {
     const node = primary();
     const checkpoint = { op: toOp(0), checksum: '1'.repeat(32) as never };
     for (const from of [0, 2]) node.hear({ ...heartbeatOk(node, from), checkpoint } as Message);

@@ -23,7 +23,7 @@ import {
 } from '../src/index.ts';
 import { byteMachine } from './byte-machine.ts';
 
-// One replica of three, its peers and its disk played by hand: what it must not do, and when.
+// One replica of three, with scripted peers and a scripted disk.
 
 export const cluster = clusterId('ab'.repeat(16));
 export const startUs = 1_700_000_000_000_000;
@@ -60,7 +60,7 @@ export interface Start {
   readonly suffix?: readonly Prepare[];
   readonly slots?: readonly RecoveredSlot[];
   readonly headCertain?: boolean;
-  /** Slots above the head of which nothing can be told. */
+  /** Slots above the head whose contents recovery cannot determine. */
   readonly undecided?: readonly number[];
   readonly checkpointInterval?: number;
   readonly stateMachine?: typeof byteMachine;

@@ -3,14 +3,14 @@ import type { Effect, Event } from '../src/index.ts';
 import { prepareOf, replicaOfThree } from './replica-of-three.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
 
-/** A backup of view 1 whose disk answers at once, as far as it has room; `elsewhere` answers what is not for the disk. */
+/** A backup of view 1 whose disk answers at once while it has space. `elsewhere` handles the other effects. */
 export function replicaWithDisk(options: {
   readonly self: number;
   readonly checkpointInterval: number;
   readonly elsewhere?: (effect: Effect) => Event | null;
-  /** The last op for which the log has room. */
+  /** The last op that fits in the log. */
   readonly logEnds?: number;
-  /** How many checkpoints there is room for. */
+  /** How many checkpoints fit on the disk. */
   readonly checkpointsMax?: number;
 }) {
   const { self, checkpointInterval, elsewhere = () => null, logEnds = Infinity, checkpointsMax = Infinity } = options;
@@ -69,7 +69,7 @@ export function replicaWithDisk(options: {
     /** Checkpoints that it has written. */
     refs,
     settle,
-    /** It hears prepares, and that they are committed; a quorum has its newest checkpoint alike. */
+    /** Delivers and commits the prepares, and reports that a quorum has its newest checkpoint. */
     apply: (prepares: readonly Prepare[]): void => {
       for (const prepare of prepares) settle(node.hear(prepareOf(1, prepare, prepare.header.op)));
       const newest = refs.at(-1);

@@ -11,7 +11,7 @@ import { defaultTiming, type Effect, type Message } from '../src/index.ts';
 import { nextToAsk } from '../src/retransmission/policy.ts';
 import { chain, doViewChange, ofType, replicaOfThree, slot, startUs, startView } from './replica-of-three.ts';
 
-// On a slow line an answer may take any time: what is sent a second time by the clock alone only stands behind it.
+// On a slow connection an answer may take any time. A resend triggered only by a timer would just queue behind it.
 
 type Node = ReturnType<typeof replicaOfThree>;
 
@@ -61,8 +61,8 @@ describe('a backup that is behind', () => {
     expect(counts).toEqual([4, 4, 0, 0, 0, 0, 0, 4, 0]);
   });
 
-  // As many as are allowed at once were lost together, with the line that carried them.
-  test('asks for as many again', () => {
+  // A full window of requests was lost together with its connection.
+  test('asks again for the same number of prepares', () => {
     const { node, effects } = behind(chain(1, 90), 90);
     node.later(soon);
     pinged(node, [0, 1]);
@@ -116,7 +116,7 @@ describe('a backup that is behind', () => {
     });
   });
 
-  test('gets its checkpoint over a line that takes six seconds for a part', () => {
+  test('gets its checkpoint over a connection that takes six seconds per part', () => {
     const prepares = chain(1, 60);
     const checksum = 'cd'.repeat(16) as Checksum;
     const [at] = prepares.slice(47) as [Prepare];
@@ -141,7 +141,7 @@ describe('a backup that is behind', () => {
   });
 });
 
-describe('a primary with an op that nobody has acknowledged', () => {
+describe('a primary with an unacknowledged op', () => {
   function primary(): Node {
     const [one] = chain(1, 1) as [Prepare];
     const node = replicaOfThree({ self: 1, durable: { view: 2 }, slots: [slot(one, 'durable')] });
@@ -166,14 +166,14 @@ describe('a primary with an op that nobody has acknowledged', () => {
     node.hear({ type: 'heartbeat-ok', from: replicaId(from), view: toView(4), number, ...said });
   };
 
-  test('sends it again to whoever has answered a later heartbeat', () => {
+  test('resends it to each backup that has answered a later heartbeat', () => {
     const node = primary();
     expect(sentAgain(node)).toEqual([]);
     answer(node, 2, beat(node));
     expect([sentAgain(node), sentAgain(node)]).toEqual([[2], []]);
   });
 
-  test('and to one that takes a second to answer, though another answers at once and acknowledges nothing', () => {
+  test('resends it to a backup that takes a second to answer, although another answers at once without an ack', () => {
     const node = primary();
     let again = 0;
     for (let i = 0; i < 100; i++) {
@@ -185,7 +185,7 @@ describe('a primary with an op that nobody has acknowledged', () => {
     expect(again).toBeGreaterThan(10);
   });
 
-  test('and where its clock is outvoted and it sends no heartbeats', () => {
+  test('resends it even when its clock is outvoted and it sends no heartbeats', () => {
     const node = primary();
     const ahead = 10_000_000;
     node.later(soon);
@@ -196,7 +196,7 @@ describe('a primary with an op that nobody has acknowledged', () => {
 });
 
 // Of five, 1 and 2 hold an op that the new primary lacks, and 1 has died since it said so: a view change waits for this.
-test('when the first who has something does not answer, the next who has it is asked, and not one who has not', () => {
+test('if the first peer that has an item does not answer, the next peer that has it is asked', () => {
   const { replica } = replicaOfThree({ self: 0 });
   replica.group = { ...replica.group, voters: [0, 1, 2, 3, 4] };
   const first = nextToAsk(replica, [1, 2, 3, 4], 0, []);

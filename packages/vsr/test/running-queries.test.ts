@@ -116,7 +116,7 @@ test('cancelling stops the named queries of that client, or all of them', () => 
   expect([answers(), node.replica.armed.has('answer')]).toEqual([[], false]);
 });
 
-test('running queries are refused when the state is in doubt, and a copy of the replica starts them again', () => {
+test('running queries are refused when the state may have diverged, and a clone of the replica restarts them', () => {
   const { node, ask, steps } = replicaWithLongQueries();
   ask(1);
   expect(cloneReplica(node.replica).reading.answering).toMatchObject({ count: 1, running: { size: 0 } });

@@ -21,7 +21,7 @@ function backup() {
 
 const asked = (effects: readonly Effect[]) => ofType(effects, 'request-prepare').map(({ op }) => op as number);
 
-test('a damaged prepare below the memory of the log is asked for by its id until it comes, and written once', () => {
+test('a damaged prepare that is no longer in memory is requested by id until it arrives, and written once', () => {
   const node = backup();
   // As after very many ops: nothing up to here is in memory.
   node.replica.wal.low = 3;
@@ -41,15 +41,15 @@ test('a damaged prepare below the memory of the log is asked for by its id until
   expect(node.replica.repair.scrub.prepares.size).toBe(0);
 });
 
-test('one that the log no longer needs is let go', () => {
+test('a damaged prepare that the log no longer needs is dropped', () => {
   const node = backup();
   node.replica.wal.low = 3;
   node.replica.checkpointing.trimmed = 2;
   expect(asked(node.send({ type: 'damage-found', op: toOp(2), id: two.header.id }))).toEqual([]);
 });
 
-// All of them are found in one turn, and it hears nobody before it has taken note of the last.
-test('a file of the log that is gone takes no minute to be taken note of', () => {
+// All are found in one step, and the replica receives no messages until it has recorded the last.
+test('the damage from a lost log file is recorded within 20 seconds', () => {
   const many = chain(1, 25_000);
   const { node, apply } = replicaWithDisk({ self: 2, checkpointInterval: 1_000_000 });
   apply(many);
@@ -61,7 +61,7 @@ test('a file of the log that is gone takes no minute to be taken note of', () =>
   expect(node.replica.repair.scrub.prepares.size + node.replica.repair.damaged.size).toBe(20_900);
 });
 
-test('a replica alone writes again what it still has in memory', () => {
+test('a sole replica rewrites a damaged prepare that it still has in memory', () => {
   const node = alone();
   const session = register(node, 'a');
   node.send({ type: 'client-requests', requests: [request('a', session, 1)] });
@@ -74,8 +74,8 @@ test('a replica alone writes again what it still has in memory', () => {
   expect(node.replica.wal.slots.get(op)).toMatchObject({ durable: id, faulty: false });
 });
 
-// Nobody else has it, and the state that was made of it is whole: a checkpoint of that, and the log is needed from there on alone.
-test('and of what it has no longer in memory it takes a checkpoint, so that no start will want it', () => {
+// No peer has the prepare, but the state is intact. After a checkpoint, the log is needed only from there on.
+test('a sole replica checkpoints past a damaged prepare that is no longer in memory', () => {
   const node = alone();
   const session = register(node, 'a');
   for (let number = 1; number <= 100; number++) {
@@ -131,7 +131,7 @@ test('the damaged parts of a checkpoint are fetched, one after another; then it 
   expect(ofType(node.hear({ type: 'request-checkpoint', from: replicaId(2) }), 'checkpoint-offer')).toHaveLength(1);
 });
 
-test('where nobody has it, it is left to the checkpoint that follows', () => {
+test('a damaged checkpoint that no peer has is left for the next checkpoint to replace', () => {
   const node = withCheckpoint();
   node.send({ type: 'checkpoint-damaged', ref });
   for (let i = 0; i < 20; i++) node.hear(part(manifest, null, i % 2 === 0 ? 0 : 2));

@@ -80,7 +80,7 @@ function dvc(headers: Map<string, PrepareHeader>, s: Sketch): DoViewChangeMessag
 const choose = (headers: Map<string, PrepareHeader>, replicaCount: number, sketches: readonly Sketch[]): Selection =>
   select({ dvcs: sketches.map((s) => dvc(headers, s)), replicaCount, quorums: quorumsOf(replicaCount), pipelineMax });
 
-describe('Table B', () => {
+describe('log selection (Table B)', () => {
   const h = chain('1.1', '2.1', '3.1', '4.1');
 
   test('waits for a view-change quorum', () => {
@@ -100,7 +100,7 @@ describe('Table B', () => {
     expect(s).toMatchObject({ type: 'chosen', head: 0, commit: 0, suffix: [] });
   });
 
-  test('keeps what one replica of the quorum holds and nobody else can disprove', () => {
+  test('keeps an op that one replica of the quorum holds and the others cannot disprove', () => {
     const s = choose(h, 3, [
       { from: 0, logView: 1, commit: 1, suffix: ['1.1:p', '2.1:p'] },
       { from: 1, logView: 1, commit: 1, suffix: ['1.1:p'] },
@@ -116,7 +116,7 @@ describe('Table B', () => {
     expect(s).toMatchObject({ type: 'chosen', head: 2 });
   });
 
-  test('a head that nobody heard can name is waited for', () => {
+  test('waits if no reporting replica can name the head', () => {
     const nameless = [
       { from: 0, logView: 1, commit: 2, suffix: ['2:', '?3.1:n'] },
       { from: 1, logView: 1, commit: 1, suffix: ['1.1:p'] },
@@ -186,7 +186,7 @@ describe('Table B', () => {
     expect(s).toMatchObject({ type: 'chosen', head: 1 });
   });
 
-  test('nothing at or below a known commit number is truncated, whoever knows it', () => {
+  test('never truncates at or below a commit number that any replica reports', () => {
     const s = choose(h, 3, [
       { from: 0, logView: 1, commit: 3, suffix: ['3.1:', '4.1:n'] },
       { from: 1, logView: 1, commit: 1, suffix: ['1.1:p', '2.1:p', '3.1:n'] },

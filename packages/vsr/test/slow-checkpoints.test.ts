@@ -46,7 +46,7 @@ function backup(self: number) {
   };
 }
 
-test('the log of a replica whose checkpoints always come too late is let go of all the same', () => {
+test('the log is trimmed even if the checkpoints of the replica always finish too late', () => {
   const [quick, slow] = [backup(2), backup(0)];
   let stable: CheckpointMark | null = null;
   let longest = 0;
@@ -64,7 +64,7 @@ test('the log of a replica whose checkpoints always come too late is let go of a
   expect(longest).toBeLessThan(20 * interval);
 });
 
-test('a replica that comes past a checkpoint which a quorum has already does not wait for its own', () => {
+test('a replica that passes a checkpoint which a quorum already has does not wait for its own', () => {
   const [quick, slow] = [backup(2), backup(0)];
   const marks: CheckpointMark[] = [];
   for (let op = 1; op <= 3 * interval; op++) {

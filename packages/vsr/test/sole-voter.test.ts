@@ -106,7 +106,7 @@ function soleVoter(
   return { replica, send, sent };
 }
 
-test('a standby that asks for an op which has rotted does not stop the only voter, whose state has it', () => {
+test('a standby that asks for a corrupt op does not stop the only voter, which has applied it', () => {
   const { replica, send } = soleVoter();
   const { op, id } = rotten;
   send({ type: 'message', message: { type: 'request-prepare', from: replicaId(1), op, id } });
@@ -120,7 +120,7 @@ test('the only voter asks its standby for what it finds damaged', () => {
   expect(sent).toContainEqual(expect.objectContaining({ type: 'request-prepare', op }));
 });
 
-test('and at its start it waits for what its standby has, instead of refusing it', () => {
+test('at startup, the only voter waits for a damaged op that its standby has instead of refusing to start', () => {
   const { replica } = soleVoter([], [], 'faulty');
   expect(replica.wal.slots.get(rotten.op)).toMatchObject({ durable: rotten.id, faulty: false });
 });
@@ -130,16 +130,16 @@ test('an op that is found damaged while the log is replayed, and is in memory, i
   expect(soleVoter([], [{ type: 'damage-found', op, id }]).replica.applied).toBe(100);
 });
 
-test('damage far behind the head hides nothing, since it appends in order; right behind it, it may', () => {
+test('damaged slots far past the head are harmless, but one right after it may hide a prepare', () => {
   expect(soleVoter([102, 103]).replica.intake.serving).toBe(true);
   expect(() => soleVoter([101])).toThrow(/slot of op 101 is damaged and may have held a prepare/);
 });
 
-test('who has to begin anew is told that the standby has what was committed, perhaps more than any backup', () => {
+test('the error for an unrecoverable voter advises a restore from the directory of the standby', () => {
   expect(() => soleVoter([101])).toThrow(/"kimberlite restore" to start .* from the directory of standby replica 1/);
 });
 
-// It cannot read its own, and of the log below nothing is left; or an op of its log is damaged, which its standby has let go of.
+// Its own checkpoint is unreadable and the log below is gone, or it has a damaged op that its standby has trimmed.
 test.each([48, 0])('the only voter goes on from the checkpoint of its standby (own one at op %i)', (checkpoint) => {
   const from = replicaId(1);
   const log = chain(1, 60);

@@ -71,7 +71,7 @@ function trimmedAfterFetching(stable: boolean) {
   settle(node.hear(startView(1, prepares.slice(-1 - pipelineMax), 52)));
   const said = { number: 1, commit: toOp(52), round: 0, report: null, stable: null, trimmed: toOp(48) };
   settle(node.hear({ type: 'heartbeat', from, view: toView(1), ...said }));
-  // Nobody vouches for it: it is asked for again and again before it is taken.
+  // No second replica confirms the checkpoint, so it is requested repeatedly before it is accepted.
   for (let round = 0; !stable && round < 8; round++) settle(node.send({ type: 'timer', timer: 'sync' }));
   const [first] = named;
   if (first === undefined) throw new Error('a superblock that names it');
@@ -85,11 +85,11 @@ function trimmedAfterFetching(stable: boolean) {
   return { running: node.replica.checkpointing.trimmed, restarted: restarted.trimmed };
 }
 
-test('killed right after it has fetched a checkpoint it knows where its log begins', () => {
+test('a replica killed right after fetching a checkpoint knows where its log begins', () => {
   expect(trimmedAfterFetching(true)).toEqual({ running: 48, restarted: 48 });
 });
 
-test('so it does after one that only the primary had', () => {
+test('it also knows where its log begins if only the primary had that checkpoint', () => {
   expect(trimmedAfterFetching(false)).toEqual({ running: 48, restarted: 48 });
 });
 
@@ -119,11 +119,11 @@ function asksForCheckpoint(op: number, isHeard = true): number {
   return asked;
 }
 
-test('a backup whose next op nobody can read any more goes on from a checkpoint behind it', () => {
+test('a backup whose next op no replica can read continues from a later checkpoint', () => {
   // Often enough to take one that the primary has alone.
   expect(asksForCheckpoint(48)).toBeGreaterThan(6);
   expect(asksForCheckpoint(0)).toBe(0);
-  // Nobody hears what it asks for.
+  // Its requests are lost.
   expect(asksForCheckpoint(48, false)).toBe(0);
 });
 
@@ -152,7 +152,7 @@ test('standbys are in no checkpoint quorum', () => {
   expect([vouches(3), vouches(4), vouches(2)]).toEqual([false, false, true]);
 });
 
-test('started again before its first state is there, a replica does not go through all the ops that it lacks', () => {
+test('a replica restarted before it has any state does not iterate over all the ops that it lacks', () => {
   const before = { cluster, op: 1_000_000, view: 1, parent: 'cd'.repeat(16), timestamp: 1, body: encodeBatch([]) };
   const suffix = chain(1, 1 + pipelineMax, makePrepare(before, sha256Hasher).header);
   const slots = suffix.map((prepare) => slot(prepare, 'missing'));

@@ -15,7 +15,7 @@ function combinations<T extends object>(values: { readonly [K in keyof T]: reado
 
 const both = [false, true] as const;
 
-describe('Table A, row 4', () => {
+describe('view change (Table A, row 4)', () => {
   const all = combinations<Mark>({ here: ['durable', 'memory', 'none', 'blank'], faulty: both });
 
   test('exactly one row matches', () => {
@@ -34,7 +34,7 @@ describe('Table A, row 4', () => {
   });
 });
 
-describe('Table C', () => {
+describe('start-view (Table C)', () => {
   const all = combinations<StartViewFacts>({
     status: ['normal', 'view-change', 'recovering-head'],
     sameView: both,
@@ -52,7 +52,7 @@ describe('Table C', () => {
       if (facts.status === 'normal' && facts.sameView) expect(actionOf(facts)).not.toBe('install');
     }
   });
-  test('recovering head takes its own view only from this boot and only whole', () => {
+  test('a replica recovering its head accepts its own view only if the message is complete and for this boot', () => {
     for (const facts of all) {
       if (facts.status !== 'recovering-head' || !facts.sameView) continue;
       expect(actionOf(facts)).toBe(facts.thisBoot && facts.coversFound ? 'install' : 'ignore');
@@ -60,7 +60,7 @@ describe('Table C', () => {
   });
 });
 
-describe('Table E', () => {
+describe('replica recovery (Table E)', () => {
   const all = combinations<RestartFacts>({ alone: both, settled: both, headCertain: both, primary: both });
 
   test('exactly one row matches', () => {
@@ -74,7 +74,7 @@ describe('Table E', () => {
   });
 });
 
-describe('Table G', () => {
+describe('sessions (Table G)', () => {
   const nothing: SessionFacts = {
     register: false,
     clientKnown: true,
@@ -88,7 +88,7 @@ describe('Table G', () => {
   };
   const rowFor = (facts: Partial<SessionFacts>) => sessionRow({ ...nothing, ...facts });
 
-  test('is total: the last row matches everything, and no row is out of reach', () => {
+  test('the last row matches everything, and every row is reachable', () => {
     const reached = new Set<string>();
     const all = combinations<SessionFacts>({
       register: both,

@@ -11,7 +11,7 @@ import {
 interface StoredCheckpoint {
   readonly ref: CheckpointRef;
   readonly manifest: Uint8Array;
-  /** Null: not here, or rotten. */
+  /** Null if the part is missing or corrupt. */
   readonly parts: (Uint8Array | null)[];
 }
 
@@ -73,7 +73,7 @@ export class TestCheckpoints {
     }
   }
 
-  /** Rot in the newest one. */
+  /** Corrupts the newest checkpoint. */
   damage(): void {
     const newest = [...this.stored.values()].sort((a, b) => b.ref.header.op - a.ref.header.op)[0];
     if (newest !== undefined) newest.parts[0] = null;

@@ -41,7 +41,7 @@ import { byteMachine, bytesOf } from './byte-machine.ts';
 const cluster = clusterId('ab'.repeat(16));
 
 describe('quorums', () => {
-  test('any two that must meet do meet', () => {
+  test('quorums that must intersect do intersect', () => {
     for (let n = 1; n <= 6; n++) {
       const q = quorumsOf(n);
       expect(q.replication + q.viewChange, `n = ${n}`).toBeGreaterThan(n);
@@ -95,7 +95,7 @@ const emptyReplica = () =>
     recovered: { slots: [], head: op(0), headCertain: true },
   });
 
-test('a query that waits for an inherited op sees that op and none behind it, though both are applied at once', () => {
+test('a query that waits for an inherited op sees that op and no later one, although both are applied at once', () => {
   const r = emptyReplica();
   r.status = 'normal';
   r.intake.serving = true;
@@ -170,7 +170,7 @@ describe('batch', () => {
     expect(decodeBatch(encodeBatch(batch))).toEqual({ ok: true, value: batch });
     expect(decodeBatch(encodeBatch([]))).toEqual({ ok: true, value: [] });
   });
-  test('total: every cut and some noise give an error', () => {
+  test('decoding truncated or random bytes returns an error', () => {
     const bytes = encodeBatch([request(1, 'abc')]);
     for (let end = 0; end < bytes.length; end++) expect(decodeBatch(bytes.subarray(0, end)).ok).toBe(false);
     expect(decodeBatch(new Uint8Array([...bytes, 0])).ok).toBe(false);
@@ -253,10 +253,10 @@ describe('durable state', () => {
       expect(decodeDurableState(encodeDurableState({ ...other, foundedIn: 3, versionInForce: 2 })).ok).toBe(false);
     }
   });
-  test('total', () => {
+  test('decoding malformed bytes returns an error', () => {
     const bytes = encodeDurableState(state);
-    // One that ends behind the suffix is from before there were checkpoints, and says that there is none; one that ends
-    // behind these is from before there was a quarantine.
+    // An encoding that ends after the suffix predates checkpoints, and means that there are none. One that ends
+    // after the checkpoints predates quarantine.
     const older = bytes.length - 8;
     for (let end = 0; end < bytes.length; end++) {
       expect(decodeDurableState(bytes.subarray(0, end)).ok).toBe(end === older);
@@ -288,7 +288,7 @@ describe('replica', () => {
     });
   const clock = { monotonicUs: 1000, realtimeUs: 5_000_000 };
 
-  test('a clone goes its own way, and equal histories have equal encodings', () => {
+  test('a clone is independent, and equal histories have equal encodings', () => {
     const a = make();
     const b = make();
     step(a, { type: 'start' }, clock);
@@ -302,7 +302,7 @@ describe('replica', () => {
     expect(encodeReplica(b)).toEqual(before);
   });
 
-  test('a restarted primary does not resume its view, and says nothing before the next is durable (pitfalls 16, 21)', () => {
+  test('a restarted primary does not resume its view, and is silent until the next is durable (pitfalls 16, 21)', () => {
     const r = make();
     const effects = step(r, { type: 'start' }, clock);
     expect(r.view).toBe(1);

@@ -60,7 +60,7 @@ describe.each(everyUpgrade)('the version in force, from $older.newest to $newer.
     expect(walk.marks.get('upgrade-proposed')).toBe(from === 1 ? 1 : 2);
   });
 
-  test('does not rise while a member is silent, whatever it said before', () => {
+  test('does not rise while a member is silent, whatever version it reported before', () => {
     const seen: number[][] = [];
     const walk = new Operated([
       [1, (w) => w.install(0)],
@@ -111,7 +111,7 @@ describe.each(everyUpgrade)('the version in force, from $older.newest to $newer.
   });
 });
 
-test('a release that skips versions is told to go by way of one in between', () => {
+test('a release that skips versions is told to install an intermediate one first', () => {
   expect(whyNotSpoken({ oldest: 3, newest: 4 }, 1)).toMatch(
     /first install an intermediate release that supports 1 and 3/,
   );

@@ -5,11 +5,11 @@ import { chain, doViewChange, ofType, replicaOfThree, slot, types } from './repl
 import { replicaWithDisk } from './replica-with-disk.ts';
 import { TestCheckpoints } from './test-checkpoints.ts';
 
-// Waits that nothing would end, and work that nobody needs.
+// Waits that would otherwise never end, and work that is no longer needed.
 
 // Replica 2 is down. Replica 0 fetched a checkpoint at op 1 from it before: it acknowledges what lies above, and says in its next
 // heartbeat-ok that op 1 is committed.
-test('what has a quorum of acks is committed once a backup tells that the op below it is', () => {
+test('an op with a quorum of acks commits once a backup reports the op below it as committed', () => {
   const prepares = chain(0, 2);
   const [, two] = prepares as [Prepare, Prepare];
   const node = replicaOfThree({ self: 1, slots: prepares.map((p) => slot(p, 'durable')) });
@@ -60,7 +60,7 @@ test('what has a quorum of acks is committed once a backup tells that the op bel
   expect([node.replica.view, node.replica.commit]).toEqual([1, 2]);
 });
 
-test('what nobody could bring and the memory has let go of is not waited for any more', () => {
+test('a fetch that no peer answered ends once its op has left memory', () => {
   const many = chain(1, 8_600);
   const { node, settle, apply } = replicaWithDisk({ self: 2, checkpointInterval: 16_384 });
   apply(many.slice(0, 300));

@@ -4,7 +4,7 @@ import { runWalks } from './run-walks.ts';
 const from = Number(process.env.WALK_FROM ?? 1);
 const count = Number(process.env.WALK_COUNT ?? 150);
 
-test('random walks: no fork, nothing lost or doubled, no stale read, and calm in the end', {
+test('random runs: no fork, lost or duplicated op or stale read, and the cluster settles', {
   timeout: 3_600_000,
 }, () => {
   const { failed, acknowledged, marks } = runWalks(from, count);

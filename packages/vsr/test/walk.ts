@@ -38,8 +38,8 @@ import {
 import { type ByteState, bodiesOf, byteMachine, bytesOf, textOf } from './byte-machine.ts';
 import { TestDisk } from './test-disk.ts';
 
-// A seeded random walk over a whole cluster: lost, late and doubled messages, cut links, crashes that lose unsynced
-// writes and tear others, rot, pauses, skewed schedules; then calm, in which everything has to come right.
+// A seeded random run of a whole cluster: lost, late and duplicated messages, cut links, crashes that lose or tear
+// unsynced writes, corruption, pauses and skewed schedules. In the calm phase that follows, the cluster must recover.
 
 const cluster = clusterId('c0'.repeat(16));
 
@@ -82,7 +82,7 @@ export interface WalkOptions {
   readonly loseEvery: number;
   /** Mean seconds between two changes of the members; 0: none. */
   readonly changeEvery: number;
-  /** Mean seconds between two changes of one replica's state in memory, behind its back. One replica at a time. */
+  /** Mean seconds between two corruptions of a replica's state in memory. One replica at a time. */
   readonly flipEvery: number;
   /** Ops between two checkpoints. */
   readonly checkpointInterval: number;
@@ -158,7 +158,7 @@ class Agenda {
 interface Node {
   readonly id: number;
   disk: TestDisk;
-  /** Its disk is gone, and nobody has taken its place yet. */
+  /** Its disk is gone, and it has not been replaced yet. */
   lost: boolean;
   /** It was removed from the cluster and has stopped for good. */
   gone: boolean;
@@ -194,7 +194,7 @@ export class Walk {
   readonly random: RandomState;
   private flips = 0;
   readonly nodes: Node[];
-  /** Machines that were removed and do not know it, whose number another one has since. They run beside it. */
+  /** Removed machines that do not know it yet. They run beside the machines that now have their numbers. */
   readonly forerunners: Node[] = [];
   readonly clients: Client[];
   readonly agenda = new Agenda();
@@ -202,7 +202,7 @@ export class Walk {
   readonly hashes = new Map<number, string>();
   /** By op: the version in force behind it. */
   readonly inForce = new Map<number, number>();
-  /** Apart from the walk's own, so that a walk without upgrades is what it always was. */
+  /** Separate from the main generator, so that upgrades do not change the draws of other runs. */
   readonly releases: RandomState;
   readonly cut = new Set<string>();
   readonly marks = new Map<string, number>();
@@ -336,11 +336,11 @@ export class Walk {
     } else if (spoke) this.crash(node, randomInt(this.random, 1000, 50_000));
   }
 
-  /** The machine is gone for good. Somebody goes on asking for its replacement until that is done. */
+  /** The machine is lost permanently. An operator keeps requesting its replacement until that succeeds. */
   private lose(): void {
     const [node] = this.nodes;
     if (node === undefined || node.lost || node.gone || this.group().voters.length < 3) return;
-    // Of the two that are left, one would say this and the other that.
+    // The two remaining replicas would disagree, with no majority.
     if (this.nodes.some((other) => other !== node && other.isFlipped)) return;
     this.crash(node);
     this.trace?.(`${this.nowUs} lost ${node.id}`);
@@ -434,12 +434,12 @@ export class Walk {
     }
   }
 
-  /** The next one only when nothing is left of the last: a majority has to know better. */
+  /** Corrupts again only once the last corruption is gone, so that a majority stays correct. */
   private flip(): void {
     const node = randomPick(this.random, this.nodes);
     const { replica } = node;
     if (replica === null || !replica.execution.stateLoaded || replica.applied === 0) return;
-    // While the group changes it may come down to two that say this and that.
+    // During a reconfiguration the group may shrink to two replicas that disagree.
     if (this.options.changeEvery > 0 || this.group().voters.length < 3) return;
     if (this.nodes.some((other) => other.isFlipped || other.lost) || replicaStatus(replica).status === 'quarantined')
       return;
@@ -520,7 +520,7 @@ export class Walk {
     this.event(node, { type: 'start' });
   }
 
-  /** Nobody installs an older release once the newer version is in force, as far as anybody can see. */
+  /** The operator installs no older release once the newer version is visibly in force. */
   rangeFor(node: Node): VersionRange {
     if (!this.options.upgrades) return ownVersions;
     const { older, newer } = this.options.upgrades;
@@ -535,7 +535,7 @@ export class Walk {
     );
   }
 
-  /** A forerunner was told that it is one; or the operator of a machine that went back too late is told what to install. */
+  /** A previous incarnation learned of its replacement, or a machine rolled back too late says what to install. */
   private stoppedForGood(node: Node, error: unknown): void {
     // Perhaps before anybody has started the other one.
     const isForerunner = node.disk.superblock.incarnation < (this.group().incarnations[node.id] ?? 0);
@@ -703,7 +703,7 @@ export class Walk {
     node.boot++;
   }
 
-  /** To whoever has that number, or had it: a connection may still be one to the machine of before. */
+  /** Sends to the current and previous holders of that number: a connection may still lead to the old machine. */
   private deliver(to: number, event: Event): void {
     for (const node of [this.nodes[to], ...this.forerunners.filter(({ id }) => id === to)]) {
       if (node !== undefined) this.event(node, event);
@@ -759,7 +759,7 @@ export class Walk {
     const present = this.nodes.filter((n) => !n.gone);
     const statuses = present.map((n) => (n.replica === null ? null : replicaStatus(n.replica)));
     const first = statuses[0] ?? null;
-    // Somebody who was added and never started (the answer was lost) is a member that nobody hears.
+    // A member that was added but never started, because the answer was lost, is unreachable.
     const upgrade = members.every((id) => this.nodes[id]?.gone === false) && this.options.upgrades;
     return statuses.every(
       (s) =>
@@ -986,7 +986,7 @@ export function optionsFor(seed: number): WalkOptions {
   };
 }
 
-/** Nothing happens by itself: for a walk on which a test does what happens. */
+/** Options without random faults, for tests that script their own. */
 export const calm = {
   drop: 0,
   duplicate: 0,

@@ -30,8 +30,8 @@ const heartbeat = (number: number, commit: number): Message => ({
   stable: null,
 });
 
-// Its log is full, so a checkpoint that it writes of what it has in memory is never named; and it takes the room.
-test('a backup with a full disk lets go of its own checkpoint for the one that it needs', () => {
+// Its log is full, so the checkpoint that it writes from memory is never named, yet takes up the disk space.
+test('a backup with a full disk deletes its own checkpoint to fetch the one that it needs', () => {
   const { disk, ref } = holder();
   const from = replicaId(2);
   const heard = (message: Message): Event => ({ type: 'message', message });
@@ -57,8 +57,8 @@ test('a backup with a full disk lets go of its own checkpoint for the one that i
   expect(node.replica.applied).toBeGreaterThanOrEqual(96);
 });
 
-// Making a file of some GiB, or reading what is there of it already, takes a disk longer than peers keep what nobody asks for.
-test('a checkpoint is still there when the backup that fetches it has made room for it', () => {
+// Allocating or rereading a file of several GiB takes longer than peers keep a checkpoint that is not requested.
+test('a checkpoint is still available after the backup that fetches it has freed disk space', () => {
   const theirs = holder();
   const { ref } = theirs;
   const asks: Message[] = [];
@@ -90,7 +90,7 @@ test('a checkpoint is still there when the backup that fetches it has made room 
   expect(theirs.disk.has(ref)).toBe(true);
 });
 
-test('a damaged prepare is asked for no more once the log does not need it', () => {
+test('a damaged prepare is no longer requested once the log does not need it', () => {
   const many = chain(1, 900);
   const { node, settle, apply } = replicaWithDisk({ self: 2, checkpointInterval: 128 });
   apply(many.slice(0, 300));
@@ -103,7 +103,7 @@ test('a damaged prepare is asked for no more once the log does not need it', () 
   expect(node.replica.repair.fetches.size).toBe(0);
 });
 
-test('of many damaged prepares below the memory each peer is asked for a few at once, and all of them in the end', () => {
+test('many damaged prepares that are no longer in memory are all requested, a few per peer at a time', () => {
   const many = chain(1, 10_000);
   const { node, apply } = replicaWithDisk({ self: 2, checkpointInterval: 16_384 });
   apply(many);
@@ -124,8 +124,8 @@ test('of many damaged prepares below the memory each peer is asked for a few at 
   expect([given.size, node.replica.repair.scrub.prepares.size]).toEqual([1_500, 0]);
 });
 
-// Its peers have written two newer ones by then, and offer those; what they have begun to give they give to the end.
-test('a checkpoint that is replaced at the peers while room is made for it is fetched all the same', () => {
+// By then its peers offer two newer checkpoints, but they finish a transfer that they have begun.
+test('a checkpoint that peers replace while disk space is being freed is still fetched', () => {
   const theirs = holder();
   const { ref } = theirs;
   const asks: Message[] = [];
