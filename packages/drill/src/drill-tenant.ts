@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto';
 import { connect, KimberliteError } from '@kimberlite/client';
 import type { ClusterAccess } from './cluster-access.ts';
 
-/** Tenants of drills lie far from those that people number by hand. */
+/** Drill tenants have ids far from those that operators choose by hand. */
 const tenantIdMin = 1_000_000_000;
-/** Random ids to try. Even one that is taken is rare. */
+/** How many random ids to try. Even one collision is rare. */
 const attemptsMax = 10;
 const cleanUpMsMax = 10_000;
 

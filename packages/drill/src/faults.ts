@@ -19,9 +19,9 @@ export interface Stage {
   readonly load: Load;
   /** The tenant of the load. */
   readonly tenantId: number;
-  /** Beside the load; null: only that. */
+  /** Runs beside the plain load. Null if only the plain load runs. */
   readonly mixed: MixedWorkload | null;
-  /** One a node, in the order of the nodes. */
+  /** One per node, in node order. */
   readonly probes: readonly Probe[];
   readonly registers: number;
   /** How long a pause or a partition lasts at least; each scenario has its own default. */
@@ -33,7 +33,7 @@ export interface Injected {
   /** A `FaultKind`, or the kind of a custom scenario. */
   readonly kind: string;
   readonly replicas: readonly number[];
-  /** The moment it hit them. */
+  /** When the fault was injected. */
   readonly at: number;
   readonly repair: () => Promise<void>;
   /** Whether the write gap also covers the repair and the time right after it. */
@@ -117,7 +117,7 @@ export const sleepUntil = ({ signal }: Stage, at: number): Promise<void> =>
 
 const pauseMsDefault = 10_000;
 
-/** SIGSTOP of the primary for a while: it wakes up believing that it still is one. */
+/** Pauses the primary with SIGSTOP. It resumes believing that it is still the primary. */
 export const pausePrimary: Inject = async (stage) => {
   const { cluster } = stage;
   const before = await answering(stage);
@@ -125,7 +125,7 @@ export const pausePrimary: Inject = async (stage) => {
   const repair = async (): Promise<void> => {
     await sleepUntil(stage, at + (stage.pauseMs ?? pauseMsDefault));
     await everyRegisterWritten(stage, at);
-    // From here on every answer that shows the woken node's own last state is stale.
+    // From here on, any answer from the paused node's last state is stale.
     const probe = probeAt(stage, primary);
     const last = probe.askAll();
     await cluster.signal(primary, 'SIGCONT');
@@ -138,7 +138,7 @@ export const pausePrimary: Inject = async (stage) => {
   return { kind: 'pause-primary', replicas: [primary], at, repair, evidence: () => viewChanged(stage, before) };
 };
 
-/** Before the kill, a pause: a woken primary with queries in its sockets is where stale reads would come from. */
+/** Pauses the primary before the kill: a resumed primary with queries in its sockets could serve stale reads. */
 export const pauseThenKill: Inject = async (stage, round) => {
   const paused = await pausePrimary({ ...stage, pauseMs: stage.pauseMs ?? 0 }, round);
   await paused.repair();
@@ -146,14 +146,14 @@ export const pauseThenKill: Inject = async (stage, round) => {
   return killPrimary(stage, round);
 };
 
-/** Primaries that lose their office just before they would have been stopped. */
+/** Attempts to stop the primary, which may lose its role just before each. */
 const stopAttemptsMax = 20;
 
 /**
- * Stops the primary in such a way that queries are the first thing it reads when it wakes. A process reads its sockets
- * in the order in which something came in, and one frame that tells it of the next view, read before any query, would
- * hide that it answers without asking anybody. So the others stand still for a moment: the primary reads what they had
- * sent, is stopped, the probe's queries come in, and only then the others go on.
+ * Stops the primary so that queries are the first thing it reads when it resumes. A process reads its sockets in
+ * order of arrival, and a frame from the next view, read before any query, would hide that it answers without
+ * confirmation. So the backups are paused briefly: the primary reads what they had sent and is stopped, the probe's
+ * queries arrive, and only then do the backups resume.
  */
 async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number }> {
   const { cluster } = stage;
@@ -170,7 +170,7 @@ async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number 
       const at = await stopWithQueriesFirst(stage, primary, probeAt(stage, primary));
       if (at !== null) return { primary, at };
     } finally {
-      // One that has ended needs no waking.
+      // A process that has exited needs no SIGCONT.
       await Promise.allSettled(others.map((replica) => cluster.signal(replica, 'SIGCONT')));
     }
   }
@@ -180,10 +180,10 @@ async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number 
 /** Well below the shortest silence for which a replica gives up its view. */
 const statusTimeoutMs = 100;
 
-/** Null: it was no primary any more, or too slow to say. */
+/** Null if the node was no longer the primary, or answered too slowly. */
 async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: Probe): Promise<number | null> {
   try {
-    // The first answer comes from a turn that read what the others had sent, the second from one that found nothing.
+    // The first answer follows a read of what the backups had sent, the second an iteration that read nothing.
     await probe.status(statusTimeoutMs);
     const { role, status } = await probe.status(statusTimeoutMs);
     if (role !== 'primary' || status !== 'normal') return null;
@@ -198,7 +198,7 @@ async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: 
   return at;
 }
 
-/** Nobody but a later primary can have acknowledged a write that began while this one stood still. */
+/** Only a later primary can have acknowledged a write that began while this one was stopped. */
 export const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
   waitFor(
     'an acknowledged write of every register since the primary was stopped',
@@ -206,7 +206,7 @@ export const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
     { timeoutMs: progressMsMax, ...stage },
   );
 
-/** Between a stall and a machine that has much else to do. */
+/** Long enough to tell a stall from a heavily loaded machine. */
 const progressMsMax = 120_000;
 
 /** Waits until that many more writes and reads have been acknowledged. */

@@ -149,7 +149,7 @@ export class Load {
   /** Counts the registers with an acknowledged write that began after `at`, in milliseconds. */
   writtenSince(at: number): number {
     const names = new Set<string>();
-    // In the order of return: what returned before `at` began before it, and so did all that lies in front of it.
+    // The history is in order of return, so this call and all earlier ones began before `at`.
     for (let i = this.history.length - 1; i >= 0; i--) {
       const call = this.history[i];
       if (call === undefined || (call.outcome === 'ok' && call.returnedAt < at)) break;
@@ -204,7 +204,7 @@ export class Load {
       if (this.callEveryMs > 0) await this.awaitSlot();
       if (!this.running) return;
       const value = this.nextValue++;
-      // Three calls that are close in time meet in one register, whatever number of lanes takes turns.
+      // Three consecutive calls use the same register, whatever the number of lanes.
       const name = registerName(Math.floor(value / 3) % this.options.registers);
       if (turn % 3 === 0) {
         await this.record(index, 'insert', String(value), value, () => rows.insert({ id: value, value }));
@@ -247,7 +247,7 @@ export class Load {
       const returnedAt = performance.now();
       this.history.push({ client, kind: 'read', key, value, invokedAt, returnedAt, outcome: 'ok' });
     } catch (error) {
-      // A read that failed told nobody anything; it is kept for the count only.
+      // A failed read observed nothing. It is kept only for the count.
       this.history.push({
         client,
         kind: 'read',

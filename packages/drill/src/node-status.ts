@@ -23,7 +23,7 @@ export async function askStatus(adminUrl: string, { token, tls }: ClusterAccess 
   }
 }
 
-/** Place of the node that is normal and primary in the highest view. Undefined while there is none. */
+/** Index of the node that is normal and primary in the highest view. Undefined while there is none. */
 export function primaryAmong(rows: readonly (NodeStatus | undefined)[]): number | undefined {
   let best: number | undefined;
   rows.forEach((row, place) => {

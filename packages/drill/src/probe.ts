@@ -21,8 +21,8 @@ export const probeEveryMs = 10;
 const redialMs = 50;
 
 /**
- * Queries that may wait for an answer before the probe stops asking by itself. A stopped node answers nothing, and what
- * waits for it has to fit into its socket: what is sent last must be there to be read when it wakes.
+ * Unanswered queries after which the probe stops polling. The queries for a stopped node must fit in its socket
+ * buffer, so that the last one is there to be read when the node resumes.
  */
 const openQueriesMax = 64;
 
@@ -85,7 +85,7 @@ export class Probe {
 
   /** Whether any query up to this number is still pending. */
   waits(query: number): boolean {
-    // In the order of asking: the first is the oldest.
+    // Queries are kept in the order sent, so the first is the oldest.
     const [oldest] = this.open.keys();
     return oldest !== undefined && oldest <= query;
   }
@@ -144,7 +144,7 @@ export class Probe {
     }
   }
 
-  /** What was asked on a connection that is gone is never answered. */
+  /** Queries sent on a closed connection are never answered. */
   private forget(): void {
     this.welcomed = false;
     this.open.clear();

@@ -50,11 +50,11 @@ interface Member extends Ports {
   process: ChildProcess | null;
 }
 
-/** Below the range from which the system takes ports for outgoing connections, so that none of those is in the way later. */
+/** Below the system's range of ephemeral ports, so that no outgoing connection takes a node's port. */
 const portsFrom = 12_000;
 const portsTo = 32_000;
 
-/** A port nobody listens on now. */
+/** Returns a port that is currently free. */
 async function freePort(): Promise<number> {
   for (;;) {
     const port = randomInt(portsFrom, portsTo);

@@ -8,11 +8,11 @@ import { waitFor } from './wait.ts';
 import { Waker } from './waker.ts';
 
 export interface RunningClusterOptions {
-  /** Of one or more of its nodes. */
+  /** Client endpoints of one or more of the cluster's nodes. */
   readonly endpoints: readonly string[];
   readonly access?: ClusterAccess;
   readonly nodesMin: number;
-  /** Ends every wait. */
+  /** Aborts all waits. */
   readonly signal?: AbortSignal;
 }
 
@@ -21,18 +21,18 @@ interface RunningNode {
   readonly endpoint: string;
   readonly adminUrl: string;
   readonly dataDir: string;
-  /** Another one after each start. */
+  /** Changes with each start. */
   pid: number;
 }
 
-/** Whoever looks after the nodes may wait a while before it starts one that keeps ending. */
+/** A supervisor may wait a while before it restarts a node that keeps exiting. */
 const restartMsMax = 120_000;
-/** With nothing left to apply but what others write all the time, hashes are never of one op. */
+/** While other clients keep writing, the replicas may never report hashes for the same op. */
 const othersWriteMs = 5_000;
 
 /**
- * A cluster that runs already, on this machine. Faults are signals to its processes; starting them again is the task of
- * what started them: `kimberlite dev`, systemd, a person.
+ * A cluster that is already running on this machine. Faults are signals to its processes. Whatever started them
+ * (`kimberlite dev`, systemd or an operator) must restart them.
  */
 export class RunningCluster implements StruckCluster {
   readonly members: readonly RunningNode[];
@@ -48,7 +48,7 @@ export class RunningCluster implements StruckCluster {
     this.abort = abort;
   }
 
-  /** Rejects with a reason for a person when a drill there would be no drill, or not possible. */
+  /** Rejects with a readable reason if a drill on this cluster would be meaningless or impossible. */
   static async find(options: RunningClusterOptions): Promise<RunningCluster> {
     const { voters, access } = await findVoters(options);
     const members = voters.map((row) => strikable(row, access));
@@ -67,7 +67,7 @@ export class RunningCluster implements StruckCluster {
 
   async signal(replica: number, signal: FaultSignal): Promise<void> {
     const node = this.node(replica);
-    // Somebody else may have ended it, and it runs again since.
+    // Something else may have killed the node, and it may have restarted since.
     if (!isNode(node)) node.pid = (await askStatus(node.adminUrl, this.access))?.pid ?? node.pid;
     const { pid } = node;
     if (!isNode(node)) throw new Error(`node ${replica} is no longer running as process ${pid}`);
@@ -144,7 +144,7 @@ export async function findVoters({
       `no node answers at ${unanswered.map(({ endpoint, trouble }) => `${endpoint} (${trouble})`).join(', ')}`,
     );
   }
-  // A standby takes part in nothing that a drill could strike.
+  // Standbys do not vote, so the drill injects no faults into them.
   const voters = replicas.filter(({ role }) => role !== 'standby').map(well);
   // A node hides its process id from a limited token.
   if (voters.some(({ pid }) => pid === 0)) {
@@ -215,8 +215,8 @@ function strikable({ replica, endpoint, adminUrl, dataDir, pid }: Reachable, acc
 }
 
 /**
- * Whether that process of this machine is that node, and not one that has the same number here: it has the files of the
- * node's data directory open.
+ * Whether the local process is that node, rather than an unrelated process with the same pid. The node has the files
+ * of its data directory open.
  */
 function isNode({ pid, dataDir }: Pick<RunningNode, 'pid' | 'dataDir'>): boolean {
   const directory = `/proc/${pid}/fd`;

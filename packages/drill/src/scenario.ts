@@ -104,7 +104,7 @@ export interface DrillReport extends Verdict {
 
 const registers = 24;
 
-/** Until processes that were started are up and have caught up, on a machine that has much else to do. */
+/** Time for started processes to come up and catch up on a loaded machine. */
 const startMsMax = 240_000;
 
 /** Runs a scenario on a new cluster in `options.directory`. */
@@ -120,8 +120,8 @@ export async function runScenario(name: ScenarioName, options: ScenarioOptions):
 }
 
 /**
- * Load, faults in rounds, and in the end what clients were told held against what is there. Closes the cluster.
- * `tenantId`: of no tenant that is there.
+ * Runs the load, injects faults in rounds, and checks the clients' history against the final state. Closes the
+ * cluster. `tenantId` must be unused.
  */
 export async function drillCluster(
   chosen: ScenarioName | CustomScenario,
@@ -146,13 +146,13 @@ export async function drillCluster(
   } finally {
     await Promise.allSettled([observer?.stop()]);
     for (const probe of probes) probe.close();
-    // The nodes first: a client's goodbye would wait for one that stands still.
+    // Close the nodes first: closing a client would wait for a stopped node.
     await cluster.close();
     await Promise.allSettled([load.close(), mixed?.close()]);
   }
 }
 
-/** Rejects as soon as the signal fires. What `work` waits for then ends by itself, with everything closed under it. */
+/** Rejects as soon as the signal fires. `work` then ends by itself, because what it waits for is closed. */
 async function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
   let stop = (): void => {};
@@ -192,10 +192,10 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
     await mixed?.settle();
   } catch (error) {
     stage.signal?.throwIfAborted();
-    // A cluster that does not come back, or does not answer, is a verdict too.
+    // A cluster that does not recover or answer fails the verdict.
     troubles.push(error instanceof Error ? error.message : String(error));
     final ??= await readAfterFailure(stage);
-    // Calls in flight may have taken effect: the history has to say so before it is judged.
+    // Calls in flight may have taken effect, so the history must record them before it is checked.
     await Promise.all([load.close(), mixed?.close()]);
     await load.stop();
   }
@@ -231,7 +231,7 @@ async function readAfterFailure(stage: Stage): Promise<FinalState | null> {
   return readFinal(stage).catch(() => null);
 }
 
-/** Adds to `done` as it goes. Ends early when states differ: there is no one cluster any more to go on with. */
+/** Appends each round to `done`. Ends early if the replicas' states differ. */
 async function runRounds(
   stage: Stage,
   { name, inject }: CustomScenario,

@@ -4,7 +4,7 @@ import type { NodeStatus } from './node-status.ts';
 
 export type FaultSignal = 'SIGKILL' | 'SIGSTOP' | 'SIGCONT';
 
-/** What a drill needs of a cluster: to see how its nodes are, and to strike them from outside. */
+/** What a drill needs from a cluster: the status of its nodes, and a way to signal them. */
 export interface StruckCluster {
   /** The voters; `endpoints` and `statuses()` are in the same order. */
   readonly members: readonly { readonly replica: number }[];
@@ -12,14 +12,14 @@ export interface StruckCluster {
   readonly access?: ClusterAccess;
   /** After SIGKILL it resolves when the process is gone. */
   signal(replica: number, signal: FaultSignal): Promise<void>;
-  /** Nodes that were killed run again, by whoever has that task. */
+  /** Restarts killed nodes, or waits for their supervisor to do so. */
   restart(replicas: readonly number[]): Promise<void>;
-  /** Undefined: that node does not answer. */
+  /** An entry is undefined if that node does not answer. */
   statuses(): Promise<(NodeStatus | undefined)[]>;
   /** Waits for a primary in normal status. */
   primary(timeoutMs?: number): Promise<number>;
-  /** Waits until every node is normal and has caught up. No hashes: others keep writing, so that no op is the last. */
+  /** Waits until every node is normal and has caught up. Returns no hashes if other clients keep writing. */
   settled(timeoutMs?: number): Promise<HashesAtOp>;
-  /** Leaves no process standing still. */
+  /** Leaves no process stopped. */
   close(): Promise<void>;
 }

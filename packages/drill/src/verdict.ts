@@ -75,7 +75,7 @@ export function judge({ history, final, hashes, troubles }: Evidence): Verdict {
 
 const isAcknowledgedWrite = ({ kind, outcome }: Recorded): boolean => kind !== 'read' && outcome === 'ok';
 
-/** Nothing is ever deleted: every row is there as it was inserted, and of every register that was written something. */
+/** The load never deletes, so every inserted row must be unchanged and every written register must exist. */
 function judgeLost(history: readonly Recorded[], final: FinalState, say: Say): number {
   const gone = new Map<string, Recorded>();
   for (const call of history) {
@@ -124,7 +124,7 @@ function judgeHashes(hashes: readonly HashesAtOp[], say: Say): number {
   return differing.length;
 }
 
-/** A row's version is the position of its last write: another one means that the write ran again. */
+/** A row's version is the position of its last write. A different version means that the write ran again. */
 function judgeVersions(history: readonly Recorded[], final: FinalState, say: Say): number {
   let wrong = 0;
   const positions = new Map<number, number>();
@@ -143,8 +143,8 @@ function judgeVersions(history: readonly Recorded[], final: FinalState, say: Say
 }
 
 /**
- * Positions count writes in the order in which they took effect, whatever they are of: one that began when another had
- * been acknowledged comes behind it.
+ * Positions order all writes, whatever their key. A write that began after another was acknowledged must have a
+ * higher position.
  */
 function judgePositions(history: readonly Recorded[], say: Say): boolean {
   const writes = history.flatMap(({ position, ...call }) => (position === undefined ? [] : [{ ...call, position }]));
@@ -181,7 +181,7 @@ function judgeOrder(history: readonly Recorded[], final: FinalState | null, say:
   return false;
 }
 
-/** What is reported as not applied is left out: whoever reads its value has read what nobody wrote. */
+/** Omits writes reported as not applied, so that a read of such a value is a violation. */
 function operationsOf(history: readonly Recorded[]): RegisterOperation[] {
   const operations: RegisterOperation[] = [];
   for (const call of history) {
@@ -199,7 +199,7 @@ function operationsOf(history: readonly Recorded[]): RegisterOperation[] {
   return operations;
 }
 
-/** The rows read at the very end are one more read of every register. */
+/** The final table contents count as one more read of every register. */
 function lastReads(history: readonly Recorded[], registers: ReadonlyMap<string, FinalRow>): RegisterOperation[] {
   let end = 0;
   for (const { invokedAt, returnedAt } of history) {

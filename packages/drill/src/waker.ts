@@ -1,24 +1,24 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 
-/** Each line has all processes that stand still from now on. The pipe ends when whoever writes it does. */
+/** Each line of input lists all processes that are now stopped. The pipe closes when its writer exits. */
 const untilAlone = 'while read -r line; do pids=$line; done; [ -z "$pids" ] || kill -CONT $pids';
 
 /**
- * Wakes processes that stand still once this one is gone, even by kill -9. A node ends by itself when its parent does, but
- * not while it is stopped: nobody else would ever wake it.
+ * Resumes stopped processes when this process exits, even by kill -9. A node exits by itself when its parent does,
+ * but not while it is stopped, and nothing else would resume it.
  */
 export class Waker {
   private readonly stopped = new Set<number>();
   private shell: ChildProcess | null = null;
 
-  /** Before the process is stopped. */
+  /** Call this before stopping the process. */
   add(pid: number): void {
     this.stopped.add(pid);
     this.shell ??= startShell();
     this.tell();
   }
 
-  /** It goes on, or is gone. */
+  /** Call this once the process has resumed or exited. */
   delete(pid: number): void {
     if (this.stopped.delete(pid)) this.tell();
   }
@@ -33,9 +33,9 @@ export class Waker {
 }
 
 function startShell(): ChildProcess {
-  // Apart from the terminal's group: a Ctrl-C is for the drill, which may take its time with it.
+  // Runs outside the terminal's process group: Ctrl-C is for the drill, which may take a while to stop.
   const shell = spawn('sh', ['-c', untilAlone], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
-  // Without it the drill goes on as well.
+  // The drill can continue without the waker.
   shell.on('error', () => {});
   shell.stdin.on('error', () => {});
   shell.unref();

@@ -10,7 +10,7 @@ const row = (stateHashOp: number, stateHash: string, more: Partial<HashStatus> =
 });
 
 describe('the hashes of a cluster', () => {
-  it('are given once all are at rest at one op', () => {
+  it('are returned once all replicas are idle at one op', () => {
     const found = compareHashes([row(7, 'aa'), row(7, 'aa'), row(7, 'aa')]);
     expect(found).toEqual({ op: 7, hashes: ['aa', 'aa', 'aa'] });
     expect(found === undefined ? null : isDiverged(found)).toBe(false);
@@ -23,11 +23,11 @@ describe('the hashes of a cluster', () => {
     ['something is not applied yet', [row(7, 'aa', { op: 8 }), row(7, 'aa'), row(7, 'aa')]],
     ['a view change is under way', [row(7, 'aa', { status: 'view-change' }), row(7, 'aa'), row(7, 'aa')]],
     ['there are none', []],
-  ])('are not there yet while %s', (_name, rows) => {
+  ])('are not returned while %s', (_name, rows) => {
     expect(compareHashes(rows)).toBeUndefined();
   });
 
-  it('are given at once when they differ at one op, whatever goes on', () => {
+  it('are returned at once when they differ at one op, even if replicas are busy', () => {
     const found = compareHashes([row(7, 'aa', { op: 9 }), row(7, 'bb'), row(7, 'aa', { status: 'view-change' })]);
     expect(found).toEqual({ op: 7, hashes: ['aa', 'bb', 'aa'] });
     expect(found === undefined ? null : isDiverged(found)).toBe(true);

@@ -37,11 +37,11 @@ describe('registers written since', () => {
     expect(load.writtenSince(100)).toBe(3);
   });
 
-  it('leave the gap to writes: a read that is answered ends none', () => {
+  it('do not affect the write gap: an answered read does not end it', () => {
     expect(load.writtenAt).toEqual([90, 105, 110, 111, 112, 114, 115]);
   });
 
-  it('are none after the last', () => {
+  it('are none after the last write', () => {
     expect(load.writtenSince(200)).toBe(0);
   });
 });

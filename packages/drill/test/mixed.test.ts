@@ -57,7 +57,7 @@ describe('transactions', () => {
     fails(record(outcome, sum).judge(withOwn(found)), problem);
   });
 
-  it('are not shown by a drill without any', () => {
+  it('fail the verdict if the drill ran none', () => {
     fails(new TransferRecord().judge(null), /"transfers" count is 0, .*\n.*"sums" count is 0/);
   });
 });
@@ -89,7 +89,7 @@ describe('watches', () => {
   const first = batch(change(3, null, 7));
   const second = batch(change(5, 7, 8));
 
-  it('tell every change once and in order', () => {
+  it('deliver every change once and in order', () => {
     passes(judge([first, { position: 4, changes: [] }, second], 5));
     passes(judge([batch(change(3, null, 7), change(5, 7, 8))], 5));
     passes(judge([first, batch(change(5, 7, null))], null));
@@ -171,7 +171,7 @@ describe('timers', () => {
     expect(judge(changes).problems.join('\n')).toMatch(problem);
   });
 
-  it('that nobody waited for have not failed', () => {
+  it('do not fail if the drill did not wait for them', () => {
     const { problems } = judge([inserted], false);
     expect(problems).toEqual([expect.stringContaining('nothing was checked')]);
   });

@@ -81,7 +81,7 @@ afterEach(() => {
 });
 
 describe('a probe', () => {
-  it('remembers what was answered, however late, and not what was refused', async () => {
+  it('records answers, however late, but not refusals', async () => {
     await until('two queries', () => node.queries.length >= 2);
     const [first, second] = node.queries;
     if (first === undefined || second === undefined) throw new Error('there are two');
@@ -93,7 +93,7 @@ describe('a probe', () => {
     expect(read?.returnedAt).toBeGreaterThan(read?.invokedAt ?? Number.POSITIVE_INFINITY);
   });
 
-  it('stops asking a node that stands still, but for what it is told to ask', async () => {
+  it('stops polling a stalled node, but still sends explicit queries', async () => {
     await until('64 queries', () => node.queries.length >= 64);
     await new Promise((resolve) => setTimeout(resolve, 100));
     expect(node.queries).toHaveLength(64);
@@ -115,7 +115,7 @@ describe('a probe', () => {
     await until('none is waited for', () => !probe.waits(last));
   });
 
-  it('waits for nothing any more when the connection is gone, and comes back', async () => {
+  it('drops pending queries when the connection closes, and reconnects', async () => {
     const last = probe.askAll();
     const asked = probe.status(5000);
     const gone = expect(asked).rejects.toThrow(/connection to .* closed/);
@@ -129,7 +129,7 @@ describe('a probe', () => {
     await expect(probe.status(20)).rejects.toThrow(/no status in 20 ms/);
   });
 
-  it('makes a bad frame a problem of the node', async () => {
+  it('reports a bad frame as a problem of the node', async () => {
     node.socket?.send(Buffer.from('nonsense'));
     await until('it is told', () => probe.problems.length > 0);
     expect(probe.problems[0]).toMatch(/sent a bad frame/);

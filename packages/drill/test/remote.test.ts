@@ -32,7 +32,7 @@ describe('the faults that observe infers', () => {
     expect(found({ changes, writtenAt, views: [{ at: 400, view: 1, primary: 0 }] })).toEqual([]);
   });
 
-  it('join what belongs together, and are separated by quiet', () => {
+  it('join nearby disturbances, and are separated by quiet periods', () => {
     const changes = [
       change(2000, 0, 'unreachable'),
       change(2200, 1, 'view-change'),

@@ -61,11 +61,11 @@ afterEach(() => server.close());
 const endpoint = (): string => `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
 const find = (nodesMin: number): Promise<RunningCluster> => RunningCluster.find({ endpoints: [endpoint()], nodesMin });
 
-it('strikes no process that only has the number of a node', async () => {
+it('does not signal a process that merely has the pid of a node', async () => {
   await expect(find(1)).rejects.toThrow(/cannot send signals to all nodes \(process \d+ has no open file in \/data\)/);
 });
 
-it('takes a process for one node at most, as where each has its own machine and they all look alike', async () => {
+it('matches a process to at most one node, even if nodes on separate machines report the same pid', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-running-'));
   const file = openSync(join(directory, 'superblock'), 'w');
   try {
@@ -80,7 +80,7 @@ it('takes a process for one node at most, as where each has its own machine and 
   }
 });
 
-it('begins with all nodes well, and with enough of them', async () => {
+it('requires enough nodes, all healthy, before it starts', async () => {
   told = { ...row, status: 'recovering' };
   await expect(find(1)).rejects.toThrow('status recovering');
   told = { ...row, voters: [0, 1] };

@@ -104,45 +104,45 @@ describe('a history without fault', () => {
   });
 });
 
-describe('lost', () => {
-  it('is an acknowledged row that is not there', () => {
+describe('a write counts as lost', () => {
+  it('if an acknowledged row is missing', () => {
     fails(evidence(history, {}, registers), /rows 1 was acknowledged at position 1 but is missing/, { lost: 1 });
   });
 
-  it('is what an acknowledged row had in it', () => {
+  it('if an acknowledged row has other contents', () => {
     fails(evidence(history, { 1: row(0, 1) }, registers), /rows 1 was acknowledged at position 1/, { lost: 1 });
   });
 
-  it('is a register that is not there at all, once however often it was written', () => {
+  it('if its register is missing, once however often it was written', () => {
     fails(evidence(history, rows, {}), /registers r0 was acknowledged at position 3/, { lost: 1 });
   });
 
-  it('is the last write of a register when the one before it is back', () => {
+  it('if its register has the previous value again', () => {
     fails(evidence(history, rows, { r0: row(2, 2) }), /r0 is not linearizable/, { linearizable: false });
   });
 });
 
-describe('duplicated', () => {
-  it('is an insert that was refused because it had run before, counted once', () => {
+describe('a write counts as duplicated', () => {
+  it('if an insert was refused because it had already run, counted once', () => {
     const more = [...history, refused('insert', '7', 7, [40, 50], 'DuplicateKey')];
     const there = { ...rows, 7: row(7, 4) };
     fails(evidence(more, there, registers), /the insert of row 7 ran twice/, { duplicated: 1 });
     fails({ ...evidence(more, {}, {}), final: null }, /the insert of row 7 ran twice/, { duplicated: 1 });
   });
 
-  it('is a row, or a register, that was written again after its position was told', () => {
+  it('if a row or register was written again after its position was reported', () => {
     fails(evidence(history, { 1: row(1, 4) }, registers), /rows 1: .* position 1 but written at 4/, { duplicated: 1 });
     fails(evidence(history, rows, { r0: row(3, 4) }), /registers r0: .* position 3 but written at 4/, {
       duplicated: 1,
     });
   });
 
-  it('is an older write that ran again over a newer one', () => {
+  it('if it ran again over a newer write', () => {
     const given = evidence(history, rows, { r0: row(2, 4) });
     fails(given, /position 2 but written at 4/, { duplicated: 1, linearizable: false });
   });
 
-  it('is what was reported as not applied and is there', () => {
+  it('if it was reported as not applied but took effect', () => {
     const more = [...history, refused('insert', '7', 7, [40, 50])];
     const there = { ...rows, 7: row(7, 4) };
     fails(evidence(more, there, registers), /row 7 was reported as not applied \(Timeout it was\) but was written/, {
@@ -150,43 +150,43 @@ describe('duplicated', () => {
     });
   });
 
-  it('is a row that nobody inserted', () => {
+  it('if a row exists that no client inserted', () => {
     fails(evidence(history, { ...rows, 8: row(8, 4) }, registers), /row 8 exists but no client/, { duplicated: 1 });
   });
 });
 
-describe('not linearizable', () => {
+describe('a history is not linearizable', () => {
   const notLinearizable = (more: readonly Recorded[], last: FinalRow): void =>
     fails(evidence([...history, ...more], rows, { r0: last }), /register r0 is not linearizable/, {
       linearizable: false,
     });
 
-  it('is a read that began after a write was acknowledged and did not see it', () => {
+  it('if a read began after a write was acknowledged and missed it', () => {
     notLinearizable([write('r0', 9, [40, 50], 4), read('r0', 3, [51, 60])], row(9, 4));
   });
 
-  it('is the same read by somebody who asked a single node', () => {
+  it('if that stale read came from a probe of a single node', () => {
     notLinearizable([write('r0', 9, [40, 50], 4), { ...read('r0', 3, [51, 60]), client: -1 }], row(9, 4));
   });
 
-  it('is a read of nothing where something was', () => {
+  it('if a read finds nothing in a register that was written', () => {
     notLinearizable([read('r0', null, [40, 50])], row(3, 3));
   });
 
-  it('is a read of a write that was reported as not applied', () => {
+  it('if a read sees a write that was reported as not applied', () => {
     notLinearizable([refused('write', 'r0', 9, [40, 50]), read('r0', 9, [51, 60])], row(9, 4));
   });
 
-  it('is a value of unknown outcome that was seen and is gone again', () => {
+  it('if a value of unknown outcome was seen and then disappears', () => {
     notLinearizable([unknown('write', 'r0', 9, 40), read('r0', 9, [51, 60]), read('r0', 3, [61, 70])], row(3, 3));
   });
 
-  it('is seen without the final state too', () => {
+  it('even when the final state is unavailable', () => {
     const more = [...history, write('r0', 9, [40, 50], 4), read('r0', 3, [51, 60])];
     fails({ ...evidence(more, {}, {}), final: null }, /r0 is not linearizable/, { linearizable: false });
   });
 
-  it('is a write that took effect before one that had been acknowledged when it began, whatever they are of', () => {
+  it('if a write took effect before one that was acknowledged before it began, even on another key', () => {
     const more = [...history, insert(8, [40, 50], 6), insert(9, [51, 60], 5)];
     const there = { ...rows, 8: row(8, 6), 9: row(9, 5) };
     const problem = /insert of 9 has position 5, but 6 had been acknowledged before it began/;
@@ -194,13 +194,13 @@ describe('not linearizable', () => {
   });
 });
 
-describe('everything else that is wrong', () => {
-  it('is that nothing was written, so that nothing could be lost', () => {
+describe('other problems', () => {
+  it('a drill in which nothing was written fails', () => {
     fails(evidence([], {}, {}), /no write was acknowledged/, {});
     fails(evidence([read('r0', null, [0, 10]), unknown('insert', '7', 7, 5)], {}, {}), /no write was acknowledged/, {});
   });
 
-  it('is different hashes at one op, with who had which', () => {
+  it('different hashes at one op are reported with their replicas', () => {
     const hashes = [
       { op: 9, hashes: ['aa', 'aa', 'aa'] },
       { op: 20, hashes: ['bb', 'bb', 'cc'] },
@@ -209,12 +209,12 @@ describe('everything else that is wrong', () => {
     fails(evidence(history, rows, registers, { hashes }), problem, { diverged: 1, linearizable: true });
   });
 
-  it('is a trouble in words, even when nothing else could be judged', () => {
+  it('a described failure is reported even if nothing else could be checked', () => {
     const given = evidence(history, {}, {}, { final: null, troubles: ['waited in vain for: a primary'] });
     fails(given, /^waited in vain for: a primary$/, { linearizable: true });
   });
 
-  it('is told in a bounded number of lines and counted in full', () => {
+  it('problems are listed in a bounded number of lines, but all are counted', () => {
     const many = Array.from({ length: 500 }, (_unused, i) => insert(i + 100, [40, 50], i + 100));
     const verdict = judge(evidence([...history, ...many], rows, registers));
     expect(verdict.lost).toBe(500);

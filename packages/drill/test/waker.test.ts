@@ -12,7 +12,7 @@ afterEach(() => sleepers.forEach((sleeper) => sleeper.kill('SIGKILL')));
 
 const standsStill = (pid: number): boolean => / T /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 
-it('wakes what stands still when its pipe ends, as it does with the process that writes it, and nothing else', async () => {
+it('resumes only the stopped processes when its pipe closes, as it does when the drill dies', async () => {
   const waker = new Waker();
   const [ours = 0, forgotten = 0] = sleepers.map(({ pid }) => pid);
   for (const pid of [forgotten, ours]) {

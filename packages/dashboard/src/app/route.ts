@@ -10,7 +10,7 @@ export interface Place {
   readonly at?: number | undefined;
 }
 
-/** The place is in the fragment, which a browser sends to no server. */
+/** The route is in the URL fragment, which a browser sends to no server. */
 export function linkTo({ tenantId, table, key = [], at }: Place): string {
   const query = new URLSearchParams();
   if (tenantId !== undefined) query.set('tenant', String(tenantId));

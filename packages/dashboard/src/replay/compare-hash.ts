@@ -1,11 +1,11 @@
 export type Said = readonly [kind: 'good' | 'bad' | 'wait', text: string];
 
-/** As `kimberlite status` and the cluster's page show it: the beginning, and perhaps the op. */
+/** A hash as `kimberlite status` and the cluster's page show it: a prefix, optionally with the op. */
 const shown = /^([0-9a-f]{8,32})(?:\s*@\s*(\d+))?$/;
 
 const hashLength = 32;
 
-/** What a hash that somebody has from elsewhere says of the state a log was replayed to. */
+/** The result of comparing a hash that the user entered with the replayed state. */
 export function compareHash(given: string, replayed: { readonly stateHash: string; readonly op: number }): Said {
   const text = given.trim().toLowerCase();
   if (text === '') return ['good', 'Replayed. `kimberlite status` shows the same hash at that op.'];

@@ -1,10 +1,10 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Completion, Disk, DiskError } from '@kimberlite/log';
 
-/** A browser hands out the files of all directories below, too: those of several nodes have the same names. */
+/** A browser also lists the files of subdirectories, and the files of different nodes have the same names. */
 const isBelow = (file: File): boolean => file.webkitRelativePath.split('/').length > 2;
 
-/** The files of a directory that somebody chose in a browser, as a disk that can only be read. */
+/** A read-only disk over the files of a directory that the user chose in a browser. */
 export function fileListDisk(files: Iterable<File>): Disk {
   const named = new Map([...files].flatMap((file) => (isBelow(file) ? [] : [[file.name, file]])));
   const missing = (file: string): Result<never, DiskError> =>

@@ -46,15 +46,15 @@ function drawProgress(done: number, of: number): void {
   progress.value = done;
 }
 
-/** What the last replay came to, once it went well. */
+/** The result of the last successful replay. */
 let replayedTo: { readonly stateHash: string; readonly op: number } | null = null;
 
-/** Said again whenever the hash to compare with is another. */
+/** Runs again whenever the hash to compare with changes. */
 function compare(): void {
   if (replayedTo !== null) say(...compareHash((byId('expected') as HTMLInputElement).value, replayedTo));
 }
 
-/** Replays everything there is and says what it comes to. */
+/** Replays the whole directory and shows the result. */
 async function replay(files: Iterable<File>): Promise<void> {
   const inspect = { disk: fileListDisk(files), hasher: sha256Hasher, crc32 };
   say('wait', 'Reading the log…');
@@ -93,7 +93,7 @@ byId('directory').addEventListener('change', (event) => {
   if (files === null || files.length === 0) return;
   replayedTo = null;
   show([]);
-  // One at a time: the verdict on another directory would be taken for this one's.
+  // One replay at a time, or the verdict on one directory could be mistaken for another's.
   chooser.disabled = true;
   replay(files)
     .catch((error: unknown) => say('bad', error instanceof Error ? error.message : String(error)))

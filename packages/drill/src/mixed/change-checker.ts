@@ -17,12 +17,12 @@ interface Known {
 }
 
 /**
- * Holds each change a watcher was told against all those before it: positions rise, and a row was before just what the
- * last change had made of it. So one that is left out, comes twice or comes too late shows itself at the next of its row,
- * and in the end at the table.
+ * Checks each change that a watcher receives against the earlier ones: positions must rise, and a row's previous
+ * state must be the result of its last change. A missing, repeated or late change is detected at the row's next
+ * change, or in the final comparison with the table.
  */
 export class ChangeChecker {
-  /** All changes up to here were told. */
+  /** The position up to which all changes were received. */
   through = 0;
   changes = 0;
   private readonly who: string;
@@ -37,7 +37,7 @@ export class ChangeChecker {
     this.findings = findings;
   }
 
-  /** Gives the changes that were not told before. */
+  /** Returns the changes that were not received before. */
   take({ position, changes }: ChangeBatch): readonly RowChange[] {
     if (position <= this.through) this.say(`received position ${position} after ${this.through}`);
     let last = this.through;
@@ -58,7 +58,7 @@ export class ChangeChecker {
     return fresh;
   }
 
-  /** `versions`: of what is there in the end, of these tables only. */
+  /** `versions` holds the final row versions of these tables only. */
   end(history: readonly Recorded[], versions: Versions, tables: ReadonlySet<string>): void {
     for (const { kind, outcome, key, value, position } of history) {
       if (kind === 'read' || outcome !== 'ok' || position === undefined) continue;
@@ -92,7 +92,7 @@ export class ChangeChecker {
     if (table === 'rows' || table === 'registers') this.values.set(position, Number(after?.['value']));
   }
 
-  /** A transaction is told as a whole. */
+  /** The changes of a transaction must arrive together. */
   private addUp(): void {
     let sum = 0;
     for (const balance of this.balances.values()) sum += balance;

@@ -2,10 +2,10 @@ import type { RowChange, Table, Tenant } from '@kimberlite/client';
 import { Findings, type KindVerdict } from './findings.ts';
 import { Lanes } from './lanes.ts';
 
-/** Rows here say themselves for how long they are to live after their last write. */
+/** Each row of this table stores how long it should live after its last write. */
 export const timersTable = 'timers';
 
-/** Reads from the changes whether each row's time was over when it went, by the cluster's own time. */
+/** Checks from the changes that each row was due, in cluster time, when it expired. */
 export class ExpiryRecord {
   private readonly findings = new Findings('timers');
   /** When a row is due, in microseconds since 1970, by id. */
@@ -34,7 +34,7 @@ export class ExpiryRecord {
     this.expired.add(id);
   }
 
-  /** `isOver`: everything has happened and was told. */
+  /** `isOver` is true once all rows should have expired and all changes were received. */
   judge(isOver: boolean): KindVerdict {
     if (isOver) {
       for (const id of this.due.keys()) this.findings.say(`row ${id} has not expired`);
@@ -86,7 +86,7 @@ export class Expiries {
     const ttlMs = ttlsMs[id % ttlsMs.length] ?? 0;
     await this.table.insert({ id, ttlMs }, { ttlMs });
     this.record.inserted(id);
-    // It may have gone by then: that is refused.
+    // The update is refused if the row has expired by then.
     if (id % 3 === 0) await this.table.update({ id }, { ttlMs: ttlMs + 100 }, { ttlMs: ttlMs + 100 });
   }
 }

@@ -11,10 +11,10 @@ export interface KindVerdict {
   readonly problems: readonly string[];
 }
 
-/** Few enough that every kind has its say in one report. */
+/** Few enough that violations of every kind fit in one report. */
 const problemsMax = 4;
 
-/** Violations of one kind: all are counted, the first few are told. */
+/** Violations of one kind. All are counted, and the first few are described. */
 export class Findings {
   readonly kind: KindName;
   private readonly told: string[] = [];
@@ -29,7 +29,7 @@ export class Findings {
     if (this.told.length < problemsMax) this.told.push(`${this.kind}: ${problem}`);
   }
 
-  /** `needed`: names of what there has to be some of, or nothing was shown. */
+  /** `needed` names the counts that must be above zero, or the feature was not tested. */
   verdict(seen: Readonly<Record<string, number>>, needed: readonly string[]): KindVerdict {
     for (const name of needed)
       if ((seen[name] ?? 0) === 0) this.say(`the "${name}" count is 0, so nothing was checked`);

@@ -2,7 +2,7 @@ import type { RowChange, Tenant } from '@kimberlite/client';
 import { ChangeChecker } from './change-checker.ts';
 import { Findings } from './findings.ts';
 
-/** Batches after which the last follower ends its watch, and goes on with another one. */
+/** The number of batches after which the last follower closes its watch and resumes with a new one. */
 const batchesPerWatch = 40;
 
 /** Clients that follow every change of the tenant, from the first on and through every failover. */
@@ -14,7 +14,7 @@ export class Followers {
   private ended = false;
   private watches = 0;
 
-  /** `tenants`: the same one, each through a client of its own. `told`: hears of each change once. */
+  /** `tenants` are handles of one tenant, each on its own client. `told` receives each change once. */
   constructor(tenants: readonly Tenant[], told: (change: RowChange) => void) {
     this.tenants = tenants;
     this.told = told;
@@ -25,7 +25,7 @@ export class Followers {
     this.tenants.forEach((tenant, index) => void this.follow(tenant, index));
   }
 
-  /** How far the slowest has come. */
+  /** The position of the slowest follower. */
   get through(): number {
     return Math.min(...this.checkers.map(({ through }) => through));
   }
@@ -35,7 +35,7 @@ export class Followers {
     return { watchers: this.checkers.length, watches: this.watches, changes };
   }
 
-  /** What comes now is no matter any more: the clients are about to be closed. */
+  /** Ignores anything that arrives from now on, because the clients are about to be closed. */
   end(): void {
     this.ended = true;
   }

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Between two turns of a lane, so that the load of several clients stays one that a small machine can bear. */
+/** The pause between two iterations of a lane. It keeps the load low enough for a small machine. */
 const pauseMs = 5;
 
-/** Loops that run side by side from `start` to `stop`. A turn that fails is over: what it was told is recorded by itself. */
+/** Loops that run concurrently from `start` to `stop`. Errors are ignored: each iteration records its own result. */
 export class Lanes {
   private running = false;
   private loops: Promise<void>[] = [];
@@ -13,7 +13,7 @@ export class Lanes {
     this.loops = turns.map((turn) => this.run(turn));
   }
 
-  /** Resolves when the turns under way have ended. */
+  /** Resolves when the iterations in progress have ended. */
   async stop(): Promise<void> {
     this.running = false;
     await Promise.all(this.loops);

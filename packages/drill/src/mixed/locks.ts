@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database, Lock } from '@kimberlite/client';
 import { Findings, type KindVerdict } from './findings.ts';
 
-/** Who has which lock, in the order in which the holders were told: all of them live in this process. */
+/** Tracks lock holders in the order in which they were notified. All holders run in this process. */
 export class TenureRecord {
   private readonly findings = new Findings('locks');
   private readonly holding = new Map<string, number>();
@@ -20,7 +20,7 @@ export class TenureRecord {
     this.highest.set(name, Math.max(highest, token));
   }
 
-  /** Given back, or known to be lost. */
+  /** The lock was released, or is known to be lost. */
   ended(name: string, token: number, how: 'released' | 'lost'): void {
     if (how === 'lost') this.lost++;
     if (this.holding.get(name) === token) this.holding.delete(name);
@@ -32,17 +32,17 @@ export class TenureRecord {
 }
 
 const names = ['left', 'right'];
-/** Short, so that many a failover takes longer, and a lock that nobody holds is free again soon. */
+/** Short, so that many failovers outlast it and an abandoned lock is soon free again. */
 const ttlMs = 2_500;
-/** Some hold on for longer than that, and have to renew. */
+/** Some holders keep the lock for longer than that, and must renew it. */
 const holdsMs = [20, 100, 3_500];
-/** One tenure in so many ends with its client, which gives nothing back. */
+/** One in this many holders disappears without releasing its lock. */
 const vanishEvery = 3;
 const waitMsMax = 60_000;
-/** After a turn that failed. */
+/** The pause after a failed iteration. */
 const retryMs = 50;
 
-/** Clients that fight over a few locks. */
+/** Clients that compete for a few locks. */
 export class Contenders {
   readonly record: TenureRecord = new TenureRecord();
   private readonly clients: Database[];
@@ -52,7 +52,7 @@ export class Contenders {
   private loops: Promise<void>[] = [];
   private turns = 0;
 
-  /** `connect`: another client, in place of one that vanished. */
+  /** `connect` creates a client to replace one that disappeared. */
   constructor(clients: readonly Database[], connect: () => Promise<Database>, tenantId: number) {
     this.clients = [...clients];
     this.connect = connect;

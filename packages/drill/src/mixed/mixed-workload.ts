@@ -11,10 +11,10 @@ import { type Bank, type Transfer, Transfers } from './transfers.ts';
 
 const followersCount = 3;
 const contendersCount = 3;
-/** A client that vanished comes back in the middle of a failover too. */
+/** Long enough for a replacement client to connect during a failover. */
 const connectTimeoutMs = 60_000;
 
-/** Tables whose rows stay, so that the watchers' idea of them can be held against what is there. */
+/** Tables whose rows persist, so that the watchers' view can be compared with the final contents. */
 const lasting = {
   rows: ['id', 'value'],
   registers: ['name', 'value'],
@@ -24,7 +24,7 @@ const lasting = {
 
 type Tables = Readonly<Record<keyof typeof lasting, Awaited<ReturnType<typeof readTable>>>>;
 
-/** What is there in the end. */
+/** The final table contents. */
 interface Found {
   readonly bank: Bank;
   readonly versions: Versions;
@@ -34,7 +34,7 @@ export interface MixedOptions {
   readonly endpoints: readonly string[];
   readonly access?: ClusterAccess;
   readonly tenantId: number;
-  /** Ends every wait. */
+  /** Aborts all waits. */
   readonly signal?: AbortSignal;
 }
 
@@ -58,7 +58,7 @@ export class MixedWorkload {
     this.options = options;
   }
 
-  /** Once the plain load has made its tenant. */
+  /** Call this after the plain load has created its tenant. */
   async prepare(): Promise<void> {
     const { tenantId } = this.options;
     const connectOne = (): Promise<Database> => this.connect();
@@ -85,7 +85,7 @@ export class MixedWorkload {
     await Promise.all(this.callers.map((part) => part.stop()));
   }
 
-  /** After the last round: waits until all has expired and every watcher has heard of it, and reads what is there. */
+  /** After the last round, waits until all rows have expired and every watcher has caught up, then reads the tables. */
   async settle(): Promise<void> {
     const { reader, expiries, followers } = this.prepared;
     await waitFor('all rows with a TTL to expire', async () => (await expiries.isOver()) || undefined, this.options);
@@ -105,7 +105,7 @@ export class MixedWorkload {
     this.found = { bank: bankOf(tables), versions: new Map(versions) };
   }
 
-  /** One verdict a kind. `history`: what the plain load was told. */
+  /** Returns one verdict per feature. `history` holds the calls of the plain load. */
   judge(history: readonly Recorded[]): readonly KindVerdict[] {
     const { found } = this;
     const { transfers, followers, expiries, contenders } = this.prepared;

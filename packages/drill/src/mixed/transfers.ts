@@ -4,7 +4,7 @@ import { Lanes } from './lanes.ts';
 
 export const accountsCount = 8;
 const balanceAtFirst = 1_000;
-/** Of all accounts, at any moment and for whoever looks. */
+/** The sum of all accounts, which every read must see. */
 export const balanceOfAll: number = accountsCount * balanceAtFirst;
 
 export interface Transfer {
@@ -16,15 +16,15 @@ export interface Transfer {
 
 export type TransferOutcome = 'ok' | 'not-applied' | 'unknown';
 
-/** What is there in the end. */
+/** The final table contents. */
 export interface Bank {
   /** By account. */
   readonly balances: ReadonlyMap<number, number>;
-  /** Transfers that took effect, by id: each transaction notes itself down. */
+  /** Transfers that took effect, by id. Each transaction inserts its own ledger row. */
   readonly ledger: ReadonlyMap<number, Transfer>;
 }
 
-/** Remembers what clients were told of transfers and sums, and holds it against the bank. */
+/** Records the transfer results and sums that clients saw, and checks them against the final tables. */
 export class TransferRecord {
   private readonly findings = new Findings('transactions');
   private readonly outcomes = new Map<number, TransferOutcome>();
@@ -39,7 +39,7 @@ export class TransferRecord {
     if (total !== balanceOfAll) this.findings.say(`${how} saw ${total} in all accounts, not ${balanceOfAll}`);
   }
 
-  /** Null: nobody could read it. */
+  /** Takes null if the final tables could not be read. */
   judge(bank: Bank | null): KindVerdict {
     if (bank !== null) this.judgeBank(bank);
     const count = (which: TransferOutcome): number =>
@@ -104,7 +104,7 @@ export class Transfers {
     return this.lanes.stop();
   }
 
-  /** Reads first and writes then, as an application would; whoever was overtaken is refused. */
+  /** Reads and then writes, as an application would. The write is refused if another one came in between. */
   private async transfer(): Promise<void> {
     const id = this.nextId++;
     const source = id % accountsCount;
@@ -129,11 +129,11 @@ export class Transfers {
     }
   }
 
-  /** The ways to see a sum that go past the rows, or past the primary. */
+  /** Reads the sum by the paths that bypass the rows or the primary. */
   private async addUp(): Promise<void> {
     const accounts = this.tenant.table('accounts');
     const old = await accounts.query({}, { consistency: 'local' });
-    // A replica that starts again may not have come to them yet.
+    // A restarted replica may not have applied the accounts yet.
     if (old.rows.length > 0) this.record.summed('a local query', sumOf(old.rows.map((row) => Number(row['balance']))));
     const [sum] = (await accounts.query({ aggregates: { total: { sum: 'balance' } } })).rows;
     this.record.summed('an aggregate', Number(sum?.['total']));

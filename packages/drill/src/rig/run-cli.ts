@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 
-/** The files say it all; a variable meant for one node would make all of them the same node. */
+/** Nodes are configured by files only: a variable meant for one node would apply to all of them. */
 export function nodeEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KIMBERLITE_')));
 }

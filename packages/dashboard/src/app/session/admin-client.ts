@@ -9,7 +9,7 @@ const statusOnlyMs = 15_000;
 /** A smaller difference between a node's clock and the browser's may be only the network's delay. */
 const skewMsMin = timeoutMs;
 
-/** What one node told the page. */
+/** What one node reported to the page. */
 export interface Report {
   readonly endpoints: ClusterEndpoints;
   /** Null for a token that may not see the cluster. */

@@ -15,7 +15,7 @@ export function storeToken(token: string | null): void {
   withStorage((storage) => (token === null ? storage.removeItem(storageKey) : storage.setItem(storageKey, token)));
 }
 
-/** What a token reaches. Null stands for all. */
+/** What a token may access. Null stands for all. */
 export interface Scope {
   readonly tenantId: number | null;
   readonly tables: readonly string[] | null;
