@@ -65,7 +65,7 @@ function checkEndpoints(endpoints: unknown): asserts endpoints is readonly strin
   }
 }
 
-/** A browser does not tell its pages why they were turned away. */
+/** A browser does not reveal why a connection was refused. */
 const pageAdvice = (origin: string | null): string =>
   origin === null
     ? ''
@@ -87,7 +87,7 @@ export function connect<Options extends ConnectOptions & { readonly ints: 'bigin
  */
 export function connect(options: ConnectOptions): Promise<Database>;
 export async function connect(options: ConnectOptions): Promise<Database> {
-  // From plain JavaScript it may be left out, or be a list.
+  // Plain JavaScript may pass no options, or a list.
   checkEndpoints((options as Partial<ConnectOptions> | undefined)?.endpoints);
   const { endpoints, timeoutMs, ints = 'auto', connectTimeoutMs = connectTimeoutMsDefault, signal } = options;
   for (const [name, value] of Object.entries({ timeoutMs, connectTimeoutMs })) {
@@ -102,7 +102,7 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   const isAborted = (): boolean => signal?.aborted === true;
   const access = await openAccess('connect', endpoints, options);
   const { platform: here, tokens } = access;
-  // Also in the meantime: a signal that has fired does so no second time.
+  // The signal may have fired during that await, and it does not fire again.
   if (isAborted()) throw abortedFailure();
   const driver = new Driver(access, endpoints, timing, options.onNotice ?? (() => {}));
   const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
@@ -119,7 +119,7 @@ export async function connect(options: ConnectOptions): Promise<Database> {
   await driver.close();
   if (isAborted()) throw abortedFailure();
   if (tokenProblem !== null) throw new KimberliteError(failure('Unauthenticated', 'not-applied', `${tokenProblem}.`));
-  const said = troubles.length > 0 ? troubles.join('; ') : `${endpoints.join(', ')}: no answer`;
-  const text = `No Kimberlite node answered within ${connectTimeoutMs} ms (${said}). Check that the cluster is running, that these are its client ports, and that nothing in between blocks WebSockets.${pageAdvice(here.origin)}`;
+  const reasons = troubles.length > 0 ? troubles.join('; ') : `${endpoints.join(', ')}: no answer`;
+  const text = `No Kimberlite node answered within ${connectTimeoutMs} ms (${reasons}). Check that the cluster is running, that these are its client ports, and that nothing in between blocks WebSockets.${pageAdvice(here.origin)}`;
   throw new KimberliteError({ ...failure('ConnectFailed', 'not-applied', text), retryable: true });
 }

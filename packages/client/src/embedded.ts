@@ -4,7 +4,7 @@ import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { CommandInput, Outcome } from '@kimberlite/kernel';
 import { encodeCommand, encodeCompactCommand, validate } from '@kimberlite/wire/client';
 import { TokenSource } from './access/token-source.ts';
-import { again, Database } from './api/database.ts';
+import { retryableWithKey, Database } from './api/database.ts';
 import { checkCommand } from './calls/command-guards.ts';
 import { internals } from './calls/internals.ts';
 import { replyShare, rowShare } from './calls/reply-share.ts';
@@ -70,7 +70,7 @@ export function commandSender(client: Database): CommandSender {
     },
     send: async ({ packed, hasId }, timeoutMs) => {
       const sent = await driver.command(packed, { timeoutMs });
-      const result = hasId ? again(sent) : sent;
+      const result = hasId ? retryableWithKey(sent) : sent;
       assert(result.type !== 'answer', 'a command has an outcome');
       return result.type === 'failure' ? err(result.failure) : ok(result.outcome);
     },

@@ -12,9 +12,9 @@ import type { WatchStart } from '../watch/watch.ts';
 type Ask = (query: Query, isBarrier?: boolean) => Promise<QueryResult>;
 
 /**
- * Where a watch begins. The query takes its place among the client's calls, so that a watch shows what was written after it
- * was asked for, and nothing from before; and what does not exist is told at once. Later writes wait for the answer: if the
- * query had to be asked again behind one of them, the watch would begin behind it too, and never tell of it.
+ * Finds a watch's start position with a query, which also reports a missing tenant or table at once. The query is
+ * ordered among the client's calls, so the watch sees exactly the later writes. Those wait for its answer: a query that
+ * was resent after one of them would make the watch skip that write.
  */
 export async function beginWatch(
   driver: Driver,
@@ -40,7 +40,7 @@ export async function beginWatch(
   return { driver: driver.watches(), body: encodeChangeFilter(valid.value), after: from ?? position };
 }
 
-/** What a projection shows changes with its table, and no change is told of it. */
+/** A projection has no changes of its own, so its watch would stay silent. */
 async function refuseProjection(ask: Ask, tenantId: number, projection: string): Promise<void> {
   const { rows } = await ask({ tenantId, table: '$projections', where: { projection }, limit: 1 });
   const [found] = rows;
@@ -49,12 +49,12 @@ async function refuseProjection(ask: Ask, tenantId: number, projection: string):
   throw new KimberliteError(invalidOption(`table: ${rule}`));
 }
 
-/** A condition on a column that is not there would never show anything. */
+/** Reports a condition on a missing column, which would never match. */
 async function checkWhere(ask: Ask, query: Query): Promise<void> {
   try {
     await ask(query);
   } catch (error) {
-    // It makes sense, and no row is found soon.
+    // A query that is only too expensive still has a valid condition.
     if (!(error instanceof KimberliteError) || error.code !== 'QueryTooExpensive') throw error;
   }
 }

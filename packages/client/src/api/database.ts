@@ -86,11 +86,11 @@ export class Database implements Executor {
 
   private async execAll(commands: readonly CommandInput[], options: WriteOptions): Promise<readonly ExecResult[]> {
     if (options.idempotencyKey !== undefined) {
-      // All would have the same, and only the first would take effect.
+      // All commands would share the key, and only the first would take effect.
       const rule = 'applies to a single command; in a list, give each command its own idempotencyId';
       throw new KimberliteError(invalidOption(`idempotencyKey: ${rule}`));
     }
-    // All are issued in this turn, in order, so they travel together.
+    // All are issued in order in this event-loop iteration, so they are batched.
     const results = await Promise.all(commands.map((command) => this.submit(command, options)));
     return results.map((result) => {
       if (result.type === 'failure') return { ok: false, error: new KimberliteError(result.failure) };
@@ -226,7 +226,7 @@ export class Database implements Executor {
       share = replyShare(input);
     }
     const sent = this.driver.command(packed, options, share, share > 0 ? returnsFrom(input) : undefined);
-    return 'idempotencyId' in command && command.idempotencyId !== undefined ? sent.then(again) : sent;
+    return 'idempotencyId' in command && command.idempotencyId !== undefined ? sent.then(retryableWithKey) : sent;
   }
 
   /** The general encoding. A command with a Date or a condition has no compact form, so only this path converts. */
@@ -241,13 +241,13 @@ export class Database implements Executor {
   }
 }
 
-/** For what is asked before a watch begins. It outlasts a failover, though the client's calls may have less time than one takes. */
+/** The timeout of the queries that start a watch. It outlasts a failover, even if the client's own timeout does not. */
 const beginMs = 30_000;
-/** Half of what a write has by default, for those that wait for the beginning of a watch. */
+/** The same for a query that later writes wait for: half of their default timeout. */
 const barrierMs = 15_000;
 
-/** With a key the same command may be sent again when nobody knows what became of it; not by a client that is closed, or with a signal that has fired. */
-export function again(result: CallResult): CallResult {
+/** An idempotency key makes a write with an unknown outcome retryable, unless a retry would fail in the same way. */
+export function retryableWithKey(result: CallResult): CallResult {
   if (result.type !== 'failure' || result.failure.outcome !== 'unknown') return result;
   const { code } = result.failure;
   if (code === 'Closed' || code === 'Aborted' || code === 'ProtocolError') return result;

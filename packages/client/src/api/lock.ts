@@ -1,12 +1,12 @@
 import { type CallOptions, durationRule, invalidOption, isDuration } from '../driver/call-options.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
-import { inBackground, type Timer } from '../transport/timers.ts';
+import { inBackground, type Timer, timerMsMax } from '../transport/timers.ts';
 import type { Table } from './table.ts';
 import type { TransactionBuilder, TransactionTable } from './transaction.ts';
 
-// A lock is a row that expires, with the name as its key: whoever inserts it has the lock, and keeps it by giving it more
-// time. The position of that insert is the fencing token.
+// A lock is an expiring row whose key is the lock's name. The client that inserts it holds the lock, and renews it by
+// extending the expiry. The position of the insert is the fencing token.
 
 /**
  * Options for {@link Tenant.lock}. `timeoutMs` bounds the whole wait, and is 30,000 ms by default regardless of the
@@ -32,22 +32,24 @@ interface LockTenant {
   ): Promise<unknown>;
 }
 
-/** Where locks are, in each tenant that has had one. */
+/** The table of locks, which a tenant's first lock creates. */
 const table = '_locks';
 const columns = { name: 'text', holder: 'text' } as const;
 
 const ttlMsDefault = 10_000;
-/** Less is over before a failover is. */
+/** A shorter TTL would not outlast a failover. */
 const ttlMsMin = 1_000;
-/** A timer that is set for longer fires at once. */
-const ttlMsMax = 2 ** 31 - 1;
+const ttlMsMax = timerMsMax;
 const timeoutMsDefault = 30_000;
-/** Nobody waits for it, and nobody could take the lock without it: it outlasts a failover, however short the time of calls. */
-const inItsTime: CallOptions = { timeoutMs: timeoutMsDefault };
-/** Between two looks whether a lock is free. */
-const lookMs = 250;
+/**
+ * For a release in the background. It outlasts a failover whatever the client's timeout, because other clients wait for
+ * it.
+ */
+const inBackgroundOptions: CallOptions = { timeoutMs: timeoutMsDefault };
+/** The interval between checks whether a lock is free. */
+const pollMs = 250;
 
-/** What a lock answers that is somebody else's by now, or nobody's. */
+/** The errors of a change to a lock that this client no longer holds. */
 const gone: ReadonlySet<string> = new Set(['PreconditionFailed', 'RowNotFound', 'TableNotFound', 'TenantNotFound']);
 const isGone = (error: unknown): boolean => error instanceof KimberliteError && gone.has(error.code);
 
@@ -82,7 +84,7 @@ export class Lock {
   private readonly losing = new AbortController();
   private renewal: Timer | undefined;
   private expiry: Timer | undefined;
-  /** Given back for certain, or lost. */
+  /** Certainly released, or lost. */
   private isOver = false;
 
   /** Use {@link Tenant.lock} instead. `sinceMs` is the `performance.now()` value at which the lock was requested. */
@@ -127,7 +129,7 @@ export class Lock {
     return this.release();
   }
 
-  /** What was asked for at that time was granted, so it holds for `ttlMs` from then on at least. */
+  /** A request sent at `askedMs` succeeded, so the lock lasts at least `ttlMs` from then. */
   private confirmed(askedMs: number): void {
     const leftMs = askedMs + this.ttlMs - performance.now();
     clearTimeout(this.expiry);
@@ -160,10 +162,10 @@ export class Lock {
     this.ended.abort();
   }
 
-  /** A renewal may have taken effect whose answer was lost: nobody would have the lock, and nobody could take it. */
+  /** Also deletes the row: a renewal whose reply was lost would otherwise block other clients for a full TTL. */
   private giveUp(why: string): void {
     this.lose(why);
-    this.giveBack(inItsTime).catch(() => undefined);
+    this.giveBack(inBackgroundOptions).catch(() => undefined);
   }
 
   private giveBack(options?: CallOptions): Promise<unknown> {
@@ -203,21 +205,21 @@ export async function acquireLock(tenant: LockTenant, name: string, options: Loc
   const untilMs = performance.now() + timeoutMs;
   const holder = randomClientId();
   const rows = tenant.table(table);
-  // No call takes longer than what is left of the wait for all of them.
+  // Each call gets what is left of the overall timeout.
   const inTime = (): CallOptions => ({
     timeoutMs: Math.max(0, untilMs - performance.now()),
     ...(signal && { signal }),
   });
-  /** It may be taken all the same, by somebody who knows nothing of it and would keep it for its whole time. */
+  /** An insert may have succeeded without this client using the lock, which would block others for a full TTL. */
   const giveBack = (): void => {
-    void changeOf(tenant, { name, holder }, (row) => row.delete({ name }), inItsTime).catch(() => undefined);
+    void changeOf(tenant, { name, holder }, (row) => row.delete({ name }), inBackgroundOptions).catch(() => undefined);
   };
   do {
     const askedMs = performance.now();
     try {
       const { position } = await rows.insert({ name, holder }, { ...inTime(), ttlMs });
       const lock = new Lock(tenant, { name, holder, token: position, ttlMs }, askedMs);
-      // Its time may have been over before the answer came: whoever listens to `lost` from now on would not hear of it.
+      // The TTL may have elapsed before the reply arrived, and the caller would then miss the `lost` event.
       if (!lock.lost.aborted) return lock;
       giveBack();
     } catch (error) {
@@ -225,8 +227,8 @@ export async function acquireLock(tenant: LockTenant, name: string, options: Loc
       if (codeOf(error) === 'TableNotFound') await createTable(tenant, inTime());
       else if (codeOf(error) !== 'DuplicateKey') throw error;
     }
-    // Looking costs no write.
-    while (performance.now() < untilMs && (await rows.get({ name }, inTime())) !== null) await pause(lookMs, signal);
+    // Poll with reads, which add nothing to the log.
+    while (performance.now() < untilMs && (await rows.get({ name }, inTime())) !== null) await pause(pollMs, signal);
   } while (performance.now() < untilMs);
   throw new KimberliteError(
     failure(

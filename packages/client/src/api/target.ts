@@ -13,7 +13,7 @@ export interface Target {
 }
 
 export function targetOf(database: Executor, tenantId: number, table: string | TableDefinition): Target {
-  // Validation reports a name that is no string, at the first call.
+  // At the first call, validation reports a name that is not a string.
   if (typeof table !== 'object' || table === null) return { database, tenantId, name: table, mapping: undefined };
   return { database, tenantId, name: table.name, mapping: schemaMapping(table, internals.get(database)) };
 }

@@ -9,9 +9,9 @@ export interface Derived {
   readonly name: string;
 }
 
-const lookMs = 100;
-/** A look at it; one that fails is followed by another. */
-const answerMsMax = 10_000;
+const pollMs = 100;
+/** The timeout of one poll. A poll that times out is repeated. */
+const pollTimeoutMs = 10_000;
 
 /** Returns whether the `result` of a `CreateIndex` or `CreateProjection` command reports an unfinished build. */
 export const isBuilding = (result: unknown): boolean =>
@@ -37,7 +37,7 @@ export async function untilBuilt(
     const leftMs = untilMs - performance.now();
     if (leftMs <= 0) throw end({ code: 'Timeout', message: unfinished, retryable: idempotencyKey !== undefined });
     try {
-      const [row] = (await database.query(query, { signal, timeoutMs: Math.min(leftMs, answerMsMax) })).rows;
+      const [row] = (await database.query(query, { signal, timeoutMs: Math.min(leftMs, pollTimeoutMs) })).rows;
       if (row === undefined || row['state'] === 'ready') return;
       if (row['state'] === 'failed') {
         const { problem } = row;
@@ -46,7 +46,7 @@ export async function untilBuilt(
       }
     } catch (error) {
       if (!(error instanceof KimberliteError)) throw error;
-      // Its tenant went, and it with that.
+      // It was deleted with its tenant.
       if (error.code === 'TenantNotFound') return;
       if (error.code === 'Aborted' || error.code === 'Closed') throw end({ code: error.code, message: unfinished });
       if (error.code === 'Unauthenticated' || error.code === 'PermissionDenied') {
@@ -54,6 +54,6 @@ export async function untilBuilt(
       }
       if (!error.retryable) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, lookMs));
+    await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
 }

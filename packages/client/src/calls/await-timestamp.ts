@@ -1,17 +1,17 @@
 import type { CallResult } from '../session/session-types.ts';
 
-/** Longer than an op takes that commits at all, mostly by far. */
-const passingMs = 1_000;
-const passedLookMs = 20;
+/** Far longer than an op usually takes to commit. */
+const waitMsMax = 1_000;
+const pollMs = 20;
 
-/** What the rows are at a time that has only just passed is certain milliseconds later, when the ops from before it have committed. */
+/** Retries a read at a very recent time, which can be answered only once all earlier ops have committed. */
 export async function awaitTimestamp(ask: () => Promise<CallResult>): Promise<CallResult> {
-  const untilMs = performance.now() + passingMs;
+  const untilMs = performance.now() + waitMsMax;
   for (;;) {
     const result = await ask();
-    const isToCome =
+    const isTooEarly =
       result.type === 'failure' && result.failure.code === 'PositionUnavailable' && result.failure.retryable;
-    if (!isToCome || performance.now() >= untilMs) return result;
-    await new Promise((resolve) => setTimeout(resolve, passedLookMs));
+    if (!isTooEarly || performance.now() >= untilMs) return result;
+    await new Promise((resolve) => setTimeout(resolve, pollMs));
   }
 }

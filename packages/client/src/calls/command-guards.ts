@@ -1,24 +1,24 @@
 import { invalidOption } from '../driver/call-options.ts';
 import type { CallFailure } from '../session/failure.ts';
 
-// Commands that would be carried out, and do harm that nobody meant.
+// Rejects commands that the cluster would accept, but that would do unintended harm.
 
 type Members = Readonly<Record<string, unknown>>;
 
 const isMembers = (value: unknown): value is Members => typeof value === 'object' && value !== null;
 const membersOf = (list: unknown): readonly Members[] => (Array.isArray(list) ? list.filter(isMembers) : []);
 
-/** A guard that is there and says nothing, as of a `$version` that was not selected, would let the write go over any row. */
-const isUnsaid = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
+/** An undefined guard, as from a `$version` that was not selected, would let the write overwrite any version. */
+const isUndefined = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
   guard === 'ifVersion'
     ? 'ifVersion' in given && given['ifVersion'] === undefined
     : 'version' in given && given['version'] === undefined;
 
-/** Microseconds: 1973. Milliseconds of today are far below it, and would take the row away at once. */
+/** 1973 in microseconds. A current time in milliseconds is far below it, and would expire the row at once. */
 const expiresAtMin = 100_000_000_000_000;
 
 function mistakeIn(given: Members, guard: 'ifVersion' | 'version'): string | null {
-  if (isUnsaid(given, guard))
+  if (isUndefined(given, guard))
     return `${guard}: is undefined, so no version would be checked; select $version when you read the row, or omit ${guard}`;
   if (given['type'] === 'Increment' && 'where' in given && given['where'] === undefined) {
     return 'where: is undefined, so nothing would be checked; pass {} to match any row';
@@ -41,15 +41,15 @@ function mistakeInParts({ if: conditions, commands }: Members): string | null {
 }
 
 /**
- * Of all writes together. Others are refused: `idempotencyId` or `version`, left out without a word, would let a retry take
- * effect twice, or a write go over somebody else's.
+ * The options of all writes. Any other is rejected: silently ignoring `idempotencyId` or `version` would let a retry
+ * take effect twice, or a write overwrite another client's.
  */
 const writeOptions: readonly string[] = ['ifVersion', 'idempotencyKey', 'ttlMs', 'expiresAt', 'timeoutMs', 'signal'];
 
-/** Tables put these into the command. Where it has no place for one, a guard would guard nothing, and nobody would know. */
+/** Tables move these into the command. If the command has no such field, the option would be silently ignored. */
 const rowOptions: readonly string[] = ['ifVersion', 'ttlMs', 'expiresAt'];
 
-/** Finds an option that the call would ignore. Null: none. */
+/** Returns a failure for an option that the call would ignore, or null. */
 export function checkWriteOptions(options: object, command: object): CallFailure | null {
   for (const name of Object.keys(options)) {
     if (writeOptions.includes(name)) continue;
@@ -68,7 +68,7 @@ function isLeftOut(name: string, options: object, command: object): boolean {
   return given !== undefined && given !== Reflect.get(command, name);
 }
 
-/** Of a command, the parts of a transaction, or the options it was called with. Null: none. */
+/** Checks a command with its parts, or the options of a call. Returns null if there is no mistake. */
 export function checkCommand(given: unknown): CallFailure | null {
   if (!isMembers(given)) return null;
   const mistake = mistakeIn(given, 'ifVersion') ?? ('commands' in given ? mistakeInParts(given) : null);

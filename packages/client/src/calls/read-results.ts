@@ -10,7 +10,7 @@ import type { CallResult, Level } from '../session/session-types.ts';
 
 const linearizable: Level = { type: 'linearizable' };
 
-/** Throws on anything else: the cluster hangs up on what it cannot read, and all calls would wait for that. */
+/** Throws for an invalid value. A node would close the connection on it, which would delay all calls. */
 export function levelOf(consistency: unknown = 'linearizable'): Level {
   if (consistency === 'linearizable') return linearizable;
   if (consistency === 'local') return { type: consistency };
@@ -28,12 +28,12 @@ export function answerOf(result: CallResult): Extract<CallResult, { type: 'answe
   return settled;
 }
 
-/** Every int column as bigint, however small the number. */
+/** Converts every int column to a bigint. */
 export function withBigints(row: Row, types: TypedAnswer['types']): Row {
   const changed: Record<string, Value> = { ...row };
   for (const name of Object.keys(row)) {
     const value = row[name];
-    // It is a position: a number wherever it is given back.
+    // `$version` is a position, and positions are always numbers.
     if (name !== '$version' && types[name] === 'int' && typeof value === 'number') changed[name] = BigInt(value);
   }
   return changed;

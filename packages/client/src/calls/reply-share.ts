@@ -1,7 +1,7 @@
 import type { CommandInput } from '@kimberlite/kernel';
 
-// The commands of one request may together return only 1 MiB of rows, and those of one op share a limit on work. Batching must not make calls fail that would each
-// succeed, so a request holds no more of them than are likely to fit.
+// The commands of one request may together return only 1 MiB of rows, and those of one op share a limit on work.
+// Batching must not make calls fail that would each succeed, so a request holds no more of them than are likely to fit.
 
 /** Returned rows per request, which allows 32 KiB for each. */
 const rowsPerRequest = 32;

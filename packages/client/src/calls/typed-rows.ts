@@ -1,7 +1,7 @@
 import type { Condition, Row, Value } from '@kimberlite/kernel';
 
-// What `tenant.table<Patient>('patients')` knows of its rows. Types alone: the cluster checks what is written, and nobody
-// checks that a table has the columns its type names. Without a type, rows are records of column name to value.
+// The row types of `tenant.table<Patient>('patients')`. The cluster validates writes, but nothing checks that the table
+// has the columns that the type names. Without a type, a row maps column names to values.
 
 type Plain<T> = { [K in keyof T]: T[K] };
 type Nullable<R> = { [K in keyof R]: null extends R[K] ? K : never }[keyof R];
@@ -60,7 +60,7 @@ export type Default = Readonly<Record<never, never>>;
 /** Rejects members that `Known` lacks, which inference alone would accept. @internal */
 export type Only<Given, Known> = Readonly<Record<Exclude<keyof Given, keyof Known>, never>>;
 
-/** Those options of a query that say which columns there are. */
+/** The members of a query that determine the result's columns. */
 type Choosing<Query> = {
   [K in keyof Query & ('select' | 'groupBy' | 'aggregates')]: Query[K] extends undefined ? never : K;
 }[keyof Query & ('select' | 'groupBy' | 'aggregates')];

@@ -12,7 +12,7 @@ interface Watched {
   newest: AbortLink | null;
 }
 
-/** One listener a signal, however many calls share it: a signal with many listeners looks like a leak, and is slow. */
+/** Adds one listener per signal, however many calls share it. Many listeners are slow, and look like a leak. */
 export class AbortWatch {
   private readonly watched = new Map<AbortSignal, Watched>();
   private readonly abort: (call: number) => void;

@@ -17,12 +17,12 @@ export interface CallOptions {
 export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
 export const durationRule = 'must be a non-negative number of milliseconds, or Infinity';
 
-/** From plain JavaScript an AbortController is given as easily: it would bring the process down once it is listened to. */
+/** Plain JavaScript may pass an AbortController by mistake, which would crash the process when a listener is added. */
 export const isSignal = (value: unknown): value is AbortSignal | undefined =>
   value === undefined || (typeof value === 'object' && value !== null && 'addEventListener' in value);
 export const signalRule = 'must be an AbortSignal; for an AbortController, pass controller.signal';
 
-/** An option that makes no sense: said before anything is sent. */
+/** The failure for an invalid option, which is found before anything is sent. */
 export const invalidOption = (message: string): CallFailure => ({
   code: 'InvalidCommand',
   message,

@@ -32,10 +32,10 @@ interface Waiter {
   readonly abortLink: AbortLink | null;
 }
 
-/** Between two looks whether it is time to give up on connecting. */
-const lookMs = 100;
+/** The interval between checks of the connect timeout. */
+const checkMs = 100;
 
-/** The shell around a session: sockets, timers and promises, and no decisions. */
+/** Runs a session with sockets, timers and promises. The session makes all protocol decisions. */
 export class Driver {
   readonly access: Access;
   private readonly platform: Platform;
@@ -90,7 +90,7 @@ export class Driver {
     return this.session.look();
   }
 
-  /** The client's watches, which have a connection of their own: a slow reader holds up no call. */
+  /** The client's watches. They have their own connection, so that a slow consumer does not delay calls. */
   watches(): WatchDriver {
     if (this.closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
     const { access, timing } = this;
@@ -106,7 +106,7 @@ export class Driver {
    */
   open(timeoutMs: number, lookupMs: number, signal: AbortSignal | undefined): Promise<boolean> {
     let lookupLeftMs = lookupMs;
-    const stalls = new StallDetector(2 * lookMs);
+    const stalls = new StallDetector(2 * checkMs);
     let nowMs = performance.now();
     stalls.lostMs(nowMs);
     let untilMs = nowMs + timeoutMs;
@@ -119,17 +119,17 @@ export class Driver {
         resolve(welcomed);
       };
       const aborted = (): void => end(false);
-      const look = (): void => {
+      const check = (): void => {
         nowMs = performance.now();
         untilMs += stalls.lostMs(nowMs);
         if (lookupLeftMs > 0 && this.look().endpoints.some(this.platform.awaitsDns)) {
-          lookupLeftMs -= lookMs;
-          untilMs += lookMs;
+          lookupLeftMs -= checkMs;
+          untilMs += checkMs;
         }
         if (nowMs >= untilMs) return end(false);
-        timer = setTimeout(look, Math.min(untilMs - nowMs, lookMs));
+        timer = setTimeout(check, Math.min(untilMs - nowMs, checkMs));
       };
-      let timer = setTimeout(look, Math.min(timeoutMs, lookMs));
+      let timer = setTimeout(check, Math.min(timeoutMs, checkMs));
       signal?.addEventListener('abort', aborted);
       this.onWelcome = () => end(true);
       const { tokens } = this.access;
@@ -155,7 +155,7 @@ export class Driver {
     return this.call({ type: 'command', call: this.nextCall++, packed, replyShare, returnsFrom, timeoutMs }, signal);
   }
 
-  /** `isBarrier`: commands behind it wait for its answer. */
+  /** With `isBarrier`, later commands wait for the answer. */
   query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
     return this.call({ type: 'query', call: this.nextCall++, packed, level, isBarrier, timeoutMs }, signal);
   }
@@ -227,7 +227,7 @@ export class Driver {
   }
 }
 
-/** The success, or a throw. */
+/** Throws a failure as a `KimberliteError`. */
 export function orThrow(result: CallResult): Settled {
   if (result.type === 'failure') throw new KimberliteError(result.failure);
   return result;

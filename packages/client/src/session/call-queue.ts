@@ -8,19 +8,19 @@ const sweepMin = 1024;
 
 const waits = (call: Call): boolean => call.at === null && !call.settled;
 
-/** Calls in the order of their issue. Those settled while they waited are passed over, and those taken before their turn. */
+/** Calls in the order issued. A call that was settled, or sent out of order, stays in the array and is skipped. */
 export class CallQueue {
   readonly sizes = new ReturnedSizes();
   private items: Call[] = [];
   private at = 0;
-  /** At so many items it is time to look for settled ones. */
+  /** The length at which settled calls are next removed. */
   private sweepAt = sweepMin;
 
   push(call: Call): void {
     if (this.items.length >= this.sweepAt) this.sweep();
     this.items.push(call);
   }
-  /** While no node can be reached nothing is taken: calls whose time is over would pile up, with all that they carry. */
+  /** While no node is reachable nothing leaves the queue, so timed-out calls would otherwise pile up in memory. */
   private sweep(): void {
     this.items = this.items.slice(this.at).filter(waits);
     this.at = 0;
@@ -38,7 +38,7 @@ export class CallQueue {
     }
     return this.items[this.at];
   }
-  /** The calls at the head that may share a request; at least one. They stay where they are. */
+  /** Returns the leading commands that fit in one request, at least one. It does not remove them. */
   batch(): readonly Call[] {
     const calls: Call[] = [];
     let bytes = batchOverheadBytes;
@@ -62,11 +62,11 @@ export class CallQueue {
     assert(calls.length > 0, 'every command fits into a request of its own');
     return calls;
   }
-  /** Queries that any replica may answer. They have no place among the others. */
+  /** The queries that any replica may answer. They need not keep their order. */
   weak(): readonly Call[] {
     return this.items.slice(this.at).filter((call) => waits(call) && call.level.type !== 'linearizable');
   }
-  /** Puts calls back in front, in this order: they were taken, and certainly came to nothing. */
+  /** Puts calls that certainly had no effect back at the front, in this order. */
   unshift(calls: readonly Call[]): void {
     const back = new Set(calls);
     this.items = [...calls, ...this.items.slice(this.at).filter((call) => !back.has(call))];

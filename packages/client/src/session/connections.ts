@@ -23,24 +23,24 @@ export interface Link {
   readonly endpoint: string;
   /** Dialled with a request to forward it. */
   readonly isForwarded: boolean;
-  /** What was known of the primary when it was dialled. */
+  /** The known view and primary when it was dialled. */
   readonly known: Connections['known'];
-  phase: 'dialling' | 'greeting' | 'ready';
+  phase: 'dialling' | 'handshake' | 'ready';
   /** When the phase began. */
   sinceMs: number;
-  /** When it was dialled, opened, or said something last. */
-  heardMs: number;
-  /** When it said anything but its status, which also one tells that can do nothing for anybody. */
-  saidMs: number;
-  /** When the first call went there that it has said nothing after, whether or not anybody waits any more; infinity: none did. */
-  unheardMs: number;
-  /** Who is at the other end; null before the welcome. */
+  /** When it was dialled, opened, or last received a frame. */
+  receivedMs: number;
+  /** When it last received anything but a status. A node that can serve no calls still reports its status. */
+  repliedMs: number;
+  /** When the first call since that reply was sent, even if its caller has given up; infinity if none was. */
+  unansweredMs: number;
+  /** The replica at the other end; null before the welcome. */
   replica: ReplicaId | null;
-  /** What was agreed on with it, by its welcome. */
+  /** The negotiated protocol version. */
   version: number;
-  /** When it was asked for its status last. */
+  /** When its status was last requested. */
   askedMs: number;
-  /** It has not told that yet. */
+  /** That request is unanswered. */
   isAsked: boolean;
   /** What its hello carried. */
   credential?: Credential;
@@ -48,24 +48,26 @@ export interface Link {
   outdatedMs?: number;
 }
 
-/** So many times longer than others a dial that is late may take, while those others are tried. */
+/** A late dial may take this many times the usual timeout, while other endpoints are tried. */
 const lateFactor = 10;
-/** Bytes of a request that a line is first expected to carry in a second: with more patience a dead one would be left later. */
-const slowLineBytes = 500_000;
-/** After so many connections that went silent a line is taken for no slower: over a minute for the largest request. */
+/** The upload rate first assumed for a large request. A lower one would delay the detection of a dead connection. */
+const slowBytesPerSecond = 500_000;
+/** How often silent connections double the time allowed for an upload: to over a minute for the largest request. */
 const silencesMax = 5;
 /** How often the pause between a forwarded client's direct dials doubles: from a second to about a minute. */
 const shortcutDoublingsMax = 6;
 
 /**
- * Which connections there are and which of them requests go to. Mostly two: the active one, and a scout that
- * looks for the primary while the active one is missing, is not the primary, or has gone quiet. The active one is
- * given up only for a better one, so news of a view change reaches the client by whichever link hears it first.
+ * The connections of a session. Calls go to the active one. A scout looks for the primary while the active one is
+ * missing, silent or not the primary.
+ *
+ * The active connection is replaced only by a better one, so the client learns of a view change from whichever
+ * connection reports it first.
  */
 export class Connections {
   active: Link | null = null;
   scout: Link | null = null;
-  /** The latest view anybody spoke of. Only durable views are spoken of. */
+  /** The highest view that any node has reported. Nodes report only durable views. */
   known: { readonly view: View; readonly primary: ReplicaId } | null = null;
   cluster: ClusterId | null = null;
   private readonly policy: ReconnectPolicy;
@@ -74,19 +76,19 @@ export class Connections {
   private readonly options: SessionOptions;
   private readonly emit: (output: SessionOutput) => void;
   private nextNumber = 1;
-  /** A session with a scout is told the time every few milliseconds. */
+  /** A session with a scout gets a tick every few milliseconds. */
   private readonly stalls = new StallDetector(stallMs);
-  /** Connections that were given up for their silence since a request was answered at once. */
+  /** Connections replaced for being silent since a request was last answered quickly. */
   private silences = 0;
-  /** The members were asked for, so many times in vain. */
+  /** When the member list was last requested, and how often since it was last complete. */
   private askedMs = Number.NEGATIVE_INFINITY;
-  private askedInVain = 0;
+  private askedCount = 0;
   /**
-   * Was the active one, and went quiet: dead, or only slow. A large answer is heard once all of it is there, and would begin anew
-   * on one connection after the other.
+   * The previous active connection, which went silent. It stays open because it may only be slow: a large reply is seen
+   * only once it is complete, and would start over on each new connection.
    */
   private quiet: Link | null = null;
-  /** Not welcomed in time: nobody is there, or the line is slow, and then the next dial would take as long again. */
+  /** A dial that missed its timeout. It continues, because on a slow network the next dial would take as long. */
   private late: Link | null = null;
   /** A direct dial to the primary beside a forwarded active link, which it replaces if it succeeds. */
   private shortcut: Link | null = null;
@@ -127,9 +129,9 @@ export class Connections {
     const credential = this.options.credentials?.current();
     if (credential === null) return void this.drop(link, null, nowMs);
     if (credential !== undefined) link.credential = credential;
-    link.phase = 'greeting';
+    link.phase = 'handshake';
     link.sinceMs = nowMs;
-    link.heardMs = nowMs;
+    link.receivedMs = nowMs;
     const { cluster } = this;
     const client = this.clientFor(credential?.identityChanges ?? 0);
     const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
@@ -138,7 +140,10 @@ export class Connections {
     this.emit({ type: 'send', connection: link.number, frame });
   }
 
-  /** A client that returns to an earlier identity must not find that identity's old session, whose numbers are used. */
+  /**
+   * A client that returns to an earlier identity must not get that identity's old session, whose request numbers are
+   * used.
+   */
   private clientFor(identityChanges: number): ClientId {
     const { client, hasher } = this.options;
     return identityChanges === 0 ? client : clientId(hasher(encodeUtf8(`${client}/${identityChanges}`)));
@@ -167,11 +172,11 @@ export class Connections {
     link.sinceMs = nowMs;
     link.replica = welcome.replica;
     link.version = welcome.protocolVersion;
-    this.policy.greeted(link.endpoint, welcome, nowMs);
+    this.policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
   }
 
-  /** True when that was news. */
+  /** Returns true if the view is newer than the known one. */
   learn(view: View, primary: ReplicaId): boolean {
     // The primary of view 0 is replica 0; a node that has not booted yet says view 0 and names itself.
     if (view === 0 && primary !== 0) return false;
@@ -181,7 +186,7 @@ export class Connections {
     return true;
   }
 
-  /** Nobody waits for anything that may still come by the quiet one. */
+  /** Closes the quiet connection, once no reply on it is awaited. */
   releaseQuiet(): void {
     if (this.quiet !== null) this.emit({ type: 'disconnect', connection: this.quiet.number });
     this.quiet = null;
@@ -204,29 +209,28 @@ export class Connections {
     return true;
   }
 
-  /** Ends a link from this side, because of what it did or did not do. True when it was the active one. */
+  /** Closes a link. Returns true if it was the active one. */
   drop(link: Link, reason: string | null, nowMs: number): boolean {
     this.emit({ type: 'disconnect', connection: link.number });
     return this.ended(link, reason, nowMs);
   }
 
   /**
-   * Dials, gives up and promotes as needed. `doubt`: the active link does not do what is asked of it. `anybodyHelps`: what
-   * waits for an answer is not for the primary alone.
-   * True when another link became the active one.
+   * Dials, drops and promotes connections. Returns true if the active one changed. `isFailing` means that the active
+   * one refuses calls or is silent, and `anyNodeServes` that a pending query does not need the primary.
    */
-  maintain(nowMs: number, doubt: boolean, anybodyHelps: boolean): boolean {
+  maintain(nowMs: number, isFailing: boolean, anyNodeServes: boolean): boolean {
     const lostMs = this.stalls.lostMs(nowMs);
-    if (this.quiet !== null && nowMs - this.quiet.heardMs > this.timing.callTimeoutMs) this.releaseQuiet();
+    if (this.quiet !== null && nowMs - this.quiet.receivedMs > this.timing.callTimeoutMs) this.releaseQuiet();
     for (const link of [this.scout, this.late])
-      if (link !== null) link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
-    this.passLateScout(nowMs);
-    this.lookAfterLate(nowMs);
-    const promoted = this.promote(nowMs, doubt, anybodyHelps) || this.takeShortcut(nowMs);
-    // A link that was just promoted has not had the time to disappoint.
-    const doubted = doubt && !promoted;
-    if (this.isPrimary(this.active) && !doubted) this.releaseScouts();
-    else if (this.scout === null) this.dial(nowMs, doubted);
+      if (link !== null) link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
+    this.checkScout(nowMs);
+    this.checkLate(nowMs);
+    const promoted = this.promote(nowMs, isFailing, anyNodeServes) || this.takeShortcut(nowMs);
+    // `isFailing` describes the previous active link, not one that was just promoted.
+    const isStillFailing = isFailing && !promoted;
+    if (this.isPrimary(this.active) && !isStillFailing) this.releaseScouts();
+    else if (this.scout === null) this.dial(nowMs, isStillFailing);
     this.askForMembers(nowMs);
     return promoted;
   }
@@ -280,31 +284,31 @@ export class Connections {
     this.shortcut = null;
   }
 
-  /** There are some to ask for, also while nobody calls. */
+  /** Whether the member list is incomplete or outdated, so that even an idle client must request it. */
   lacksMembers(): boolean {
     return this.policy.isIncomplete() || (this.known !== null && this.policy.isBehind(this.known.view));
   }
 
-  /** Or a client that was there before the others would not know where to go when its own node is gone. */
+  /** Otherwise a client that connected before the other members joined would have no endpoint when its node fails. */
   private askForMembers(nowMs: number): void {
     const { active, known } = this;
     if (active?.phase !== 'ready' || known === null) return;
     const isBehind = this.policy.isBehind(known.view);
     if (!isBehind && !this.policy.isIncomplete()) {
-      this.askedInVain = 0;
+      this.askedCount = 0;
       return;
     }
-    // One of them may be gone for good: while the primary is reached there is no hurry, and less and less.
+    // A member may be gone permanently, so back off while the primary is reachable.
     const { resendMs } = this.timing;
     const intervalMs =
-      isBehind || !this.isPrimary(active) ? resendMs : backoffMs(10 * resendMs, this.askedInVain, { doublingsMax: 4 });
+      isBehind || !this.isPrimary(active) ? resendMs : backoffMs(10 * resendMs, this.askedCount, { doublingsMax: 4 });
     if (nowMs - this.askedMs < intervalMs) return;
     this.askedMs = nowMs;
-    this.askedInVain += 1;
+    this.askedCount += 1;
     this.askStatus(nowMs);
   }
 
-  /** One at a time: an answer does not say to which question. */
+  /** Sends one status request at a time, because a reply does not identify its request. */
   askStatus(nowMs: number): void {
     const { active } = this;
     if (active === null || active.isAsked) return;
@@ -314,13 +318,13 @@ export class Connections {
     this.emit({ type: 'send', connection: active.number, frame });
   }
 
-  /** A connection keeps the order: what was sent before the question has arrived too. */
-  toldStatus(link: Link, nowMs: number): void {
+  /** A connection preserves order, so whatever was sent before the status request has arrived too. */
+  onStatus(link: Link, nowMs: number): void {
     link.isAsked = false;
     this.flight.noteArrived(link.askedMs, nowMs);
   }
 
-  /** A request was answered so long after it was sent. A slow line remains one until it is quick. */
+  /** A network counts as slow until a request is answered quickly. */
   answered(tookMs: number): void {
     if (tookMs < this.timing.deadLinkMs) this.silences = 0;
   }
@@ -333,19 +337,19 @@ export class Connections {
     this.active = null;
   }
 
-  /** Somebody else is dialled. The first that is late goes on beside them. */
-  private passLateScout(nowMs: number): void {
+  /** Frees the scout's slot when its handshake is overdue. One such dial continues as the late connection. */
+  private checkScout(nowMs: number): void {
     const { scout, known } = this;
     if (scout === null || scout.phase === 'ready') return;
-    // An open connection is a sign of life: giving up on it would be work for nothing at both ends, and the same again.
-    const waitedMs = nowMs - scout.heardMs;
-    // The primary itself is worth more patience than somebody who might know where it is.
+    // The timeout restarts when the socket opens. Dropping it then would waste the work done at both ends.
+    const waitedMs = nowMs - scout.receivedMs;
+    // A scout gets less time if it blocks a dial to the primary, or its address is probably unreachable.
     const primary = known === null ? null : this.policy.of(known.primary, nowMs);
-    const inTheWay = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
-    const patienceMs =
-      inTheWay || this.policy.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
-    if (waitedMs <= patienceMs) return;
-    const reason = `no handshake reply within ${patienceMs} ms`;
+    const blocksPrimary = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
+    const timeoutMs =
+      blocksPrimary || this.policy.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
+    if (waitedMs <= timeoutMs) return;
+    const reason = `no handshake reply within ${timeoutMs} ms`;
     // A slow route that is known to exist needs the extra time more than an address that has never answered.
     if (this.late !== null && this.policy.isUnproven(this.late.endpoint) && !this.policy.isUnproven(scout.endpoint)) {
       this.drop(this.late, 'the handshake timed out', nowMs);
@@ -356,8 +360,8 @@ export class Connections {
     this.scout = null;
   }
 
-  /** One that was welcomed after all is as good as any scout. */
-  private lookAfterLate(nowMs: number): void {
+  /** A late dial that completes its handshake becomes the scout. */
+  private checkLate(nowMs: number): void {
     const { late } = this;
     if (late === null) return;
     if (late.phase === 'ready') {
@@ -365,17 +369,17 @@ export class Connections {
       this.releaseScout();
       this.scout = late;
       this.late = null;
-    } else if (nowMs - late.heardMs > lateFactor * this.timing.greetingTimeoutMs) {
+    } else if (nowMs - late.receivedMs > lateFactor * this.timing.greetingTimeoutMs) {
       this.drop(late, 'the handshake timed out', nowMs);
     }
   }
 
-  private promote(nowMs: number, doubt: boolean, anybodyHelps: boolean): boolean {
+  private promote(nowMs: number, isFailing: boolean, anyNodeServes: boolean): boolean {
     const { scout, active } = this;
     if (scout === null || scout.phase !== 'ready') return false;
     const isHigher = this.isPrimary(scout) && !this.isPrimary(active);
-    const isAsGood = anybodyHelps || this.isPrimary(scout);
-    if (active === null || isHigher || (isAsGood && this.isDead(doubt, nowMs))) {
+    const isAsGood = anyNodeServes || this.isPrimary(scout);
+    if (active === null || isHigher || (isAsGood && this.isDead(isFailing, nowMs))) {
       if (!isHigher && active !== null) this.silences += 1;
       if (!isHigher && this.quiet === null) this.quiet = active;
       else if (active !== null) this.emit({ type: 'disconnect', connection: active.number });
@@ -386,20 +390,20 @@ export class Connections {
       this.shortcutMs = nowMs;
       return true;
     }
-    // It is no better. Make way at once for a dial to a new primary, and after a while for a node that may know more.
+    // The scout is no better. Release it at once to dial a new primary, or after a while to try another node.
     if (scout.known !== this.known || nowMs - scout.sinceMs > this.timing.dwellMs) this.releaseScout();
     return false;
   }
 
-  /** Quiet for so long that the connection itself may be at fault. */
-  private isDead(doubt: boolean, nowMs: number): boolean {
+  /** Whether the active connection has been silent for so long that it may be broken. */
+  private isDead(isFailing: boolean, nowMs: number): boolean {
     const { active } = this;
-    if (!doubt || active === null || nowMs - active.heardMs <= this.timing.deadLinkMs) return false;
-    // Nothing is heard before a large request has arrived, and on another connection it would begin anew. The time runs from
-    // the question behind it: further requests, after callers gave up the first, do not put it off.
-    const transferMs = Math.floor(this.flight.largestSent() / slowLineBytes) * 1000;
+    if (!isFailing || active === null || nowMs - active.receivedMs <= this.timing.deadLinkMs) return false;
+    // No reply comes until a large request has arrived, and another connection would upload it again. The time counts
+    // from the status request that follows it, so that later requests do not extend it.
+    const transferMs = Math.floor(this.flight.largestSent() / slowBytesPerSecond) * 1000;
     const slowMs = backoffMs(transferMs, this.silences, { doublingsMax: silencesMax });
-    return nowMs - Math.max(active.heardMs, active.askedMs) >= slowMs;
+    return nowMs - Math.max(active.receivedMs, active.askedMs) >= slowMs;
   }
 
   private releaseScouts(): void {
@@ -414,12 +418,12 @@ export class Connections {
     this.scout = null;
   }
 
-  private dial(nowMs: number, doubt: boolean): void {
+  private dial(nowMs: number, isFailing: boolean): void {
     const except = this.active?.endpoint ?? null;
     const primary = this.known === null ? null : this.policy.of(this.known.primary, nowMs);
-    // A primary quiet for long is dialled afresh too: it may be the connection that is dead. In turn with others, if
-    // there are any who may be dialled now.
-    const isDead = this.isDead(doubt, nowMs);
+    // Also redial a primary that has long been silent, because only the connection may be dead. Alternate with the
+    // other endpoints, if any may be dialled now.
+    const isDead = this.isDead(isFailing, nowMs);
     // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
     const isOther = primary !== except || !this.isPrimary(this.active);
     const useful = primary !== null && (isOther || (isDead && this.nextNumber % 2 === 0));
@@ -432,9 +436,9 @@ export class Connections {
     const number = this.nextNumber++;
     const times = {
       sinceMs: nowMs,
-      heardMs: nowMs,
-      saidMs: nowMs,
-      unheardMs: Number.POSITIVE_INFINITY,
+      receivedMs: nowMs,
+      repliedMs: nowMs,
+      unansweredMs: Number.POSITIVE_INFINITY,
       askedMs: nowMs,
     };
     const isForwarded = this.policy.viaOf(endpoint) !== null;

@@ -1,10 +1,10 @@
 import type { Outcome } from '@kimberlite/kernel';
 import type { Call } from './call-records.ts';
 
-// The commands of one op share limits, and one that meets them is rejected without effect. It can be sent again unnoticed as
-// long as no later call has taken effect.
+// The commands of one op share limits, and a command that exceeds them is rejected without effect. The client can
+// resend it transparently as long as no later call has taken effect.
 
-/** A command with this much `replyShare` is likely to meet those limits, so later calls wait for its outcome. */
+/** A command with this much `replyShare` is likely to exceed those limits, so later calls wait for its outcome. */
 export const isLarge = ({ replyShare }: Call): boolean => replyShare >= 0.5;
 
 const isCrowdedOut = (outcome: Outcome): boolean =>

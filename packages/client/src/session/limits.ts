@@ -1,6 +1,6 @@
 import { assert, commandsPerRequestMax, sessionWindowMax } from '@kimberlite/base';
 
-// Bounds and times of one client. None can change an outcome; all may differ between clients.
+// The limits and intervals of one client. None affects an outcome, so they may differ between clients.
 
 /** Calls that wait or are in flight; one more is refused at once with `Overloaded`. */
 export const pendingCallsMax = 65_536;
@@ -9,12 +9,15 @@ export const pendingCallsMax = 65_536;
 export const pendingBytesMax = 134_217_728;
 
 /**
- * Requests in flight before commands are gathered into larger batches. Few, so that a crowd of callers shares
- * requests; more than one, so that the next batch is on its way while the primary works on the last.
+ * Requests in flight before further commands wait to form larger batches. Few, so that concurrent callers share
+ * requests; more than one, so that the next batch travels while the primary works on the previous one.
  */
 export const requestsGatheringMax = 8;
 
-/** Requests in flight at all: queries between commands close batches early, and order must be kept. */
+/**
+ * Requests in flight while queries are queued. A query ends a batch, because calls keep their order, so more are
+ * needed.
+ */
 export const requestsInFlightMax = sessionWindowMax;
 
 /** No further request is made while those in flight have this much `replyShare`, because they may all end up in one op. */
@@ -27,19 +30,19 @@ export const bytesInFlightMax = 8_388_608;
 export const queriesInFlightMax = 4_096;
 
 /**
- * Bytes that may wait to go out on one connection: all that calls may have, and what stands around them. More is of calls that
- * were given up, while a paused or cut off node took nothing in.
+ * Bytes in one connection's send buffer: all pending calls, plus framing. Anything more belongs to abandoned calls that
+ * a stalled or unreachable node never read.
  */
 export const unsentBytesMax = pendingBytesMax + bytesInFlightMax;
 
-/** Messages with changes that wait for a watcher, each of at most a few hundred kilobytes: the replica keeps the rest. */
+/** Messages of changes buffered for one watch, each of at most a few hundred kilobytes. The replica keeps the rest. */
 export const watchMessagesMax = 16;
 
 /** Endpoints known, given and learned. */
 export const endpointsMax = 64;
 
 assert(requestsGatheringMax <= requestsInFlightMax, 'gathering starts below the window');
-assert(commandsPerRequestMax <= pendingCallsMax, 'a whole batch may wait');
+assert(commandsPerRequestMax <= pendingCallsMax, 'a full batch fits in the pending calls');
 
 /** Retry and failure-detection intervals, in milliseconds. */
 export interface ClientTiming {
@@ -123,11 +126,11 @@ export const defaultTiming: ClientTiming = {
   diskFullMs: 3_000,
 };
 
-/** How often a session that waits for something wants to be told the time. */
+/** The tick interval while a call or a dial is pending. */
 export const tickMs = 10;
-/** The same for a session that only has no connection. */
+/** The tick interval of an idle session without a connection to the primary. */
 export const idleTickMs = 100;
-/** And for one that only does not know all members. */
+/** The tick interval of an idle session that lacks a member's endpoint or a direct connection. */
 export const restTickMs = 1_000;
 /** A longer gap between the ticks of a waiting session means that its process was stalled. */
 export const stallMs = 5 * tickMs;

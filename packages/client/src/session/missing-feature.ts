@@ -37,7 +37,7 @@ function schemaFeature(sent: unknown, { code, details }: CallFailure): string | 
 
 function findFeature(call: Call, problem: CallFailure, nodeVersion: number): MissingFeature | null {
   const isOfSchema = version1Wording.test(problem.message);
-  // Version 1 takes the tenant 0 of `$revocations` for a mistake.
+  // Version 1 rejects tenant 0, which `$revocations` belongs to, as an invalid id.
   if (!isOfSchema && problem.code !== 'InvalidCommand' && problem.code !== 'InvalidTenantId') return null;
   const unpacked = unpack(call.packed);
   if (!unpacked.ok) return null;

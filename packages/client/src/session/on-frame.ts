@@ -23,12 +23,12 @@ function drop({ links, sender }: SessionState, link: Link, reason: string | null
 export function onFrame(state: SessionState, connection: number, frame: Uint8Array, nowMs: number): void {
   const link = state.links.find(connection);
   if (link === null) return;
-  link.heardMs = nowMs;
+  link.receivedMs = nowMs;
   const messages = state.options.codec.decodeServerFrame(frame);
   if (!messages.ok) return drop(state, link, messages.error.message, nowMs);
   if (messages.value.some(({ type }) => type !== 'status')) {
-    link.saidMs = nowMs;
-    link.unheardMs = Number.POSITIVE_INFINITY;
+    link.repliedMs = nowMs;
+    link.unansweredMs = Number.POSITIVE_INFINITY;
     if (link === state.links.active) {
       state.flight.noteAnswer();
       state.listenedMs = 0;
@@ -52,9 +52,9 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
     case 'notice':
       return onNotice(state, message);
     case 'status':
-      state.links.toldStatus(link, nowMs);
+      state.links.onStatus(link, nowMs);
       if (message.row.cluster === state.links.cluster) state.version.learn(message.row.versionInForce);
-      return state.policy.told(message.row.epoch, message.row.members);
+      return state.policy.learn(message.row.epoch, message.row.members);
     // Watches have connections of their own (see `watch-session.ts`).
     case 'changes':
     case 'progress':

@@ -46,7 +46,7 @@ export function onRefused(
   if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
   if (refusal.reason === 'heap-full') {
     if (request !== undefined) failRefusedGrowth(state.calls, request, refusal);
-    state.refusals.wentWell();
+    state.refusals.succeeded();
     state.flight.resendWanted = true;
     return;
   }

@@ -62,7 +62,7 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
 function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type: 'answer' }>): void {
   const query = state.flight.queries.take(reply.query);
   if (query === undefined) return;
-  state.refusals.wentWell();
+  state.refusals.succeeded();
   const answer = decodeQueryAnswer(reply.body);
   if (!answer.ok) {
     return state.calls.fail(

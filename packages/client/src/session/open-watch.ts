@@ -1,21 +1,21 @@
 import type { WatchedChange } from '@kimberlite/wire/client';
 
-/** How far one watch has come, and what its consumer has yet to take. */
+/** The position and flow control of one watch. */
 export interface Watch {
   readonly body: Uint8Array;
-  /** All changes up to here were given out: where another replica goes on. */
+  /** All changes up to this position were delivered. The watch resumes here on another replica. */
   through: number;
-  /** The position of the last batch that was given out. */
+  /** The position of the last delivered batch. */
   reported: number;
   readonly isQuiet: boolean;
   /** Changes of a position that is not complete. */
   unfinished: WatchedChange[];
-  /** Batches that were given out and not taken yet. */
+  /** Delivered batches that the consumer has not taken yet. */
   untaken: number;
   /** Messages that the replica may still send. */
   credit: number;
-  /** Replicas in a row that did not know the tenant, or a column. */
-  strange: number;
+  /** Consecutive replicas that lacked the watch's tenant, a column or a feature. */
+  misses: number;
 }
 
 export const none: readonly WatchedChange[] = [];
@@ -30,10 +30,10 @@ export function complete(watch: Watch, through: number): readonly WatchedChange[
 }
 
 /**
- * Of changes that end within a position, the last one before it. Message after message may end so: all of the past would
- * pile up until one does not. Null: they are all of one position.
+ * The last complete position among changes that end within a position; null if they all share one. Many messages in a
+ * row may end that way, and their changes must not pile up.
  */
-export function lastWhole(changes: readonly WatchedChange[]): number | null {
+export function lastComplete(changes: readonly WatchedChange[]): number | null {
   const unfinished = changes.at(-1)?.position;
   return changes.findLast(({ position }) => position !== unfinished)?.position ?? null;
 }

@@ -9,15 +9,12 @@ import type { CallId, CallResult, SessionInput, SessionOutput } from './session-
 
 const linearizable = { type: 'linearizable' } as const;
 
-/**
- * Every call that is not settled: where it is, when it is due, and how much all of them are. Each is settled
- * exactly once.
- */
+/** The unsettled calls, with their deadlines and total size. Each is settled exactly once. */
 export class PendingCalls {
   readonly queue = new CallQueue();
   /** Queries that wait in the queue. */
   queuedQueries = 0;
-  /** Of them, those that any replica may answer. */
+  /** The queued queries that any replica may answer. */
   queuedWeak = 0;
   private readonly live = new NumberMap<Call>();
   private bytes = 0;
@@ -38,7 +35,7 @@ export class PendingCalls {
     return this.live.get(id);
   }
 
-  /** Queues a call, or refuses it at once when there is too much. */
+  /** Queues a call, or fails it at once if it exceeds a limit. */
   take(input: Extract<SessionInput, { type: 'command' | 'query' }>, deadlineMs: number): void {
     assert(!this.live.has(input.call), 'a call id is used once');
     const problem = this.whyNot(input.packed);
@@ -90,14 +87,14 @@ export class PendingCalls {
     this.settle(call, { type: 'failure', failure: problem });
   }
 
-  /** A call that waited goes out in this request or query. */
+  /** Records that a queued call is sent in this request or query. */
   place(call: Call, at: Request | QueryInFlight): void {
     assert(!call.settled && call.at === null, 'only a queued call is sent');
     call.at = at;
     this.count(call, -1);
   }
 
-  /** Calls that certainly came to nothing wait again, in front of the others, in the order of their issue. */
+  /** Returns calls that certainly had no effect to the front of the queue, in the order issued. */
   requeue(calls: readonly Call[]): void {
     const waiting = calls.filter((call) => !call.settled).sort((a, b) => a.id - b.id);
     for (const call of waiting) {
@@ -107,7 +104,7 @@ export class PendingCalls {
     this.queue.unshift(waiting);
   }
 
-  /** Calls whose time is over; with `sent` also those whose answer may be on its way. */
+  /** The queued calls whose deadline has passed. With `sent`, also those in flight. */
   late(nowMs: number, sent: boolean): readonly CallId[] {
     if (nowMs < this.nextDeadlineMs) return [];
     const late: CallId[] = [];

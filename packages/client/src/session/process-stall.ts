@@ -1,17 +1,17 @@
 /**
- * Time in which the process stood still (a long computation, a laptop's lid). Nobody here could listen then, so whoever is
- * waited for has not been silent.
+ * Measures time in which this process was stalled, as by a long computation or a suspended host. It could not receive
+ * then, so that time does not count as a node's silence.
  */
 export class StallDetector {
   private readonly usualMs: number;
   private seenMs = 0;
 
-  /** `usualMs`: how far apart two calls may be with nothing wrong. */
+  /** `usualMs` is the longest normal gap between two calls of `lostMs`. */
   constructor(usualMs: number) {
     this.usualMs = usualMs;
   }
 
-  /** Since the last call. */
+  /** Returns the time stalled since the previous call. */
   lostMs(nowMs: number): number {
     const lostMs = nowMs - this.seenMs - this.usualMs;
     this.seenMs = nowMs;

@@ -9,9 +9,9 @@ type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 
 interface Entry {
   readonly endpoint: string;
-  /** By the caller, and not by members. */
+  /** Whether the caller gave it. Otherwise a member advertised it. */
   readonly isGiven: boolean;
-  /** Who answered there last, or who is said to be there. */
+  /** The replica that last answered there, or that advertises it. */
   replica: ReplicaId | null;
   failures: number;
   /** Not to be dialled before this time. */
@@ -45,8 +45,8 @@ const healthiest = (entries: readonly Entry[]): Entry | undefined =>
   entries.toSorted((a, b) => a.failures - b.failures)[0];
 
 /**
- * Where replicas can be reached: the endpoints the caller gave, and those that members told. Owns the pauses
- * between dials of an endpoint that failed, so that many clients do not dial in step (pitfall 30).
+ * Where replicas can be reached: the endpoints that the caller gave, and those that members advertise. Redials of a
+ * failed endpoint back off with jitter, so that many clients do not dial in step.
  *
  * A replica without a working address gets a forwarded route: a URL that asks a reachable node to pass the connection
  * on. Callers dial it and report on it like any other endpoint.
@@ -56,16 +56,16 @@ export class ReconnectPolicy {
   private readonly timing: ClientTiming;
   private readonly random: RandomState;
   private members: readonly MemberAddress[] = [];
-  /** Of these members. */
+  /** The epoch of the member list. */
   private epoch = 0;
   /** Positions in the rotations over all routes, and over those that have worked before. */
-  private readonly turns = { all: 0, reached: 0 };
+  private readonly slots = { all: 0, reached: 0 };
   /** What `next` returned last. */
   private previous: Entry | undefined;
   private readonly forwarding: boolean;
   /** A forwarded route has worked. */
   private wasForwarded = false;
-  /** Only endpoints with TLS were given: no others are dialled, whoever tells of them. */
+  /** All given endpoints use TLS, so advertised ones without it are never dialled. */
   private readonly isSecure: boolean;
   private readonly requiresTls: boolean;
   private refusedLogin: { readonly credential: object; readonly atMs: number } | null = null;
@@ -96,8 +96,8 @@ export class ReconnectPolicy {
     return this.withRoutes().flatMap(({ endpoint, trouble }) => (trouble === null ? [] : [`${endpoint}: ${trouble}`]));
   }
 
-  /** An endpoint greeted as this replica. What was dialled beats what members say of each other. */
-  greeted(endpoint: string, { replica, view, members }: Welcome, nowMs: number): void {
+  /** Records a completed handshake. The replica that answered takes precedence over what members advertise. */
+  welcomed(endpoint: string, { replica, view, members }: Welcome, nowMs: number): void {
     const entry = this.find(endpoint);
     const working = { failures: 0, nextTryMs: 0, trouble: null, wasReached: true };
     if (entry?.via === null) Object.assign(entry, working, { replica });
@@ -106,7 +106,7 @@ export class ReconnectPolicy {
       Object.assign(entry.via, working);
       this.wasForwarded = true;
     } else this.failed(endpoint, `replica ${replica} did not forward the connection; upgrade it`, nowMs);
-    this.told(epochOf(view), members);
+    this.learn(epochOf(view), members);
   }
 
   /** Another connection of this client has been welcomed at the endpoint. */
@@ -144,12 +144,12 @@ export class ReconnectPolicy {
     return epochOf(view) > this.epoch;
   }
 
-  /** Whoever told of them had not met them all: it may have by now. */
+  /** Whether a member's endpoint is missing. The reporting node may have learned it since. */
   isIncomplete(): boolean {
     return this.members.some(({ endpoint }) => endpoint === null);
   }
 
-  told(epoch: number, advertised: readonly MemberAddress[]): void {
+  learn(epoch: number, advertised: readonly MemberAddress[]): void {
     const members = this.requiresTls
       ? advertised.map((member) => ({ ...member, endpoint: member.endpoint && withTls(member.endpoint) }))
       : advertised;
@@ -157,7 +157,8 @@ export class ReconnectPolicy {
     const before = this.members;
     if (members.length > 0) this.members = members;
     for (const member of members) {
-      // One that does not answer where it was may be another machine by now; one that is said to be elsewhere is.
+      // Take an advertised address if no known one works, because the host may have been replaced, or if it has
+      // changed.
       const isReached = this.entries.some(({ replica, failures }) => replica === member.replica && failures === 0);
       const hasMoved = before.some(
         ({ replica, endpoint }) => replica === member.replica && endpoint !== member.endpoint,
@@ -186,8 +187,8 @@ export class ReconnectPolicy {
   newPrimary(primary: ReplicaId): void {
     for (const entry of this.withRoutes()) if (entry.replica === primary) entry.nextTryMs = 0;
     const successor = this.members.find(({ replica }) => replica > primary) ?? this.members[0];
-    const turn = this.entries.findIndex(({ replica }) => replica === successor?.replica);
-    if (turn >= 0) this.turns.all = turn;
+    const slot = this.entries.findIndex(({ replica }) => replica === successor?.replica);
+    if (slot >= 0) this.slots.all = slot;
   }
 
   /** True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong clock. */
@@ -204,22 +205,22 @@ export class ReconnectPolicy {
     return healthiest(candidates.filter((entry) => entry.nextTryMs <= nowMs))?.endpoint ?? null;
   }
 
-  /** The next endpoint in turn that may be dialled now, leaving one out. */
+  /** The next endpoint in the rotation that may be dialled now, other than `except`. */
   next(except: string | null, nowMs: number): string | null {
     const routes = this.rotation(nowMs);
-    const pick = (turn: 'all' | 'reached'): Entry | undefined => {
+    const pick = (kind: 'all' | 'reached'): Entry | undefined => {
       for (let i = 0; i < routes.length; i++) {
-        const entry = routes[(this.turns[turn] + i) % routes.length];
+        const entry = routes[(this.slots[kind] + i) % routes.length];
         if (entry === undefined || entry.endpoint === except || entry.nextTryMs > nowMs) continue;
-        if (turn === 'reached' && !entry.wasReached) continue;
-        this.turns[turn] = (this.turns[turn] + i + 1) % routes.length;
+        if (kind === 'reached' && !entry.wasReached) continue;
+        this.slots[kind] = (this.slots[kind] + i + 1) % routes.length;
         return entry;
       }
       return undefined;
     };
-    // Each unreachable address may cost a whole timeout, so a proven one gets a turn after each.
-    const wasInVain = this.forwarding && this.previous?.wasReached === false;
-    this.previous = (wasInVain ? pick('reached') : undefined) ?? pick('all');
+    // Each unreachable address may cost a full timeout, so a proven one is tried after each.
+    const wasUnproven = this.forwarding && this.previous?.wasReached === false;
+    this.previous = (wasUnproven ? pick('reached') : undefined) ?? pick('all');
     return this.previous?.endpoint ?? null;
   }
 
@@ -261,19 +262,19 @@ export class ReconnectPolicy {
       return;
     }
     if (this.entries.length >= endpointsMax) {
-      const left = this.entries.findLastIndex((entry) => this.isLeft(entry));
-      if (left < 0) return;
-      this.entries.splice(left, 1);
+      const obsolete = this.entries.findLastIndex((entry) => this.isObsolete(entry));
+      if (obsolete < 0) return;
+      this.entries.splice(obsolete, 1);
     }
     this.entries.push(newEntry(endpoint, replica, isGiven, null));
   }
 
-  /** Nobody is said to be there any more. One that was given may be a name that no member calls itself by. */
-  private isLeft({ endpoint, isGiven, failures }: Entry): boolean {
+  /** No member advertises it any more. A given endpoint stays while it works, because it may be an alias. */
+  private isObsolete({ endpoint, isGiven, failures }: Entry): boolean {
     return (!isGiven || failures > 0) && !this.members.some((member) => member.endpoint === endpoint);
   }
 
-  /** Undefined: it had to make room while it was dialled. */
+  /** Undefined if the endpoint was evicted from the list while it was being dialled. */
   private find(endpoint: string): Entry | undefined {
     return this.withRoutes().find((candidate) => candidate.endpoint === endpoint);
   }

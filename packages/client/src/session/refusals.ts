@@ -8,17 +8,17 @@ export type Refusal = Extract<Reply, { type: 'refused' }>['refusal'];
 
 export const diskFullText = 'The disk of the primary is full. Free disk space to resume writes; reads still work.';
 
-/** What the cluster refuses and why, and for how long it is left alone after that. */
+/** The cluster's latest refusal, and the pause before the client tries again. */
 export class Refusals {
-  /** Null: whatever came last went well, or another primary is asked now. */
+  /** Null after a success, or after a change of view or connection. */
   last: Refusal | null = null;
   private pausedUntilMs = 0;
-  /** Since something last went well. */
+  /** Pauses since the last success. */
   private count = 0;
-  /** Since when requests have been refused for want of space; null: they are not. */
+  /** When the current run of `disk-full` refusals began; null if there is none. */
   private diskFullSinceMs: number | null = null;
-  /** When that was heard last: a client that has stopped writing hears no more of it. */
-  private diskFullHeardMs = 0;
+  /** When the latest one arrived. The run expires, because a client that stops writing gets no more refusals. */
+  private diskFullLastMs = 0;
   private readonly timing: ClientTiming;
   private readonly random: RandomState;
 
@@ -31,40 +31,40 @@ export class Refusals {
     return nowMs < this.pausedUntilMs;
   }
 
-  /** The node refuses for a reason that another one may not have. */
-  get castDoubt(): boolean {
+  /** Whether the refusal may not apply on another node. */
+  get isNodeSpecific(): boolean {
     const reason = this.last?.reason;
     return reason !== undefined && reason !== 'overloaded' && reason !== 'window-full' && reason !== 'disk-full';
   }
 
   isDiskFull(nowMs: number): boolean {
-    return this.diskFullSinceMs !== null && nowMs - this.diskFullHeardMs < 2 * this.timing.diskFullMs;
+    return this.diskFullSinceMs !== null && nowMs - this.diskFullLastMs < 2 * this.timing.diskFullMs;
   }
 
-  /** What a call fails with that ran out of time. */
+  /** The error code of a call that timed out. */
   lateCode(isFull: boolean): ClientErrorCode {
     if (this.last?.reason === 'overloaded') return 'Overloaded';
     return isFull ? 'DiskFull' : 'Timeout';
   }
 
-  wentWell(): void {
+  succeeded(): void {
     this.count = 0;
     this.last = null;
   }
 
-  /** Something was written: there is room on the disk. */
+  /** A write succeeded, so the disk is not full. */
   wrote(): void {
     this.diskFullSinceMs = null;
-    this.wentWell();
+    this.succeeded();
   }
 
-  /** Another view, or another connection: what was refused before says nothing of it. */
+  /** Forgets the refusal after a change of view or connection. */
   startOver(): void {
     this.last = null;
     this.pausedUntilMs = 0;
   }
 
-  /** A request was refused. True: for want of space, and for so long that no other replica will take over. */
+  /** Records a refusal. Returns true if the disk has been full for so long that no other replica will take over. */
   diskStaysFull(refusal: Refusal, nowMs: number): boolean {
     if (refusal.reason !== 'disk-full') {
       this.diskFullSinceMs = null;
@@ -72,16 +72,16 @@ export class Refusals {
     }
     const sinceMs = this.isDiskFull(nowMs) ? (this.diskFullSinceMs ?? nowMs) : nowMs;
     this.diskFullSinceMs = sinceMs;
-    this.diskFullHeardMs = nowMs;
+    this.diskFullLastMs = nowMs;
     return nowMs - sinceMs >= this.timing.diskFullMs;
   }
 
   pause(refusal: Refusal, nowMs: number): void {
-    // One turn's refusals count once: they come together and say the same.
+    // Refusals that arrive together have one cause, and count once.
     if (this.isPaused(nowMs)) return;
     const { pauseMaxMs, unsettledMs } = this.timing;
     const full = refusal.reason === 'overloaded' || refusal.reason === 'window-full';
-    // A replica that is on its way somewhere is asked again soon: writes stand still until it answers.
+    // Retry soon while a replica starts or changes its view, because writes are blocked until it answers.
     const wantedMs = full
       ? backoffMs(refusal.retryAfterMs, this.count, { doublingsMax: 6 })
       : Math.min(refusal.retryAfterMs, unsettledMs);

@@ -59,7 +59,7 @@ function setCalls(request: Request, calls: readonly Call[], hasher: Hasher): voi
   request.checksum = hasher(request.body);
 }
 
-/** The connection it was sent on is gone, or means nothing any more. */
+/** Stops awaiting the request's transmissions. Any of them may still have been admitted. */
 export function loseTransmissions(request: Request): void {
   request.lost += request.onWire;
   request.onWire = 0;

@@ -7,40 +7,40 @@ import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebui
 
 export const noRequest = requestNumber(0);
 
-/** Requests and queries with a number, in ascending order, and what of them is on the present connection. */
+/** The numbered requests and queries, in ascending order, and which of them are on the active connection. */
 export class RequestsInFlight {
   readonly requests = new NumberMap<Request>();
   readonly queries = new NumberMap<QueryInFlight>();
-  /** Something is on no wire: the next pump sends it again, in order. */
+  /** A request or query is not on the active connection. The next pump resends those in order. */
   resendWanted = false;
   private readonly timing: ClientTiming;
   private readonly hasher: Hasher;
   private nextNumber = 1;
   private nextQuery = 1;
-  /** Queries that commands behind them wait for, and some that are over. */
+  /** The queries that later commands wait for. Some may already be finished. */
   private barriers: readonly number[] = [];
   private bytes = 0;
   private replyShares = 0;
   /** The latest request, unless a linearizable query has followed it. */
   private lastIssued: RequestNumber = noRequest;
-  /** Requests that were given up, their bytes, and those of the largest, of those that the present connection has said nothing after. */
+  /** Abandoned requests sent since the active connection last replied. They count towards its limits. */
   private givenUp = { requests: 0, bytes: 0, largest: 0 };
-  /** The first of those. */
-  private unheardFrom = 0;
-  /** When to look again for what was sent long ago; not at every turn, since there may be thousands. */
-  private nextLookMs = 0;
+  /** The lowest request number that can count as such. */
+  private unansweredFrom = 0;
+  /** When to check for overdue requests next. There may be thousands, so not every step does. */
+  private nextCheckMs = 0;
 
   constructor(timing: ClientTiming, hasher: Hasher) {
     this.timing = timing;
     this.hasher = hasher;
   }
 
-  /** The lowest number whose outcome is still wanted. */
+  /** The lowest request number whose outcome is still wanted. */
   floor(): RequestNumber {
     return this.requests.first()?.number ?? requestNumber(this.nextNumber);
   }
 
-  hasRoom(requestsMax: number): boolean {
+  hasCapacity(requestsMax: number): boolean {
     const { givenUp } = this;
     const count = this.requests.size + givenUp.requests;
     if (count === 0) return true;
@@ -49,11 +49,11 @@ export class RequestsInFlight {
     return this.nextNumber < this.floor() + sessionWindowMax;
   }
 
-  hasRoomForQuery(): boolean {
+  hasQueryCapacity(): boolean {
     return this.queries.size < queriesInFlightMax;
   }
 
-  /** A query is under way that commands behind it wait for. */
+  /** Whether later commands must wait for a query in flight. */
   isHeldBack(): boolean {
     if (this.barriers.length > 0) this.barriers = this.barriers.filter((number) => this.queries.has(number));
     return this.barriers.length > 0;
@@ -63,7 +63,7 @@ export class RequestsInFlight {
     return number === this.lastIssued;
   }
 
-  /** A large command is under way. Nothing that is ordered after it may be sent, so that it can be sent again. */
+  /** Whether a large command is in flight. Nothing ordered after it may be sent, so that it can be resent. */
   awaitsLarge(): boolean {
     return (
       this.replyShares > 0 &&
@@ -82,13 +82,13 @@ export class RequestsInFlight {
 
   addQuery(call: Call): QueryInFlight {
     const last = requestNumber(this.nextNumber - 1);
-    // What came before and is settled needs no waiting for.
+    // A query need not wait for a settled request.
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.nextQuery++;
     if (call.level.type === 'linearizable') this.lastIssued = noRequest;
     const query = { query: number, call, after, onWire: false, attempts: 0, sentMs: 0, arrivedMs: 0 };
     this.queries.add(number, query);
-    // Those that are over are left out here too: a client that never writes asks nowhere else.
+    // Prune here too, because a client that never writes does not call `isHeldBack`.
     if (call.isBarrier) this.barriers = [...this.barriers.filter((earlier) => this.queries.has(earlier)), number];
     return query;
   }
@@ -124,13 +124,13 @@ export class RequestsInFlight {
     );
   }
 
-  /** Numbers at the low end that nobody waits for: the floor passes them, and the primary with it. */
+  /** Forgets the oldest requests once all their calls are settled. That raises the floor, so the primary skips them. */
   advance(): void {
     for (let request = this.requests.first(); request !== undefined; request = this.requests.first()) {
       if (request.calls.some((call) => !call.settled)) return;
       if (request.fillsGap && this.hasCallsAfter(request)) return;
       this.forget(request);
-      if (request.onWire > 0 && request.number >= this.unheardFrom) {
+      if (request.onWire > 0 && request.number >= this.unansweredFrom) {
         this.givenUp.requests += 1;
         this.givenUp.bytes += request.body.length;
         this.givenUp.largest = Math.max(this.givenUp.largest, request.body.length);
@@ -144,13 +144,13 @@ export class RequestsInFlight {
     }
   }
 
-  /** The present connection has said something: what was given up is no reason to send less there. */
+  /** The active connection replied, so abandoned requests no longer count towards its limits. */
   noteAnswer(): void {
     this.startOver(this.nextNumber);
   }
 
-  private startOver(unheardFrom: number): void {
-    this.unheardFrom = unheardFrom;
+  private startOver(unansweredFrom: number): void {
+    this.unansweredFrom = unansweredFrom;
     this.givenUp = { requests: 0, bytes: 0, largest: 0 };
   }
 
@@ -162,7 +162,7 @@ export class RequestsInFlight {
     this.resendWanted = true;
   }
 
-  /** The connection has brought whatever was sent before that time. */
+  /** Records that everything sent before `beforeMs` has arrived. */
   noteArrived(beforeMs: number, nowMs: number): void {
     for (const items of [this.requests, this.queries]) {
       for (const item of items.values()) if (item.sentMs < beforeMs) item.arrivedMs = Math.min(item.arrivedMs, nowMs);
@@ -170,20 +170,20 @@ export class RequestsInFlight {
   }
 
   /**
-   * What has arrived long ago without an answer goes out again. True: something else is late, and may still be on its way. On
-   * a slow line a copy would only stand behind it.
+   * Marks for resending whatever arrived long ago and is unanswered. Returns true if something overdue may still be in
+   * transit. That is not resent, because on a slow network the copy would only queue after it.
    */
   loseLate(nowMs: number): boolean {
-    if (nowMs < this.nextLookMs) return false;
-    this.nextLookMs = nowMs + this.timing.resendMs / 8;
+    if (nowMs < this.nextCheckMs) return false;
+    this.nextCheckMs = nowMs + this.timing.resendMs / 8;
     const { resendMs, resendMaxMs } = this.timing;
     let isUnderWay = false;
     const due = ({ sentMs, arrivedMs, attempts }: Request | QueryInFlight): boolean => {
       const waitedMs = nowMs - sentMs;
-      const patienceMs = backoffMs(resendMs, attempts - 1, { maxMs: resendMaxMs });
-      isUnderWay ||= arrivedMs > nowMs && waitedMs > patienceMs / 2;
-      // A copy would take as long to arrive: the answer is given that time too.
-      return waitedMs > Math.max(patienceMs, 2 * (arrivedMs - sentMs));
+      const timeoutMs = backoffMs(resendMs, attempts - 1, { maxMs: resendMaxMs });
+      isUnderWay ||= arrivedMs > nowMs && waitedMs > timeoutMs / 2;
+      // A copy would take as long to arrive, so allow that time for the reply too.
+      return waitedMs > Math.max(timeoutMs, 2 * (arrivedMs - sentMs));
     };
     for (const request of this.requests.values()) {
       if (request.onWire === 0 || !due(request)) continue;
@@ -198,14 +198,16 @@ export class RequestsInFlight {
     return isUnderWay;
   }
 
-  /** Bytes of the largest request on the present connection: it is carried also when nobody waits any more. */
+  /**
+   * Bytes of the largest request on the active connection, including abandoned ones, which are still being uploaded.
+   */
   largestSent(): number {
     let { largest } = this.givenUp;
     for (const { onWire, body } of this.requests.values()) if (onWire > 0) largest = Math.max(largest, body.length);
     return largest;
   }
 
-  /** One that any replica may answer. */
+  /** Whether a query in flight can be answered by any replica. */
   hasWeakQuery(): boolean {
     for (const { call } of this.queries.values()) if (call.level.type !== 'linearizable') return true;
     return false;
@@ -218,7 +220,7 @@ export class RequestsInFlight {
     return oldest;
   }
 
-  /** Everything on no wire, in the order of issue: queries between the requests they belong between. */
+  /** The requests and queries that are not on the active connection, in the order issued. */
   unsent(): readonly (Request | QueryInFlight)[] {
     const queries = this.queries.values().filter((query) => !query.onWire);
     const unsent: (Request | QueryInFlight)[] = [];
@@ -236,7 +238,7 @@ export class RequestsInFlight {
     return unsent;
   }
 
-  /** The session is gone, and its numbers with it. */
+  /** Forgets everything after an eviction. The next session numbers its requests from 1. */
   clear(): void {
     this.requests.clear();
     this.queries.clear();

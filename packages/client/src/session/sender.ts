@@ -18,13 +18,13 @@ export interface SenderOptions {
 }
 
 /**
- * What goes out, and in which order: a registration, then whatever is on no wire, then calls from the queue. Owns the
- * number of the session, under which all of it is sent.
+ * Sends, in this order: a registration, the requests and queries that need resending, and calls from the queue. Owns
+ * the session number under which they are sent.
  */
 export class Sender {
-  /** As the cluster gave it; `noSession` until it has. */
+  /** Assigned by the cluster; `noSession` until then. */
   session: SessionNumber = noSession;
-  /** Null: none is under way. */
+  /** Null if no registration is in flight. */
   registrationSentMs: number | null = null;
   private lastSession = 0;
   private outbox: ClientMessage[] = [];
@@ -43,7 +43,7 @@ export class Sender {
     this.resendMs = resendMs;
   }
 
-  /** False: this is no news, or of a session that is over. */
+  /** Returns false for a repeated reply, or one for an evicted session. */
   registered(session: SessionNumber): boolean {
     if (this.session !== noSession || session <= this.lastSession) return false;
     this.session = session;
@@ -65,7 +65,7 @@ export class Sender {
     this.registrationSentMs = null;
   }
 
-  /** What was sent long ago without an answer counts as lost. */
+  /** Treats overdue transmissions as lost. */
   loseLate(nowMs: number): void {
     if (this.flight.loseLate(nowMs)) this.links.askStatus(nowMs);
     if (this.registrationSentMs !== null && nowMs - this.registrationSentMs > this.resendMs) {
@@ -73,13 +73,13 @@ export class Sender {
     }
   }
 
-  /** Gives up a query, and tells the node to stop working on it. Version 1 has no such message. */
+  /** Abandons a query, and asks the node to stop working on it. Protocol version 1 has no such message. */
   cancel({ query, onWire }: QueryInFlight): void {
     this.flight.queries.take(query);
     if (onWire) this.cancelled.push(query);
   }
 
-  /** Forgets what was to go out. */
+  /** Drops the unsent messages. */
   discard(): void {
     this.outbox = [];
   }
@@ -88,7 +88,7 @@ export class Sender {
     const { active } = this.links;
     if (active === null) return;
     this.issueAll(nowMs);
-    if (this.outbox.length > 0) active.unheardMs = Math.min(active.unheardMs, nowMs);
+    if (this.outbox.length > 0) active.unansweredMs = Math.min(active.unansweredMs, nowMs);
   }
 
   private issueAll(nowMs: number): void {
@@ -101,7 +101,7 @@ export class Sender {
       const went = call.type === 'query' ? this.issueQuery(call, nowMs) : this.issueRequest(nowMs);
       if (!went) break;
     }
-    // What needs the primary waits for one. That is no reason for the rest.
+    // Without a primary, queries that any replica may answer overtake the other calls.
     if (this.calls.queuedWeak === 0 || this.links.toPrimary() !== null) return;
     for (const call of queue.weak()) if (!this.issueQuery(call, nowMs)) return;
   }
@@ -166,7 +166,7 @@ export class Sender {
   }
 
   private issueQuery(call: Call, nowMs: number): boolean {
-    if (!this.flight.hasRoomForQuery() || !this.mayAsk(call)) return false;
+    if (!this.flight.hasQueryCapacity() || !this.mayAsk(call)) return false;
     const query = this.flight.addQuery(call);
     this.calls.place(call, query);
     this.sendQuery(query, nowMs);
@@ -179,8 +179,9 @@ export class Sender {
       this.register(nowMs);
       return false;
     }
-    // A crowd of commands shares requests; but a query between them closes a batch, and then many are needed.
-    if (!this.flight.hasRoom(this.calls.queuedQueries > 0 ? requestsInFlightMax : requestsGatheringMax)) return false;
+    // Few requests in flight make larger batches. But each query ends a batch, so queries need more of them.
+    if (!this.flight.hasCapacity(this.calls.queuedQueries > 0 ? requestsInFlightMax : requestsGatheringMax))
+      return false;
     const request = this.flight.addRequest(this.calls.queue.batch());
     for (const call of request.calls) this.calls.place(call, request);
     this.sendRequest(request, nowMs);

@@ -113,7 +113,7 @@ class Session implements ClientSession {
     const isFailing = isActiveFailing(state, nowMs);
     if (links.maintain(nowMs, isFailing, isFailing && flight.hasWeakQuery())) restartSending(state);
     sender.loseLate(nowMs);
-    if (state.version.takeTurnToAsk(links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
+    if (state.version.shouldAsk(links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
     if (!state.refusals.isPaused(nowMs) && !links.isDraining()) sender.pump(nowMs);
   }
 
@@ -133,12 +133,12 @@ function isActiveFailing(
 ): boolean {
   const { active } = links;
   if (active === null) return true;
-  if (refusals.castDoubt) return true;
+  if (refusals.isNodeSpecific) return true;
   const before = nowMs - timing.silenceMs;
-  if (active.saidMs >= before) return false;
+  if (active.repliedMs >= before) return false;
   // A saturated process must not blame the node: the extra connections would only slow both down further.
   if (listenedMs < timing.silenceMs) return false;
-  return Math.min(active.unheardMs, sender.registrationSentMs ?? nowMs, flight.oldestSentMs()) < before;
+  return Math.min(active.unansweredMs, sender.registrationSentMs ?? nowMs, flight.oldestSentMs()) < before;
 }
 
 function refuseClosed(input: SessionInput): readonly SessionOutput[] {

@@ -8,8 +8,8 @@ const askAgainMs = 1_000;
 const askDoublingsMax = 6;
 
 /**
- * What a client knows of the cluster's protocol version. A connection's negotiated version does not tell: other replicas
- * may be older. The version in force never falls, so a status row from any replica gives a lower bound.
+ * A lower bound on the cluster's protocol version. A connection's negotiated version gives none, because other replicas
+ * may be older. The version in force never falls, so any replica's status does.
  */
 export class VersionInForce {
   known: number = protocolVersionOldest;
@@ -32,7 +32,7 @@ export class VersionInForce {
   }
 
   /** Whether to request the status now, on a connection of this version. True counts as a request. */
-  takeTurnToAsk(negotiated: number, nowMs: number): boolean {
+  shouldAsk(negotiated: number, nowMs: number): boolean {
     if (this.acceptsCompact || negotiated < compactCallsVersion) return false;
     if (this.calls - this.callsWhenAsked < callsBeforeAsking || nowMs < this.nextAskMs) return false;
     this.callsWhenAsked = this.calls;

@@ -12,7 +12,7 @@ import { permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import { missingWatchFeature, withMissingFeature } from './missing-feature.ts';
-import { complete, lastWhole, none, type Watch } from './open-watch.ts';
+import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import type { ConnectionNumber } from './session-types.ts';
@@ -27,11 +27,11 @@ interface Link {
   readonly number: ConnectionNumber;
   readonly endpoint: string;
   readonly sinceMs: number;
-  heardMs: number;
+  receivedMs: number;
   isReady: boolean;
-  /** What the welcome settled on: a node may have an older release than this client. */
+  /** The negotiated protocol version. A node may run an older release than this client. */
   version: number;
-  /** It was asked whether it is still there. */
+  /** A status request was sent to check that it is alive. */
   isProbed: boolean;
   /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
   leaveFor?: string;
@@ -39,11 +39,11 @@ interface Link {
   credential?: Credential;
 }
 
-/** After so many dials the patience with the next one grows no more. */
+/** How often the handshake timeout doubles. */
 const unwelcomedMax = 3;
-/** The same of those that went silent. A dead one is left the later: after a quarter of a minute at worst. */
+/** How often the silence timeout doubles. By default, a dead connection is then detected within 16 seconds. */
 const silencesMax = 2;
-/** Longer than that patience. What is heard in between proves nothing: small messages come through a slow line as well. */
+/** How long a doubled timeout is kept. Frames do not reset it, because small ones also get through a slow network. */
 const silencesKeptMs = 60_000;
 
 /**
@@ -61,21 +61,21 @@ export class WatchSession {
   private readonly stalls = new StallDetector(5 * idleTickMs);
   private nextNumber = 1;
   private cluster: ClusterId | null;
-  /** Endpoints in a row that belonged to another cluster. */
-  private strangers = 0;
-  /** Connections that were given up for their silence, and when the last one was. */
+  /** Consecutive endpoints that belonged to another cluster. */
+  private otherClusters = 0;
+  /** Connections dropped for being silent, and when the last one was. */
   private silences = 0;
   private silentMs = Number.NEGATIVE_INFINITY;
-  /** The members were asked for. */
+  /** When the member list was last requested. */
   private askedMs = Number.NEGATIVE_INFINITY;
-  /** Dials in a row that were given up because no welcome came: the line may be slow. */
+  /** Consecutive dials whose handshake timed out. The network may be slow. */
   private unwelcomed = 0;
 
   constructor(options: WatchSessionOptions) {
     this.options = options;
     this.timing = { ...defaultTiming, ...options.timing };
     this.cluster = options.cluster;
-    // Watchers spread over the replicas: each begins at another one.
+    // Start at a random endpoint, to spread watchers over the replicas.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
     this.policy = new ReconnectPolicy(
@@ -114,7 +114,7 @@ export class WatchSession {
         const { watch: number, body, after, isQuiet = false } = input;
         if (this.watches.size >= watchesPerConnectionMax)
           return this.fail(number, failure('Overloaded', 'not-applied', tooMany));
-        if (this.link === null) this.policy.told(0, input.members ?? []);
+        if (this.link === null) this.policy.learn(0, input.members ?? []);
         const watch = {
           body,
           through: after,
@@ -123,7 +123,7 @@ export class WatchSession {
           unfinished: [],
           untaken: 0,
           credit: 0,
-          strange: 0,
+          misses: 0,
         };
         this.watches.set(number, watch);
         if (this.link?.isReady === true) this.ask(number, watch);
@@ -136,7 +136,7 @@ export class WatchSession {
         if (this.link?.isReady === true) this.outbox.push({ type: 'unwatch', watch: input.watch });
         return;
       case 'connected':
-        if (this.link?.number === input.connection) this.greet(this.link, nowMs);
+        if (this.link?.number === input.connection) this.sendHello(this.link, nowMs);
         return;
       case 'disconnected':
         if (this.link?.number === input.connection) this.lose(this.link, input.reason, nowMs);
@@ -151,14 +151,14 @@ export class WatchSession {
     }
   }
 
-  /** Looks after the one connection. */
+  /** Dials, probes and drops the connection as needed. */
   private maintain(nowMs: number): void {
     const { link, timing } = this;
     const lostMs = this.stalls.lostMs(nowMs);
     if (this.watches.size === 0) return this.hangUp();
     if (link === null) return this.dial(nowMs);
-    link.heardMs = Math.min(nowMs, link.heardMs + lostMs);
-    const quietMs = nowMs - link.heardMs;
+    link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
+    const quietMs = nowMs - link.receivedMs;
     if (!link.isReady) {
       const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.unwelcomed, { doublingsMax: unwelcomedMax });
       if (quietMs <= welcomeMs) return;
@@ -171,9 +171,10 @@ export class WatchSession {
       return this.open(link.endpoint, nowMs);
     }
     if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
-    // On a slow line a large message is as quiet until all of it is there, and would begin anew on the next connection.
-    const patienceMs = backoffMs(timing.deadLinkMs, this.silences, { doublingsMax: silencesMax });
-    if (quietMs > 2 * patienceMs) {
+    // On a slow network, a large message looks like silence until it is complete, and would start over on a new
+    // connection.
+    const timeoutMs = backoffMs(timing.deadLinkMs, this.silences, { doublingsMax: silencesMax });
+    if (quietMs > 2 * timeoutMs) {
       this.silences += 1;
       this.silentMs = nowMs;
       return this.drop(link, 'the node stopped responding', nowMs);
@@ -182,7 +183,7 @@ export class WatchSession {
       this.askedMs = nowMs;
       this.outbox.push({ type: 'status' });
     }
-    if (quietMs < patienceMs || link.isProbed) return;
+    if (quietMs < timeoutMs || link.isProbed) return;
     link.isProbed = true;
     this.outbox.push({ type: 'status' });
   }
@@ -203,15 +204,15 @@ export class WatchSession {
   private open(endpoint: string, nowMs: number): void {
     const number = this.nextNumber++;
     const version = this.options.codec.versions.newest;
-    this.link = { number, endpoint, sinceMs: nowMs, heardMs: nowMs, isReady: false, version, isProbed: false };
+    this.link = { number, endpoint, sinceMs: nowMs, receivedMs: nowMs, isReady: false, version, isProbed: false };
     this.outputs.push({ type: 'connect', connection: number, endpoint });
   }
 
-  private greet(link: Link, nowMs: number): void {
+  private sendHello(link: Link, nowMs: number): void {
     const credential = this.options.credentials?.current();
     if (credential === null) return this.drop(link, null, nowMs);
     if (credential !== undefined) link.credential = credential;
-    link.heardMs = nowMs;
+    link.receivedMs = nowMs;
     const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
     const { client } = this.options;
     this.outbox.push({
@@ -240,7 +241,7 @@ export class WatchSession {
     if (reason !== null) this.policy.failed(link.endpoint, reason, nowMs);
     this.link = null;
     this.outbox = [];
-    // The next replica tells of that position from its beginning.
+    // The next replica sends an incomplete position again from its start.
     for (const watch of this.watches.values()) watch.unfinished = [];
   }
 
@@ -258,7 +259,7 @@ export class WatchSession {
     this.grant(number, watch);
   }
 
-  /** Asks for more once half of the room is free: one message for many. */
+  /** Grants credit only once half of the buffer is free, so that one message covers many batches. */
   private grant(number: WatchId, watch: Watch): void {
     const credit = watchMessagesMax - watch.untaken - watch.credit;
     if (credit < watchMessagesMax / 2 || this.link?.isReady !== true) return;
@@ -269,7 +270,7 @@ export class WatchSession {
   private onFrame(connection: ConnectionNumber, frame: Uint8Array, nowMs: number): void {
     const { link } = this;
     if (link?.number !== connection) return;
-    link.heardMs = nowMs;
+    link.receivedMs = nowMs;
     link.isProbed = false;
     const messages = this.options.codec.decodeServerFrame(frame);
     if (!messages.ok) return this.drop(link, messages.error.message, nowMs);
@@ -285,11 +286,11 @@ export class WatchSession {
         }
         if (link.credential !== undefined) this.options.credentials?.accepted(link.credential);
         this.cluster ??= message.cluster;
-        this.strangers = 0;
+        this.otherClusters = 0;
         this.unwelcomed = 0;
         link.isReady = true;
         link.version = message.protocolVersion;
-        this.policy.greeted(link.endpoint, message, nowMs);
+        this.policy.welcomed(link.endpoint, message, nowMs);
         for (const [number, watch] of this.watches) this.ask(number, watch);
         return;
       case 'changes':
@@ -306,13 +307,13 @@ export class WatchSession {
           return this.drop(link, null, nowMs);
         }
         this.drop(link, `${message.code}: ${message.message}`, nowMs);
-        if (message.code === 'wrong-cluster') this.onStranger(message.message);
+        if (message.code === 'wrong-cluster') this.onOtherCluster(message.message);
         return;
       case 'view':
         if (this.policy.isBehind(message.view)) this.outbox.push({ type: 'status' });
         return;
       case 'status':
-        return this.policy.told(message.row.epoch, message.row.members);
+        return this.policy.learn(message.row.epoch, message.row.members);
       case 'reply':
       case 'notice':
         return;
@@ -324,26 +325,26 @@ export class WatchSession {
     if (watch === undefined) return;
     const decoded = decodeChanges(message.body);
     if (!decoded.ok) return this.drop(link, decoded.error.message, nowMs);
-    watch.strange = 0;
+    watch.misses = 0;
     watch.credit -= 1;
     watch.unfinished.push(...decoded.value);
-    // Only whole positions are given out: who goes on behind one has seen all of it.
-    const through = message.through ?? lastWhole(watch.unfinished);
+    // Deliver only complete positions, so that a consumer that resumes after one has seen all of it.
+    const through = message.through ?? lastComplete(watch.unfinished);
     if (through === null) return this.grant(message.watch, watch);
     // An older node does not report schema changes, so any command may have been one.
     if (link.version < watchProgressVersion) this.reportAltered(message.watch);
     const changes = complete(watch, through);
     if (changes.length === 0 && watch.isQuiet) this.grant(message.watch, watch);
-    else this.giveOut(message.watch, watch, changes);
+    else this.deliver(message.watch, watch, changes);
   }
 
   private onProgress({ through, watches, altered }: Extract<ServerMessage, { type: 'progress' }>): void {
     for (const number of watches) {
       const watch = this.watches.get(number);
       if (watch === undefined || through <= watch.through) continue;
-      watch.strange = 0;
+      watch.misses = 0;
       const changes = complete(watch, through);
-      if (changes.length > 0) this.giveOut(number, watch, changes);
+      if (changes.length > 0) this.deliver(number, watch, changes);
       else this.reportProgress(number, watch);
     }
     for (const number of altered) this.reportAltered(number);
@@ -351,7 +352,7 @@ export class WatchSession {
 
   /** Progress takes no credit, so it waits for a consumer that has batches left. */
   private reportProgress(number: WatchId, watch: Watch): void {
-    if (!watch.isQuiet && watch.untaken === 0 && watch.through > watch.reported) this.giveOut(number, watch, none);
+    if (!watch.isQuiet && watch.untaken === 0 && watch.through > watch.reported) this.deliver(number, watch, none);
   }
 
   private reportAltered(number: WatchId): void {
@@ -360,7 +361,7 @@ export class WatchSession {
     this.outputs.push({ type: 'changes', watch: number, changes: none, through: watch.reported, isAltered: true });
   }
 
-  private giveOut(number: WatchId, watch: Watch, changes: readonly WatchedChange[]): void {
+  private deliver(number: WatchId, watch: Watch, changes: readonly WatchedChange[]): void {
     watch.reported = watch.through;
     watch.untaken += 1;
     this.outputs.push({ type: 'changes', watch: number, changes, through: watch.through });
@@ -370,12 +371,12 @@ export class WatchSession {
     const watch = this.watches.get(ended.watch);
     if (watch === undefined) return;
     if (ended.reason === 'denied') return this.fail(ended.watch, permissionDenied(ended.message));
-    // The tenant was there when the watch began, with the columns that it names. A replica that lags behind has not come
-    // to them yet; one of the others has.
+    // The tenant and the filter's columns existed when the watch began. A lagging replica may lack them, so try the
+    // others.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
     // During an upgrade, another node may already have the feature.
     const missing = ended.reason === 'invalid' ? missingWatchFeature(watch.body, link.version) : null;
-    if (ended.reason === 'elsewhere' || ((isEarly || missing) && ++watch.strange < this.policy.routeCount(nowMs))) {
+    if (ended.reason === 'elsewhere' || ((isEarly || missing) && ++watch.misses < this.policy.routeCount(nowMs))) {
       link.leaveFor = ended.message;
       return;
     }
@@ -389,10 +390,10 @@ export class WatchSession {
     this.fail(ended.watch, refused);
   }
 
-  /** Another cluster answers where this one did: it was restored, and its positions are others. */
-  private onStranger(message: string): void {
-    this.strangers += 1;
-    if (this.strangers < this.policy.list().length) return;
+  /** If another cluster answers at every endpoint, this one was restored, and its positions no longer apply. */
+  private onOtherCluster(message: string): void {
+    this.otherClusters += 1;
+    if (this.otherClusters < this.policy.list().length) return;
     for (const number of [...this.watches.keys()])
       this.fail(number, resync(`${message}. If the cluster was restored, connect a new client`, null));
   }
@@ -403,7 +404,7 @@ export class WatchSession {
   }
 }
 
-/** `oldest`: the position to begin at, where there is one. */
+/** `oldest` is the position that a new watch can start from, if known. */
 export const resync = (why: string, oldest: number | null): CallFailure => ({
   ...failure(
     'Resync',

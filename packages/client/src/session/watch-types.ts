@@ -52,7 +52,7 @@ export type WatchOutput =
       readonly watch: WatchId;
       readonly changes: readonly WatchedChange[];
       readonly through: number;
-      /** Only for a quiet watch: its table's definition may have changed. This is no batch, and needs no `taken`. */
+      /** Only for a quiet watch: its table's definition may have changed. This is not a batch, and needs no `taken`. */
       readonly isAltered?: true;
     }
   | { readonly type: 'watch-failed'; readonly watch: WatchId; readonly failure: CallFailure };

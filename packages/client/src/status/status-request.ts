@@ -42,7 +42,7 @@ export function requestStatus(
       onOpen: () => {
         const client = randomClientId();
         const hello = { type: 'hello', protocolVersion, protocolVersionOldest, client, cluster: null } as const;
-        // A greeting as well: it is understood before a version is agreed on.
+        // Like the hello, a status request is understood before a version is negotiated.
         socket.send(codec.encodeClientFrame([{ ...hello, ...credential.reveal() }, { type: 'status' }]));
       },
       onFrame: (frame) => {

@@ -12,7 +12,7 @@ import { describeDialError, LostTrustWarning } from './tls-advice.ts';
 
 const refusalLengthMax = 500;
 
-/** A node that turns a client away says why on the first line of its answer. */
+/** A node that refuses a client gives the reason on the first line of its response. */
 function refusalOf(statusCode: number | undefined, text: string): string {
   const [why = ''] = text.split(/[\r\n]/, 1);
   return `HTTP ${statusCode ?? 'error'}${why === '' ? '' : `: ${why.slice(0, refusalLengthMax)}`}`;
@@ -53,7 +53,7 @@ export function nodePlatform(openStream?: () => Duplex): Platform {
       perMessageDeflate: false,
       skipUTF8Validation: true,
       maxPayload: frameBytesMax,
-      // Masking guards proxies against scripts in web pages; here it would only cost time. Zeros are a mask too.
+      // Masking protects proxies from scripts in web pages; here it would only cost time. An all-zero mask is valid.
       generateMask: (mask) => mask.fill(0),
     });
     let reason = 'the connection was closed';
@@ -98,7 +98,7 @@ export function nodePlatform(openStream?: () => Duplex): Platform {
         }),
     };
   };
-  const defer: Platform['defer'] = (turn) => setImmediate(turn);
+  const defer: Platform['defer'] = (work) => setImmediate(work);
   return {
     dial: paceTlsDials(safely(dial, defer)),
     awaitsDns: (endpoint) => URL.canParse(endpoint) && resolver.isStalled(new URL(endpoint).hostname),

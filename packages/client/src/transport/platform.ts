@@ -26,11 +26,11 @@ function browserPlatform(): Platform {
         }),
     };
   };
-  const turns: (() => void)[] = [];
+  const deferred: (() => void)[] = [];
   const channel = new MessageChannel();
-  channel.port1.onmessage = () => turns.shift()?.();
-  const defer: Platform['defer'] = (turn) => {
-    turns.push(turn);
+  channel.port1.onmessage = () => deferred.shift()?.();
+  const defer: Platform['defer'] = (work) => {
+    deferred.push(work);
     channel.port2.postMessage(null);
   };
   return {
@@ -47,9 +47,9 @@ export const isNode = (): boolean => typeof process !== 'undefined' && typeof pr
 
 let loaded: Promise<Platform> | null = null;
 
-/** Node's sockets and checksums where there are any, else the browser's. */
+/** Returns Node's sockets and checksums on Node, and otherwise the browser's. */
 export function platform(): Promise<Platform> {
-  // Bundles for browsers leave that file out (`browser` in package.json): they cannot have node's modules in them.
+  // Browser bundles omit that file (`browser` in package.json), because it imports Node's modules.
   loaded ??= isNode()
     ? import('./node-platform.ts').then(({ nodePlatform }) => nodePlatform())
     : Promise.resolve(browserPlatform());

@@ -1,32 +1,32 @@
 import type { Crc32, Hasher } from '@kimberlite/base';
 
-/** One WebSocket, whichever platform it is of. */
+/** A WebSocket on Node or in a browser. */
 export interface Socket {
   readonly send: (frame: Uint8Array) => void;
-  /** Of what was sent, what still waits here. */
+  /** Bytes in the send buffer. */
   readonly unsentBytes: () => number;
-  /** Ends it; `closed` resolves when it is gone, at the latest after `closeGraceMs`. */
+  /** Resolves when the socket has closed, at the latest after `closeGraceMs`. */
   readonly close: () => Promise<void>;
 }
 
 export interface SocketListener {
   readonly onOpen: () => void;
   readonly onFrame: (frame: Uint8Array) => void;
-  /** Exactly once, also when the dial fails. */
+  /** Called exactly once, also if the dial fails. */
   readonly onClose: (reason: string) => void;
 }
 
-/** What the shell needs of the platform. */
+/** What the SDK needs from Node or the browser. */
 export interface Platform {
   /** The caller sets the timeout and closes the socket. `ca` holds the trusted authorities in PEM format. */
   readonly dial: (endpoint: string, listener: SocketListener, ca?: string) => Socket;
   /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */
   readonly awaitsDns: (endpoint: string) => boolean;
-  /** Runs `turn` once what can run now has run: where calls of one turn are gathered. */
-  readonly defer: (turn: () => void) => void;
+  /** Runs `work` after the current event-loop iteration, so that the calls of one iteration are batched. */
+  readonly defer: (work: () => void) => void;
   readonly hasher: Hasher;
   readonly crc32: Crc32;
-  /** Of the web page that this runs in: nodes let in only the pages that they know. Null: in none. */
+  /** The origin of the web page, which nodes check against `allowedOrigins`; null outside a page. */
   readonly origin: string | null;
 }
 
@@ -44,8 +44,8 @@ export function describeError(error: unknown): string {
 }
 
 /**
- * A dial that never throws. A page that came over https may not dial an endpoint without TLS, and the members of a cluster may
- * tell of one: browsers throw then. It is an endpoint like any other that cannot be reached.
+ * Reports a dial that throws as a failed connection. A browser throws if an https page dials an endpoint without TLS,
+ * and a cluster may advertise one.
  */
 export function safely(dial: Platform['dial'], defer: Platform['defer']): Platform['dial'] {
   return (endpoint, listener, ca) => {

@@ -5,16 +5,16 @@ import type { Platform, Socket } from './socket.ts';
 export type SocketInput = Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' }>;
 export type SocketOutput = Extract<SessionOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>;
 
-/** The sockets behind a session's connections: does what it says, and tells it what becomes of them. */
+/** Carries out a session's connection outputs on real sockets, and reports their events as inputs. */
 export class Sockets {
   private readonly platform: Platform;
-  private readonly tell: (input: SocketInput) => void;
+  private readonly report: (input: SocketInput) => void;
   private readonly open = new Map<ConnectionNumber, Socket>();
   private readonly closing = new Set<Promise<void>>();
 
-  constructor(platform: Platform, tell: (input: SocketInput) => void) {
+  constructor(platform: Platform, report: (input: SocketInput) => void) {
     this.platform = platform;
-    this.tell = tell;
+    this.report = report;
   }
 
   execute(output: SocketOutput): void {
@@ -27,7 +27,7 @@ export class Sockets {
     if (socket.unsentBytes() <= unsentBytesMax) return;
     this.end(connection, socket);
     const reason = `the send buffer exceeded ${unsentBytesMax} bytes`;
-    this.platform.defer(() => this.tell({ type: 'disconnected', connection, reason }));
+    this.platform.defer(() => this.report({ type: 'disconnected', connection, reason }));
   }
 
   private end(connection: ConnectionNumber, socket: Socket): void {
@@ -37,7 +37,7 @@ export class Sockets {
     void gone.then(() => this.closing.delete(gone));
   }
 
-  /** Resolves when those that were ended are gone. */
+  /** Resolves when every socket that is closing has closed. */
   async closed(): Promise<void> {
     await Promise.all(this.closing);
   }
@@ -46,15 +46,15 @@ export class Sockets {
     const current = (): boolean => this.open.has(connection);
     const socket = this.platform.dial(endpoint, {
       onOpen: () => {
-        if (current()) this.tell({ type: 'connected', connection });
+        if (current()) this.report({ type: 'connected', connection });
       },
       onFrame: (frame) => {
-        if (current()) this.tell({ type: 'frame', connection, frame });
+        if (current()) this.report({ type: 'frame', connection, frame });
       },
       onClose: (reason) => {
         if (!current()) return;
         this.open.delete(connection);
-        this.tell({ type: 'disconnected', connection, reason });
+        this.report({ type: 'disconnected', connection, reason });
       },
     });
     this.open.set(connection, socket);

@@ -1,14 +1,14 @@
 import type { Platform } from './socket.ts';
 
 /**
- * Tells a session the time. A tick that is due comes only after the sockets have been read once more: after a pause of
- * the process the welcomes that arrived meanwhile count before the patience that missed them does (pitfall 28).
+ * Gives a session its ticks. A due tick waits until the sockets have been read once more, so that after a stall of this
+ * process, the frames that arrived meanwhile are handled before any timeout.
  */
 export class Ticker {
   private readonly defer: Platform['defer'];
   private readonly tick: () => void;
   private timer: ReturnType<typeof setTimeout> | null = null;
-  /** Of that timer; 0: its tick is due. */
+  /** The delay of that timer; 0 once its tick is due. */
   private delayMs = 0;
   private isStopped = false;
 
@@ -17,7 +17,7 @@ export class Ticker {
     this.tick = tick;
   }
 
-  /** One tick at a time: while one is awaited, it can only be had sooner. Null: none is wanted. */
+  /** Requests a tick, unless `delayMs` is null. A pending tick is replaced only by one with a shorter delay. */
   set(delayMs: number | null): void {
     if (delayMs === null || this.isStopped) return;
     if (this.timer !== null) {
@@ -25,14 +25,14 @@ export class Ticker {
       clearTimeout(this.timer);
     }
     this.delayMs = delayMs;
-    const inTurn = (): void => {
+    const fire = (): void => {
       if (this.isStopped) return;
       this.timer = null;
       this.tick();
     };
     this.timer = setTimeout(() => {
       this.delayMs = 0;
-      this.defer(inTurn);
+      this.defer(fire);
     }, delayMs);
   }
 

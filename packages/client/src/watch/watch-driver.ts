@@ -9,7 +9,7 @@ import { randomClientId } from '../transport/random-client-id.ts';
 import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
 
-/** What a watch hears. */
+/** Receives the events of one watch. */
 export interface WatchListener {
   readonly changes: (changes: readonly WatchedChange[], through: number) => void;
   /** If given, the watch reports no progress, and calls this when its table's definition may have changed. */
@@ -25,12 +25,12 @@ export interface WatchDriverOptions {
   /** The endpoint that the client's calls use. */
   readonly reached: string | null;
   readonly cluster: ClusterId | null;
-  /** As the client's calls know them by now. */
+  /** The current members, as the call session knows them. */
   readonly members: () => readonly MemberAddress[];
   readonly timing: Partial<ClientTiming>;
 }
 
-/** The shell around the watches of one client: a socket, a timer, and no decisions. */
+/** Runs a watch session with a socket and a timer. The session makes all protocol decisions. */
 export class WatchDriver {
   private readonly session: WatchSession;
   private readonly members: WatchDriverOptions['members'];
@@ -65,10 +65,10 @@ export class WatchDriver {
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
   }
 
-  /** Changes after that position; `body` is packed by `encodeChangeFilter`. */
+  /** Opens a watch after a position, with a `body` from `encodeChangeFilter`. */
   open(body: Uint8Array, after: number, listener: WatchListener): WatchId {
     const watch = this.nextWatch++;
-    // Closed between the answer that the watch begins with and its beginning.
+    // The client was closed after the watch's first query was answered.
     if (this.isClosed) {
       listener.closed();
       return watch;
@@ -78,7 +78,7 @@ export class WatchDriver {
     return watch;
   }
 
-  /** The consumer has taken a batch, and has room for another. */
+  /** The consumer has taken a batch, which frees buffer capacity for another. */
   taken(watch: WatchId): void {
     this.input({ type: 'taken', watch });
   }

@@ -75,7 +75,7 @@ export interface Message<M = JsonValue> {
 /** A {@link Watch} that yields messages. In its batches, they are the `changes`. */
 export type Subscription<M = JsonValue> = Watch<M, Message<M>>;
 
-/** What a watch needs to begin: known once the cluster has said where it stands. */
+/** What a watch needs to begin. It is known once the cluster has reported its position. */
 export interface WatchStart {
   readonly driver: WatchDriver;
   readonly body: Uint8Array;
@@ -96,7 +96,7 @@ type End = { readonly failure: CallFailure | null };
 export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> {
   private readonly show: (change: WatchedChange) => Item;
   private readonly ready: ChangeBatch<R, Item>[] = [];
-  /** Of every loop that waits: there may be two over one watch. */
+  /** Wakes each waiting loop. Several may iterate over one watch. */
   private wakes: (() => void)[] = [];
   private end: End | null = null;
   private opened: { readonly driver: WatchDriver; readonly id: WatchId } | null = null;
@@ -149,8 +149,8 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
   }
 
   /**
-   * A generator that waits hears only afterwards that it is left: a stream made of a watch, and destroyed, would keep it until
-   * there is a change.
+   * Closes the watch as soon as its loop is left. A generator that awaits handles `return` and `throw` only after it
+   * wakes, so a destroyed stream would keep its watch until the next change.
    */
   private leavable<T>(changes: AsyncGenerator<T, undefined>): AsyncGenerator<T, undefined> {
     const leave = changes.return.bind(changes);
@@ -195,7 +195,7 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
     const listener: WatchListener = {
       changes: (changes, position) => {
         this.ready.push({ position, changes: changes.map(this.show) });
-        this.stir();
+        this.wake();
       },
       altered: this.altered ?? (this.consumed === 'changes' ? ignore : undefined),
       failed: (why) => this.finish({ failure: why }),
@@ -209,17 +209,17 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
     this.end = end;
     this.signal?.removeEventListener('abort', this.aborted);
     this.opened?.driver.end(this.opened.id);
-    this.stir();
+    this.wake();
   }
 
-  private stir(): void {
+  private wake(): void {
     const { wakes } = this;
     this.wakes = [];
     for (const wake of wakes) wake();
   }
 }
 
-/** Null: the client was closed, which is no failure of a watch. */
+/** Null if the client was closed, which ends a watch without an error. */
 function failureOf(error: unknown): CallFailure | null {
   if (!(error instanceof KimberliteError)) return failure('ProtocolError', 'not-applied', String(error));
   const { code, message, retryable, outcome, details } = error;
