@@ -2,7 +2,7 @@
 export interface TokenHints {
   /** Equal for tokens that a node treats as one identity. */
   readonly identity: string;
-  /** NaN if the token does not say. */
+  /** NaN if the token lacks the claims. */
   readonly lifetimeMs: number;
   readonly expiresAtMs: number;
 }

@@ -1,7 +1,7 @@
 import { type CallOptions, durationRule, invalidOption, isDuration } from '../driver/call-options.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
-import { inBackground, type Timer, timerMsMax } from '../transport/timers.ts';
+import { inBackground, sleep, type Timer, timerMsMax } from '../transport/timers.ts';
 import type { Table } from './table.ts';
 import type { TransactionBuilder, TransactionTable } from './transaction.ts';
 
@@ -180,18 +180,6 @@ export class Lock {
   }
 }
 
-function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal?.addEventListener('abort', end, { once: true });
-  });
-}
-
 const codeOf = (error: unknown): string | null => (error instanceof KimberliteError ? error.code : null);
 
 /** Waits until the lock is free, and takes it. */
@@ -228,7 +216,7 @@ export async function acquireLock(tenant: LockTenant, name: string, options: Loc
       else if (codeOf(error) !== 'DuplicateKey') throw error;
     }
     // Poll with reads, which add nothing to the log.
-    while (performance.now() < untilMs && (await rows.get({ name }, inTime())) !== null) await pause(pollMs, signal);
+    while (performance.now() < untilMs && (await rows.get({ name }, inTime())) !== null) await sleep(pollMs, signal);
   } while (performance.now() < untilMs);
   throw new KimberliteError(
     failure(

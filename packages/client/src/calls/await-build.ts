@@ -1,4 +1,5 @@
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
+import { sleep } from '../transport/timers.ts';
 import type { WriteOptions } from './call-types.ts';
 import type { Executor } from './executor.ts';
 
@@ -54,6 +55,6 @@ export async function untilBuilt(
       }
       if (!error.retryable) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
 }

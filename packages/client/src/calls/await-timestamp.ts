@@ -1,4 +1,5 @@
 import type { CallResult } from '../session/session-types.ts';
+import { sleep } from '../transport/timers.ts';
 
 /** Far longer than an op usually takes to commit. */
 const waitMsMax = 1_000;
@@ -12,6 +13,6 @@ export async function awaitTimestamp(ask: () => Promise<CallResult>): Promise<Ca
     const isTooEarly =
       result.type === 'failure' && result.failure.code === 'PositionUnavailable' && result.failure.retryable;
     if (!isTooEarly || performance.now() >= untilMs) return result;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    await sleep(pollMs);
   }
 }

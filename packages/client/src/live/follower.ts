@@ -1,6 +1,7 @@
 import { backoffMs } from '@kimberlite/base';
 import type { QueryResult } from '../calls/call-types.ts';
 import { KimberliteError } from '../session/failure.ts';
+import { sleep } from '../transport/timers.ts';
 import { onAltered } from '../watch/watch.ts';
 import type { Changes, LiveQueryInput, LiveSource } from './live-types.ts';
 import { fingerprint } from './stable-rows.ts';
@@ -189,19 +190,3 @@ const incomplete = ({ rows }: QueryResult<unknown>): KimberliteError =>
     retryable: false,
     outcome: 'not-applied',
   });
-
-/** Resolves with true after the delay, or with false as soon as `signal` aborts. */
-async function sleep(delayMs: number, signal: AbortSignal): Promise<boolean> {
-  if (delayMs > 0 && !signal.aborted) {
-    await new Promise<void>((resolve) => {
-      const wake = (): void => {
-        clearTimeout(timer);
-        signal.removeEventListener('abort', wake);
-        resolve();
-      };
-      const timer = setTimeout(wake, delayMs);
-      signal.addEventListener('abort', wake);
-    });
-  }
-  return !signal.aborted;
-}

@@ -2,6 +2,7 @@ import type { Row } from '@kimberlite/kernel';
 import type { QueryResult } from '../calls/call-types.ts';
 import { invalidOption, isSignal, signalRule } from '../driver/call-options.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
+import { onLeave } from '../watch/on-leave.ts';
 import { follow } from './follower.ts';
 import type { LiveOptions, LiveQueryInput, LiveResult, LiveSnapshot, LiveSource } from './live-types.ts';
 import { StableRows } from './stable-rows.ts';
@@ -58,19 +59,7 @@ export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
    */
   [Symbol.asyncIterator](): AsyncGenerator<LiveResult<R>, undefined> {
     const left = new AbortController();
-    const results = this.results(left.signal);
-    // A generator that awaits handles `return` and `throw` only after it wakes, which may take until the next change.
-    const leave = results.return.bind(results);
-    const fail = results.throw.bind(results);
-    results.return = (value) => {
-      left.abort();
-      return leave(value);
-    };
-    results.throw = (error) => {
-      left.abort();
-      return fail(error);
-    };
-    return results;
+    return onLeave(this.results(left.signal), () => left.abort());
   }
 
   private async *results(left: AbortSignal): AsyncGenerator<LiveResult<R>, undefined> {

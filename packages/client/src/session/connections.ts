@@ -178,7 +178,7 @@ export class Connections {
 
   /** Returns true if the view is newer than the known one. */
   learn(view: View, primary: ReplicaId): boolean {
-    // The primary of view 0 is replica 0; a node that has not booted yet says view 0 and names itself.
+    // The primary of view 0 is replica 0; a node that has not booted yet reports view 0 and names itself.
     if (view === 0 && primary !== 0) return false;
     if (this.known !== null && view <= this.known.view) return false;
     this.known = { view, primary };

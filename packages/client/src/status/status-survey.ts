@@ -81,7 +81,7 @@ class RowFinder {
     return this.given;
   }
 
-  /** One attempt per address that the replica is said to advertise. */
+  /** One attempt per address that the other members list for the replica. */
   direct(rows: readonly Row[], wanted: Wanted): readonly Attempt[] {
     const advertised = rows.flatMap(
       ({ members }) => members.find(({ replica }) => replica === wanted.replica)?.endpoint ?? [],

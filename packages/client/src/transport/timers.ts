@@ -9,3 +9,19 @@ export function inBackground(work: () => void, afterMs: number): Timer {
   timer.unref?.();
   return timer;
 }
+
+/** Resolves with true after the delay, or with false as soon as `signal` aborts. */
+export async function sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
+  if (delayMs > 0 && !signal?.aborted) {
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', wake);
+        resolve();
+      };
+      const timer = setTimeout(wake, delayMs);
+      signal?.addEventListener('abort', wake);
+    });
+  }
+  return !signal?.aborted;
+}

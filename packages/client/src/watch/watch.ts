@@ -2,6 +2,7 @@ import type { JsonValue, Nulls, Row, Where } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { WatchId } from '../session/watch-types.ts';
+import { onLeave } from './on-leave.ts';
 import type { WatchDriver, WatchListener } from './watch-driver.ts';
 
 /** Options for any watch. */
@@ -134,36 +135,18 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
    */
   batches(): AsyncGenerator<ChangeBatch<R, Item>, undefined> {
     this.consumed = 'batches';
-    return this.leavable(this.takeBatches());
+    return onLeave(this.takeBatches(), () => this.close());
   }
 
   /** Yields one change at a time. */
   [Symbol.asyncIterator](): AsyncGenerator<Item, undefined> {
     this.consumed ??= 'changes';
-    return this.leavable(this.takeChanges());
+    return onLeave(this.takeChanges(), () => this.close());
   }
 
   /** Ends the watch. Changes already received are still yielded. Leaving a `for await` loop also closes it. */
   close(): void {
     this.finish({ failure: null });
-  }
-
-  /**
-   * Closes the watch as soon as its loop is left. A generator that awaits handles `return` and `throw` only after it
-   * wakes, so a destroyed stream would keep its watch until the next change.
-   */
-  private leavable<T>(changes: AsyncGenerator<T, undefined>): AsyncGenerator<T, undefined> {
-    const leave = changes.return.bind(changes);
-    const fail = changes.throw.bind(changes);
-    changes.return = (value) => {
-      this.close();
-      return leave(value);
-    };
-    changes.throw = (error) => {
-      this.close();
-      return fail(error);
-    };
-    return changes;
   }
 
   private async *takeBatches(): AsyncGenerator<ChangeBatch<R, Item>, undefined> {
