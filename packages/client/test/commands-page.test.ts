@@ -26,7 +26,7 @@ const examples = [...page.matchAll(/```json\n(.*?)```/gs)]
   .flatMap(([, block = '']) => block.trim().split('\n'))
   .map((line) => JSON.parse(line) as { readonly type?: string });
 
-it('every example of the page works, in the order in which they stand there', async () => {
+it('every example of the commands reference succeeds, in page order', async () => {
   const server = await OneNodeServer.start(await freePort());
   const db = await connect({ endpoints: [server.endpoint] });
   for (const example of examples) {

@@ -23,11 +23,11 @@ function busySession(protocolVersion: number) {
 test('a session accepts compact calls only once version 2 is in force, not when it is negotiated', () => {
   const { bench, connection, work } = busySession(2);
   expect(bench.asked).toEqual([connection]);
-  bench.tellStatus(connection, 1);
+  bench.deliverStatus(connection, 1);
   work();
   expect([bench.session.acceptsCompact(), bench.asked.length]).toEqual([false, 1]);
   bench.tick(1_000);
-  bench.tellStatus(connection, 2);
+  bench.deliverStatus(connection, 2);
   expect([bench.session.acceptsCompact(), bench.asked.length]).toEqual([true, 2]);
   bench.tick(5_000);
   work();
@@ -38,12 +38,12 @@ test('a session does not ask a version 1 node for the version in force', () => {
   expect(busySession(1).bench.asked).toEqual([]);
 });
 
-test('a session leaves a node that cannot read its compact calls', () => {
+test('a session disconnects from a node that cannot read its compact calls', () => {
   const { bench, connection } = busySession(2);
-  bench.tellStatus(connection, 2);
+  bench.deliverStatus(connection, 2);
   bench.cut('ws://0');
   bench.protocolVersion = 1;
-  bench.greet('ws://1');
+  bench.welcome('ws://1');
   expect(bench.isLinked('ws://1')).toBe(false);
 });
 

@@ -14,7 +14,7 @@ function denyFirst(bench: Bench, { connection, session, number } = bench.take())
   bench.reply(connection, { type: 'refused', session, number, refusal });
 }
 
-test('an empty batch releases the query behind a denied request', () => {
+test('an empty batch releases the query that follows a denied request', () => {
   const { bench, first, fates } = send('denied', 'query');
   denyFirst(bench, first);
   const again = bench.take();
@@ -22,23 +22,26 @@ test('an empty batch releases the query behind a denied request', () => {
   expect(fates()).toEqual(['PermissionDenied/not-applied', undefined]);
 });
 
-test.each(['first', 'shortened'])('after a lost transmission, a neighbour gets its outcome from the %s body', (ran) => {
-  const { bench, first, fates } = send('denied', 'allowed');
-  bench.cut('ws://0');
-  bench.comeBack();
-  denyFirst(bench);
-  const shortened = bench.take();
-  expect(bench.names(shortened)).toEqual(['allowed']);
-  bench.accept({ ...(ran === 'first' ? first : shortened), connection: shortened.connection }, 50);
-  expect(fates()).toEqual(['PermissionDenied/unknown', 'ok']);
-  expect(bench.settled.get(3)).toMatchObject({ outcome: { position: ran === 'first' ? 51 : 50 } });
-});
+test.each(['first', 'shortened'])(
+  'after a lost transmission, an allowed call gets its outcome from the %s body',
+  (ran) => {
+    const { bench, first, fates } = send('denied', 'allowed');
+    bench.cut('ws://0');
+    bench.comeBack();
+    denyFirst(bench);
+    const shortened = bench.take();
+    expect(bench.names(shortened)).toEqual(['allowed']);
+    bench.accept({ ...(ran === 'first' ? first : shortened), connection: shortened.connection }, 50);
+    expect(fates()).toEqual(['PermissionDenied/unknown', 'ok']);
+    expect(bench.settled.get(3)).toMatchObject({ outcome: { position: ran === 'first' ? 51 : 50 } });
+  },
+);
 
-test('two denials of one body do not fail a neighbour', () => {
+test('two denials of one body do not fail its allowed call', () => {
   const { bench, first, fates } = send('denied', 'allowed');
-  bench.tell(first.connection, [{ type: 'view', view: 3, primary: 0 }]);
+  bench.deliver(first.connection, [{ type: 'view', view: 3, primary: 0 }]);
   for (const copy of [first, bench.take()]) denyFirst(bench, copy);
-  bench.greet('ws://0', 3);
+  bench.welcome('ws://0', 3);
   denyFirst(bench);
   bench.accept(bench.take());
   expect(fates()).toEqual(['PermissionDenied/unknown', 'ok']);

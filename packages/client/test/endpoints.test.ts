@@ -6,8 +6,6 @@ import { connect } from '../src/index.ts';
 import { OneNodeServer } from './one-node-server.ts';
 import { Bench, statusOf } from './scripted-server.ts';
 
-// Where a client goes, and where it does not.
-
 const welcome = (name: string, replica: number, members: readonly string[] = []): ServerMessage => ({
   type: 'welcome',
   protocolVersion: 1,
@@ -18,18 +16,18 @@ const welcome = (name: string, replica: number, members: readonly string[] = [])
   members: members.map((endpoint, r) => ({ replica: r as ReplicaId, endpoint, adminUrl: null })),
 });
 
-it('a node of another cluster that greets second is not believed', () => {
+it('a late welcome from a node of another cluster is rejected', () => {
   const bench = new Bench();
   bench.flush();
-  // It is late with its welcome, so the next is dialled: both were greeted before a cluster was known.
+  // The first welcome is late, so the next node is dialled. Both hellos were sent before a cluster was known.
   const late = bench.link('ws://0');
   bench.input({ type: 'connected', connection: late });
   bench.tick(1_100);
   const second = bench.link('ws://1');
   bench.input({ type: 'connected', connection: second });
-  bench.tell(second, [welcome('a', 1)]);
+  bench.deliver(second, [welcome('a', 1)]);
   bench.tick(20);
-  bench.tell(late, [welcome('b', 0)]);
+  bench.deliver(late, [welcome('b', 0)]);
   bench.tick(50);
   bench.ask();
   bench.flush();
@@ -37,12 +35,12 @@ it('a node of another cluster that greets second is not believed', () => {
   expect(bench.queries.map((query) => query.connection)).not.toContain(late);
 });
 
-it('a client that was given TLS endpoints alone dials no others', () => {
+it('a client that was given only TLS endpoints dials no plain ones', () => {
   const bench = new Bench({}, ['wss://0']);
   bench.flush();
   const connection = bench.link('wss://0');
   bench.input({ type: 'connected', connection });
-  bench.tell(connection, [welcome('c', 0, ['ws://0:7001', 'ws://1:7001', 'wss://2:7001'])]);
+  bench.deliver(connection, [welcome('c', 0, ['ws://0:7001', 'ws://1:7001', 'wss://2:7001'])]);
   bench.tick(20);
   bench.cut('wss://0');
   bench.command('secret');
@@ -57,7 +55,7 @@ it('a client finds nodes that have moved many times while it was connected', () 
   const connection = bench.open();
   const at = (round: number): string[] => [0, 1, 2].map((replica) => `ws://10.${round}.0.${replica}`);
   const rounds = 30;
-  for (let round = 1; round <= rounds; round++) bench.tell(connection, [statusOf(round, at(round))]);
+  for (let round = 1; round <= rounds; round++) bench.deliver(connection, [statusOf(round, at(round))]);
   bench.cut('ws://0');
   bench.command('x');
   bench.flush();
@@ -68,15 +66,15 @@ it('a client finds nodes that have moved many times while it was connected', () 
   expect(bench.dials).toEqual(expect.arrayContaining([expect.stringMatching(`^ws://10\\.${rounds}\\.`)]));
 });
 
-it('a client that has nothing to do learns the members that its only node meets a moment later', () => {
+it('an idle client learns the endpoints of members that its only node meets later', () => {
   const bench = new Bench({}, ['ws://0', null, null]);
   bench.flush();
-  bench.greet('ws://0');
+  bench.welcome('ws://0');
   const answer = (members: readonly (string | null)[]): void => {
-    for (const asked of bench.asked.splice(0)) bench.tell(asked, [statusOf(0, members)]);
+    for (const asked of bench.asked.splice(0)) bench.deliver(asked, [statusOf(0, members)]);
   };
   answer(['ws://0', null, null]);
-  // As the shell does it: time is told only where it is asked for.
+  // Like the driver, tick only when the session asks for it.
   for (let ms = bench.session.tickInMs(), passed = 0; ms !== null && passed < 60_000; ms = bench.session.tickInMs()) {
     passed += ms;
     bench.now += ms;
@@ -87,8 +85,8 @@ it('a client that has nothing to do learns the members that its only node meets 
   expect(bench.session.tickInMs()).toBeNull();
 });
 
-// Nobody tells the watches of a client who came and went while there were none: the next one waited for ever.
-it('a watch begins at a node that took the place of all others since the last one', async () => {
+// An idle watch session has no connection, so it misses membership changes.
+it('a watch starts on a node that has replaced all members since the previous watch', async () => {
   const [before, now] = [await OneNodeServer.start(await freePort()), await OneNodeServer.start(await freePort())];
   const db = await connect({ endpoints: [before.endpoint] });
   await db.createTenant({ tenantId: 1, name: 'one' });
@@ -99,7 +97,7 @@ it('a watch begins at a node that took the place of all others since the last on
   const replica = 1 as ReplicaId;
   Object.assign(now, { replica, state: before.state, op: before.op });
   before.other = { replica, endpoint: now.endpoint, adminUrl: null };
-  before.tell({ type: 'view', view: (viewsPerEpoch + 1) as View, primary: replica });
+  before.deliver({ type: 'view', view: (viewsPerEpoch + 1) as View, primary: replica });
   await vi.waitFor(() => expect(now.connections).toBe(1), 5_000);
   await before.stop();
   db.tenant(1).watch();

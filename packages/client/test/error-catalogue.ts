@@ -1,10 +1,10 @@
 import type { CommandInput, KernelErrorCode, Query } from '@kimberlite/kernel';
 import type { ClientErrorCode } from '../src/index.ts';
 
-// Every error a call can fail with. The types make both lists complete; `errors.test.ts` provokes each rejection with
-// the command beside it, and writes the page from what it is told.
+// Every error a call can fail with. The types make both lists complete. `errors.test.ts` provokes each rejection with
+// the command beside it, and generates the reference page from the results.
 
-/** What is there before each of them. */
+/** The commands that set up the state for each rejection. */
 export const before: readonly CommandInput[] = [
   { type: 'CreateTenant', tenantId: 1, name: 'clinic' },
   {
@@ -19,7 +19,7 @@ export const before: readonly CommandInput[] = [
 ];
 
 export interface Provoked {
-  /** When it comes, for the page. */
+  /** The cause, as the page shows it. */
   readonly when: string;
   readonly by: readonly CommandInput[] | { readonly query: Query };
 }
@@ -134,7 +134,7 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
   },
 };
 
-/** When the client itself gives up, or was told to go. */
+/** The causes of the failures that are not rejections. */
 export const failures: { readonly [Code in ClientErrorCode]: string } = {
   Timeout: 'The call exceeded `timeoutMs`.',
   Aborted: "The caller's `AbortSignal` fired.",

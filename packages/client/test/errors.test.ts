@@ -8,7 +8,7 @@ import { before, failures, type Provoked, rejections } from './error-catalogue.t
 // This test generates the page: UPDATE_ERRORS=1 npx vitest run packages/client/test/errors.test.ts
 const page = fileURLToPath(new URL('../../../docs/reference/errors.md', import.meta.url));
 
-/** More rows than one query may look at. */
+/** Adds more rows than one query may examine. */
 function withLargeTable(kernel: Kernel): void {
   const columns = { id: 'int', value: 'text' } as const;
   kernel.run({ type: 'CreateTable', tenantId: 1, table: 'large', columns, primaryKey: ['id'] });
@@ -32,7 +32,7 @@ function provoke({ by }: Provoked): KernelError {
 
 const provoked = Object.entries(rejections).map(([code, how]) => ({ code, how, error: provoke(how) }));
 
-/** How many bytes things count for changes; the page need not. */
+/** Leaves out byte counts, so that the page does not change with the accounting. */
 const example = ({ message }: KernelError): string => message.replace(/(?<= )\d+ (of|more)\b/g, '… $1');
 
 function written(): string {
@@ -65,12 +65,12 @@ ${own.join('\n')}
 }
 
 describe('errors', () => {
-  it.each(provoked)('$code is what its command provokes', ({ code, error }) => {
+  it.each(provoked)('$code is provoked by its example', ({ code, error }) => {
     expect(error.code).toBe(code);
     expect(error.message).not.toBe('');
   });
 
-  it('the page says what there is (UPDATE_ERRORS=1 writes it)', () => {
+  it('the errors reference is current (UPDATE_ERRORS=1 rewrites it)', () => {
     if (process.env['UPDATE_ERRORS'] === '1') writeFileSync(page, written());
     expect(readFileSync(page, 'utf8')).toBe(written());
   });

@@ -4,33 +4,31 @@ import { KimberliteError } from '../src/index.ts';
 
 afterEach(() => void vi.useRealTimers());
 
-// A timer of more than 2^31 - 1 ms fires at once: such a lock was lost within a millisecond, and its row stayed for its whole time.
-it('refuses a lock for thirty days, instead of losing it at once', async () => {
+// A timer of more than 2^31 - 1 ms fires at once, so the lock would be lost while its row remains.
+it('rejects a TTL of thirty days', async () => {
   const nothing = { table: () => ({ insert: async () => ({ position: 7 }), get: async () => null }) };
   const lock = acquireLock(nothing as never, 'a', { ttlMs: 30 * 86_400_000 });
   await expect(lock).rejects.toMatchObject({ code: 'InvalidCommand' });
 });
 
-// It said that somebody else had the lock, and had not asked.
-it('refuses a time to wait that is none', async () => {
+it('rejects a timeout of NaN', async () => {
   const lock = acquireLock({ table: () => ({}) } as never, 'a', { timeoutMs: Number.NaN });
   await expect(lock).rejects.toMatchObject({ code: 'InvalidCommand' });
 });
 
-// So it did with no time at all.
-it('asks for a lock before it says that another has it', async () => {
+it('with a timeout of 0, tries the insert and reports its error', async () => {
   const late = { code: 'Timeout', message: 'no answer', retryable: true, outcome: 'not-applied' } as const;
   const insert = () => Promise.reject(new KimberliteError(late));
   const lock = acquireLock({ table: () => ({ insert }) } as never, 'a', { timeoutMs: 0 });
   await expect(lock).rejects.toMatchObject({ message: 'no answer' });
 });
 
-// Each look could take as long as the whole wait: with the cluster gone, a lock was given up after twice its time.
-it('gives no look at a lock more time than is left of the wait', async () => {
+// Otherwise a wait could take twice its timeout while the cluster is unreachable.
+it('limits each poll of a held lock to the remaining timeout', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
   const untilMs = performance.now() + 1_000;
   const late: number[] = [];
-  const look = async (_key: object, { timeoutMs }: { timeoutMs: number }) => {
+  const poll = async (_key: object, { timeoutMs }: { timeoutMs: number }) => {
     late.push(performance.now() + timeoutMs - untilMs);
     return { name: 'a' };
   };
@@ -38,7 +36,7 @@ it('gives no look at a lock more time than is left of the wait', async () => {
     const details = { code: 'DuplicateKey', message: '', retryable: false, outcome: 'not-applied' } as const;
     throw new KimberliteError(details);
   };
-  const lock = acquireLock({ table: () => ({ insert, get: look }) } as never, 'a', { timeoutMs: 1_000 });
+  const lock = acquireLock({ table: () => ({ insert, get: poll }) } as never, 'a', { timeoutMs: 1_000 });
   const refused = expect(lock).rejects.toMatchObject({ code: 'Timeout' });
   await vi.advanceTimersByTimeAsync(1_000);
   await refused;
@@ -46,8 +44,7 @@ it('gives no look at a lock more time than is left of the wait', async () => {
   expect(Math.max(...late)).toBeLessThanOrEqual(0);
 });
 
-// A program that closed its client and forgot a lock went on for as long as the lock would have lived.
-it('keeps no process alive for a lock that was not given back', async () => {
+it('an unreleased lock does not keep the process alive', async () => {
   const timers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
   const before = timers();
   const rows = { insert: async () => ({ position: 7 }) };
@@ -56,8 +53,7 @@ it('keeps no process alive for a lock that was not given back', async () => {
   await lock.release();
 });
 
-// The second attempt said that all was well, and nobody could have the lock for the rest of its time.
-it('gives a lock back that it could not give back before', async () => {
+it('a failed release can be retried, and a successful one is not repeated', async () => {
   const given: string[] = [];
   const transaction = async () => {
     given.push('asked');
@@ -72,8 +68,8 @@ it('gives a lock back that it could not give back before', async () => {
   expect(given).toHaveLength(2);
 });
 
-// A failover took longer than the lock lives: then the caller waited for a holder that was itself.
-it('does not wait for a lock that came to it too late', async () => {
+// A failover can outlast the TTL. The caller must not then wait for its own row.
+it('releases and reacquires a lock whose reply arrived after its TTL', async () => {
   vi.useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
   let isHeld = false;
   let inserts = 0;

@@ -4,7 +4,7 @@ import { freePort } from '../../../test/support/ports.ts';
 import { connect, type Database, KimberliteError } from '../src/index.ts';
 import { OneNodeServer } from './one-node-server.ts';
 
-// What is asked for is done, and nobody hears of it.
+// The server executes calls, but its replies are lost.
 
 let server: OneNodeServer;
 let db: Database;
@@ -19,7 +19,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-it('a watch begins before what was written after it was asked for', async () => {
+it('a watch starts before a later write, even if its first query is resent', async () => {
   const table = db.tenant(1).table('t');
   server.losesAnswers = true;
   const watch = table.watch();
@@ -37,7 +37,7 @@ it('a watch begins before what was written after it was asked for', async () => 
   await reading;
 });
 
-it('a lock that is lost for want of an answer is given back', async () => {
+it('a lock whose renewals go unanswered is lost and then released', async () => {
   const other = await connect({ endpoints: [server.endpoint] });
   const lock = await db.tenant(1).lock('a', { ttlMs: 1_200 });
   server.losesAnswers = true;
@@ -49,8 +49,8 @@ it('a lock that is lost for want of an answer is given back', async () => {
   await other.close();
 });
 
-// Giving up the first made room for those behind it, which were sent before their turn to be given up came.
-it('a signal that gives up thousands of writes sends none of those that were waiting', async () => {
+// Aborting the first calls frees capacity, which must not send the queued ones before they are aborted too.
+it('aborting thousands of writes with one signal sends none of the queued ones', async () => {
   server.losesAnswers = true;
   const given = new AbortController();
   const { signal } = given;
@@ -68,30 +68,26 @@ it('a signal that gives up thousands of writes sends none of those that were wai
   expect(server.requests).toBe(requests);
 });
 
-// It went on by itself through any failover but one that was under way when it began.
-it.each([undefined, 0])(
-  'a watch from %s begins when there are answers again, however short the time of calls',
-  async (from) => {
-    const hasty = await connect({ endpoints: [server.endpoint], timeoutMs: 100 });
-    server.losesAnswers = true;
-    const watch = hasty
-      .tenant(1)
-      .table('t')
-      .watch(from === undefined ? {} : { from });
-    const ended = watch[Symbol.asyncIterator]().next();
-    const failed = ended.then(
-      () => null,
-      (error: unknown) => error,
-    );
-    await after(500);
-    server.losesAnswers = false;
-    const begun = vi.waitFor(() => expect(server.watchedFrom).toHaveLength(1), 5_000);
-    expect(await Promise.race([failed, begun.then(() => 'begun')])).toBe('begun');
-    await hasty.close();
-  },
-);
+it.each([undefined, 0])("a watch from %s starts after an outage that exceeds the client's timeout", async (from) => {
+  const hasty = await connect({ endpoints: [server.endpoint], timeoutMs: 100 });
+  server.losesAnswers = true;
+  const watch = hasty
+    .tenant(1)
+    .table('t')
+    .watch(from === undefined ? {} : { from });
+  const ended = watch[Symbol.asyncIterator]().next();
+  const failed = ended.then(
+    () => null,
+    (error: unknown) => error,
+  );
+  await after(500);
+  server.losesAnswers = false;
+  const begun = vi.waitFor(() => expect(server.watchedFrom).toHaveLength(1), 5_000);
+  expect(await Promise.race([failed, begun.then(() => 'begun')])).toBe('begun');
+  await hasty.close();
+});
 
-it('a lock that was taken for nobody is given back after an outage, however short the time of calls', async () => {
+it("a lock whose acquisition timed out is released after an outage that exceeds the client's timeout", async () => {
   const hasty = await connect({ endpoints: [server.endpoint], timeoutMs: 100 });
   await (await hasty.tenant(1).lock('a')).release();
   server.losesAnswers = true;

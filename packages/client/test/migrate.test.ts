@@ -104,7 +104,7 @@ it('reports duplicates under a new unique index, and continues once they are gon
   expect((await tenant.migrate([unique])).changes).toHaveLength(1);
 });
 
-it('waits for a background build, and refuses to pass over one that failed', async () => {
+it('waits for a background build, and refuses to continue after a failed one', async () => {
   const { tenant } = await startTenant();
   const unique = { ...first, indexes: { one_name: { columns: ['name'], unique: true } } };
   await tenant.migrate([{ ...first, indexes: {} }]);

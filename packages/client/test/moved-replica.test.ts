@@ -2,21 +2,21 @@ import { type ClusterId, type ReplicaId, type View, viewsPerEpoch } from '@kimbe
 import { expect, it } from 'vitest';
 import { Bench, statusOf } from './scripted-server.ts';
 
-// A replica whose number went to another machine, at another address.
+// A replica's id moves to another host, at another address.
 
 const viewOf = (epoch: number, number: number): View => (epoch * viewsPerEpoch + number) as View;
 const gone = 'ws://1';
 
-it('finds it when it becomes the primary', () => {
+it('finds a moved replica when it becomes the primary', () => {
   const bench = new Bench({ callTimeoutMs: 60_000 });
   const connection = bench.open();
   const now = ['ws://0', 'ws://9', 'ws://2'];
   const view = viewOf(3, 2);
   const primary = 1 as ReplicaId;
-  bench.tell(connection, [{ type: 'view', view: viewOf(3, 1), primary: 0 as ReplicaId }]);
+  bench.deliver(connection, [{ type: 'view', view: viewOf(3, 1), primary: 0 as ReplicaId }]);
   bench.tick(500);
-  bench.tell(connection, [statusOf(3, now)]);
-  bench.tell(connection, [{ type: 'view', view, primary }]);
+  bench.deliver(connection, [statusOf(3, now)]);
+  bench.deliver(connection, [{ type: 'view', view, primary }]);
   const call = bench.command('a');
   bench.flush();
   const members = now.map((endpoint, replica) => ({ replica: replica as ReplicaId, endpoint, adminUrl: null }));
@@ -32,23 +32,23 @@ it('finds it when it becomes the primary', () => {
       link.open = true;
       bench.input({ type: 'connected', connection: number });
       const replica = now.indexOf(link.endpoint) as ReplicaId;
-      bench.tell(number, [{ type: 'welcome', protocolVersion: 1, cluster, replica, view, primary, members }]);
+      bench.deliver(number, [{ type: 'welcome', protocolVersion: 1, cluster, replica, view, primary, members }]);
     }
     for (const request of bench.requests.splice(0)) bench.accept(request);
   }
   expect(bench.fate(call)).toBe('ok');
 });
 
-it('finds it when nobody else is left', () => {
+it('finds a moved replica when no other node is reachable', () => {
   const bench = new Bench({}, ['ws://0']);
   const connection = bench.open();
-  const tellView = (epoch: number): void =>
-    bench.tell(connection, [{ type: 'view', view: viewOf(epoch, 1), primary: 0 as ReplicaId }]);
-  tellView(1);
-  bench.tell(connection, [statusOf(1, ['ws://0', gone])]);
+  const deliverView = (epoch: number): void =>
+    bench.deliver(connection, [{ type: 'view', view: viewOf(epoch, 1), primary: 0 as ReplicaId }]);
+  deliverView(1);
+  bench.deliver(connection, [statusOf(1, ['ws://0', gone])]);
   bench.tick(5_000);
-  tellView(3);
-  bench.tell(connection, [statusOf(3, ['ws://0', 'ws://new'])]);
+  deliverView(3);
+  bench.deliver(connection, [statusOf(3, ['ws://0', 'ws://new'])]);
   bench.cut('ws://0');
   bench.command('a');
   for (let i = 0; i < 300; i++) {

@@ -5,7 +5,7 @@ import { Bench } from './scripted-server.ts';
 // No time passes in these tests: a client reaches a new primary without waiting for a timer.
 
 const announce = (bench: Bench, endpoint: string, view: number): void =>
-  bench.tell(bench.link(endpoint), [{ type: 'view', view: toView(view), primary: replicaId(view % 3) }]);
+  bench.deliver(bench.link(endpoint), [{ type: 'view', view: toView(view), primary: replicaId(view % 3) }]);
 
 /** A session whose write the primary, replica 0, has refused because it is handing over. */
 function refused(): Bench {
@@ -18,11 +18,11 @@ function refused(): Bench {
   return bench;
 }
 
-it('gives up a probe of a backup as soon as another replica is the primary', () => {
+it('drops its probe of a backup as soon as another replica becomes the primary', () => {
   const bench = refused();
-  bench.greet('ws://1');
+  bench.welcome('ws://1');
   announce(bench, 'ws://0', 2);
-  bench.greet('ws://2', 2);
+  bench.welcome('ws://2', 2);
   expect(bench.take().connection).toBe(bench.link('ws://2'));
   expect(bench.dials).toEqual(['ws://1', 'ws://2']);
 });
@@ -30,17 +30,17 @@ it('gives up a probe of a backup as soon as another replica is the primary', () 
 it('dials a new primary although an earlier dial to it has just failed', () => {
   const bench = refused();
   bench.cut('ws://1');
-  bench.greet('ws://2');
+  bench.welcome('ws://2');
   announce(bench, 'ws://0', 1);
   expect(bench.dials).toEqual(['ws://1', 'ws://2', 'ws://1']);
 });
 
-it('does not redial it again for the same view', () => {
+it('does not skip the redial delay twice for the same view', () => {
   const bench = refused();
-  bench.greet('ws://1');
+  bench.welcome('ws://1');
   announce(bench, 'ws://0', 2);
   bench.cut('ws://2');
-  bench.greet('ws://1', 2);
+  bench.welcome('ws://1', 2);
   for (const endpoint of ['ws://0', 'ws://1']) announce(bench, endpoint, 2);
   expect(bench.dials).toEqual(['ws://1', 'ws://2', 'ws://1']);
 });
@@ -49,7 +49,7 @@ it.each([1, 2])('probes the successor of primary %i first', (view) => {
   const bench = new Bench();
   bench.open();
   announce(bench, 'ws://0', view);
-  bench.greet(`ws://${view}`, view);
+  bench.welcome(`ws://${view}`, view);
   bench.cut(`ws://${view}`);
   expect(bench.dials.at(-1)).toBe(`ws://${(view + 1) % 3}`);
 });

@@ -22,21 +22,21 @@ import { type WebSocket, WebSocketServer } from 'ws';
 
 const codec = createCodec();
 const machine = createKernelStateMachine();
-/** In whose name a cluster gives itself commands. */
+/** The client id of the commands that a cluster issues itself. */
 const systemClient = '0'.repeat(32) as ClientId;
 
 /**
- * A server that speaks the client protocol over real sockets, with the real kernel behind it and no replication:
- * what the shell of the SDK needs to be tried on. Sessions outlive connections, as in a cluster.
+ * A server for testing the SDK: the client protocol over real sockets, with the real kernel and no replication.
+ * Sessions outlive connections, as in a cluster.
  */
 export class OneNodeServer {
   cluster = 'c'.repeat(32) as ClusterId;
   replica = 0 as ReplicaId;
   state = machine.initial();
   op = 0;
-  /** Set: frames are read and not answered. */
+  /** If set, frames are read and ignored. */
   mute = false;
-  /** Set: what is asked for is done, and the answer is lost. */
+  /** If set, calls are executed but not answered. */
   losesAnswers = false;
   /** The protocol version that it negotiates and reports to be in force. */
   version = 1;
@@ -44,9 +44,9 @@ export class OneNodeServer {
   /** Requests and queries that arrived in compact form. */
   compactCalls = 0;
   connections = 0;
-  /** Another member, told of by its status. */
+  /** Another member, which its status lists. */
   other: MemberAddress = { replica: 1 as ReplicaId, endpoint: 'ws://127.0.0.1:1', adminUrl: null };
-  /** The positions that watches began behind. */
+  /** The positions after which watches started. */
   readonly watchedFrom: number[] = [];
   private readonly sessions = new Map<string, { session: number; replies: Map<number, ServerMessage> }>();
   private readonly server: WebSocketServer;
@@ -73,7 +73,7 @@ export class OneNodeServer {
     for (const socket of this.server.clients) socket.terminate();
   }
 
-  tell(message: ServerMessage): void {
+  deliver(message: ServerMessage): void {
     for (const socket of this.server.clients) socket.send(codec.encodeServerFrame([message]));
   }
 
@@ -160,7 +160,7 @@ export class OneNodeServer {
     return message;
   }
 
-  /** What a cluster does while no client wants anything. */
+  /** Runs the background work, such as index builds, to its end. */
   private finishWork(): void {
     for (;;) {
       const body = machine.unfinished?.(this.state) ?? null;

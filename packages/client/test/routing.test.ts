@@ -45,7 +45,7 @@ class Network {
     for (const [connection, { replica }] of this.links) if (replica === this.dead) this.cut(connection);
     this.run(500);
     this.view += 1;
-    for (const connection of this.links.keys()) this.tell(connection, { type: 'view', ...this.whereTo() });
+    for (const connection of this.links.keys()) this.deliver(connection, { type: 'view', ...this.whereTo() });
   }
 
   execute(outputs: readonly (SessionOutput | WatchOutput)[]): void {
@@ -80,18 +80,24 @@ class Network {
     if (message.type === 'hello') {
       const members = endpoints.map((endpoint, i) => ({ replica: replicaId(i), endpoint, adminUrl: null }));
       const cluster = clusterId('c'.repeat(32));
-      this.tell(connection, { type: 'welcome', protocolVersion: 1, cluster, replica, members, ...this.whereTo() });
-    } else if (message.type === 'status') this.tell(connection, statusOf(0, endpoints));
+      this.deliver(connection, { type: 'welcome', protocolVersion: 1, cluster, replica, members, ...this.whereTo() });
+    } else if (message.type === 'status') this.deliver(connection, statusOf(0, endpoints));
     else if (message.type === 'query' && isPrimary) {
       const { query } = message.query;
       this.queries.push(query);
       const body = encodeQueryAnswer({ ok: true, value: { rows: [], position: 1, timestamp: 1 } });
-      this.tell(connection, { type: 'reply', reply: { type: 'answer', query, op: 1, timestamp: 1, body } as Reply });
+      this.deliver(connection, { type: 'reply', reply: { type: 'answer', query, op: 1, timestamp: 1, body } as Reply });
     } else if (message.type === 'watch') {
       // The backups lag, and do not have the tenant yet.
       if (isPrimary) this.results.push('watching');
       else
-        this.tell(connection, { type: 'watch-ended', watch: message.watch, reason: 'gone', oldest: null, message: '' });
+        this.deliver(connection, {
+          type: 'watch-ended',
+          watch: message.watch,
+          reason: 'gone',
+          oldest: null,
+          message: '',
+        });
     }
   }
 
@@ -99,7 +105,7 @@ class Network {
     return { view: view(this.view), primary: replicaId(this.view % 3) };
   }
 
-  private tell(connection: number, message: ServerMessage): void {
+  private deliver(connection: number, message: ServerMessage): void {
     const link = this.links.get(connection);
     if (link === undefined || link.replica === this.frozen) return;
     this.post({ type: 'frame', connection, frame: codec.encodeServerFrame([message], 1) });
@@ -154,7 +160,7 @@ describe.each<Advertised>(['front', 'open', 'refusing', 'silent'])('advertised a
       }
     });
 
-    it('calls get through when a round trip exceeds the greeting timeout', () => {
+    it('calls succeed when a round trip exceeds the handshake timeout', () => {
       const network = new Network(picker(1), advertised);
       network.roundTripMs = 1_200;
       clientOf(network).read(15_000);

@@ -35,7 +35,7 @@ export const codec = createCodec({ hasher });
 const cluster = 'c'.repeat(32) as ClusterId;
 const encodeText = (text: string): Uint8Array => encodeCommand({ type: 'CreateTenant', tenantId: 1, name: text });
 
-/** What a node says of itself when the members of that epoch are at these endpoints, by replica; null: not met yet. */
+/** The status of a node whose members in that epoch have these endpoints, by replica. Null is an unknown endpoint. */
 export function statusOf(epoch: number, endpoints: readonly (string | null)[], versionInForce = 1): ServerMessage {
   const replicas = endpoints.map((_, replica) => replica);
   const row: StatusRow = {
@@ -74,19 +74,19 @@ export function statusOf(epoch: number, endpoints: readonly (string | null)[], v
 }
 
 /**
- * A session and the other side of its connections, both driven by hand: nothing happens unless the test says so,
- * and time is a number. Replicas are endpoints `ws://0`, `ws://1`, `ws://2`.
+ * A session and the servers at the other end of its connections. The test drives every event, and the clock. The
+ * replicas are at `ws://0`, `ws://1` and `ws://2`.
  */
 export class Bench {
   now = 1_000;
   view = 0;
-  /** The version that nodes greet with. */
+  /** The protocol version in the nodes' welcomes. */
   protocolVersion = 1;
   readonly session;
   readonly settled = new Map<number, CallResult>();
   /** Open or dialled connections, by number. */
   readonly links = new Map<number, { endpoint: string; open: boolean }>();
-  /** Everything sent and not yet looked at. */
+  /** What the session has sent and the test has not yet taken. */
   requests: (Request & { connection: number })[] = [];
   queries: (Query & { connection: number })[] = [];
   registrations: number[] = [];
@@ -97,7 +97,9 @@ export class Bench {
   private calls = 0;
   private readonly members: readonly (string | null)[];
 
-  /** `members`: by replica, what the session is given and nodes greet with; null: neither knows that one. */
+  /**
+   * `members` are the endpoints by replica, as given to the session and listed in welcomes. Null is unknown to both.
+   */
   constructor(
     timing: Partial<ClientTiming> = {},
     members: readonly (string | null)[] = ['ws://0', 'ws://1', 'ws://2'],
@@ -168,8 +170,8 @@ export class Bench {
     return [...this.links.values()].some((link) => link.endpoint === endpoint);
   }
 
-  /** Lets the dial to an endpoint succeed and its replica greet. */
-  greet(endpoint: string, view = this.view, connection = this.link(endpoint)): void {
+  /** Completes the dial to an endpoint, and delivers its replica's welcome. */
+  welcome(endpoint: string, view = this.view, connection = this.link(endpoint)): void {
     const { protocolVersion } = this;
     this.view = Math.max(this.view, view);
     const link = this.links.get(connection);
@@ -178,18 +180,18 @@ export class Bench {
     const replica = Number(endpoint.slice(5)) as ReplicaId;
     const primary = (view % 3) as ReplicaId;
     const members = this.members.map((name, r) => ({ replica: r as ReplicaId, endpoint: name, adminUrl: null }));
-    this.tell(connection, [
+    this.deliver(connection, [
       { type: 'welcome', protocolVersion, cluster, replica, view: view as View, primary, members },
     ]);
   }
-  tell(connection: number, messages: readonly ServerMessage[]): void {
+  deliver(connection: number, messages: readonly ServerMessage[]): void {
     this.input({ type: 'frame', connection, frame: codec.encodeServerFrame(messages) });
   }
   reply(connection: number, reply: unknown): void {
-    this.tell(connection, [{ type: 'reply', reply: reply as Reply }]);
+    this.deliver(connection, [{ type: 'reply', reply: reply as Reply }]);
   }
-  tellStatus(connection: number, versionInForce = 1): void {
-    this.tell(connection, [statusOf(0, this.members, versionInForce)]);
+  deliverStatus(connection: number, versionInForce = 1): void {
+    this.deliver(connection, [statusOf(0, this.members, versionInForce)]);
   }
   cut(endpoint: string): void {
     const connection = this.link(endpoint);
@@ -200,7 +202,7 @@ export class Bench {
   /** Connects to the primary and registers, with the given session number. */
   open(session = 10): number {
     this.flush();
-    this.greet('ws://0');
+    this.welcome('ws://0');
     const connection = this.link('ws://0');
     const opener = this.command('opener');
     this.flush();
@@ -210,11 +212,11 @@ export class Bench {
     if (this.settled.get(opener)?.type !== 'outcome') throw new Error('the session does not work');
     return connection;
   }
-  /** After the primary's connection was cut: a backup is met on the way back to the same primary. */
+  /** Reconnects to the same primary after a cut, by way of a backup. */
   comeBack(): void {
-    this.greet('ws://1');
+    this.welcome('ws://1');
     this.tick(300);
-    this.greet('ws://0');
+    this.welcome('ws://0');
     this.tick(10);
   }
   /** The one request that was sent. */

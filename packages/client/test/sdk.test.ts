@@ -44,7 +44,7 @@ async function clinic() {
 }
 
 describe('the SDK over real sockets', () => {
-  it('gets no row by half of a key, which others have too', async () => {
+  it('get rejects a partial key that matches several rows', async () => {
     await clinic();
     const columns = { ward: 'int', bed: 'int' } as const;
     await db.tenant(1).createTable('beds', { columns, primaryKey: ['ward', 'bed'] });
@@ -54,7 +54,7 @@ describe('the SDK over real sockets', () => {
     expect((await failureOf(beds.get({ ward: 1 }))).message).toContain('every column of the primary key');
   });
 
-  it('sends nothing of a transaction whose function waits in between: the rest would be missing', async () => {
+  it('rejects an async transaction callback, and sends none of its writes', async () => {
     const patients = await clinic();
     const build = async (tx: Parameters<Parameters<Tenant['transaction']>[0]>[0]) => {
       tx.table('patients').insert({ id: 1, name: 'Ada' });
@@ -66,7 +66,7 @@ describe('the SDK over real sockets', () => {
     expect((await patients.query()).rows).toEqual([]);
   });
 
-  it('does what the product page shows', async () => {
+  it('runs the basic writes, reads and schema changes', async () => {
     const patients = await clinic();
     const { position, timestamp } = await patients.insert({ id: 1, name: 'Ada' }, { idempotencyKey: 'req-1' });
     expect(position).toBe(3);
@@ -100,8 +100,8 @@ describe('the SDK over real sockets', () => {
     await db.deleteTenant(1);
   });
 
-  // From plain JavaScript it was left out without a word: the retry took effect again.
-  it('knows what is meant by idempotencyId among the options, and refuses it', async () => {
+  // Plain JavaScript can pass it. If it were ignored, a retry would take effect twice.
+  it('rejects the option idempotencyId, and suggests idempotencyKey', async () => {
     const patients = await clinic();
     const options = { idempotencyId: 'req-1' } as { idempotencyKey?: string };
     const refused = await failureOf(patients.upsert({ id: 1, name: 'Ada' }, options));
@@ -110,8 +110,8 @@ describe('the SDK over real sockets', () => {
     expect(await patients.get({ id: 1 })).toBeNull();
   });
 
-  // From plain JavaScript: the row was written over, whoever had changed it meanwhile.
-  it('refuses an option that there is not, instead of writing without it', async () => {
+  // Plain JavaScript can pass it. If it were ignored, the write would overwrite a concurrent change.
+  it('rejects an unknown option instead of writing without it', async () => {
     const patients = await clinic();
     const { position } = await patients.insert({ id: 1, name: 'Ada' });
     await patients.update({ id: 1 }, { name: 'Grace' });
@@ -121,7 +121,7 @@ describe('the SDK over real sockets', () => {
     expect(await patients.get({ id: 1 })).toMatchObject({ name: 'Grace' });
   });
 
-  it('changes rows together or not at all', async () => {
+  it('applies a transaction atomically, and replays its result', async () => {
     const patients = await clinic();
     const { position: version } = await patients.insert({ id: 1, name: 'Ada' });
     const tenant = db.tenant(1);
@@ -141,7 +141,7 @@ describe('the SDK over real sockets', () => {
     expect((await patients.query({ select: ['id', '$version'] })).rows).toEqual([{ id: 2, $version: done.position }]);
   });
 
-  it('groups and counts, and knows the types of what comes out', async () => {
+  it('returns aggregates with the right column types', async () => {
     const patients = await clinic();
     await Promise.all([1, 2, 3].map((id) => patients.insert({ id, name: id === 3 ? 'Bob' : 'Ada' })));
     const bigints = await connect({ endpoints: [server.endpoint], ints: 'bigint' });
@@ -154,7 +154,7 @@ describe('the SDK over real sockets', () => {
     ]);
   });
 
-  it('refuses what is added to a transaction too late', async () => {
+  it('rejects a write that is added after the transaction callback has returned', async () => {
     const patients = await clinic();
     let late = (): unknown => undefined;
     await db.tenant(1).transaction((tx) => {
@@ -178,7 +178,7 @@ describe('the SDK over real sockets', () => {
     expect(ids).toEqual(Array.from({ length: 25 }, (_, id) => id));
   });
 
-  it('takes effect in the order of issue, and shares requests between concurrent calls', async () => {
+  it('applies concurrent calls in the order issued, in shared requests', async () => {
     const patients = await clinic();
     server.requests = 0;
     const calls: Promise<{ position: number }>[] = [];
@@ -192,7 +192,7 @@ describe('the SDK over real sockets', () => {
     expect(server.requests).toBeLessThan(10);
   });
 
-  it('gives typed errors', async () => {
+  it('fails with coded errors, and sends no invalid command', async () => {
     const patients = await clinic();
     await patients.insert({ id: 1, name: 'Ada' });
     const duplicate = await failureOf(patients.insert({ id: 1, name: 'Eve' }));
@@ -210,7 +210,7 @@ describe('the SDK over real sockets', () => {
     expect(JSON.parse(JSON.stringify(duplicate))).toMatchObject({ code: 'DuplicateKey', outcome: 'not-applied' });
   });
 
-  it('runs a list of commands in order and goes on after a rejection', async () => {
+  it('runs a list of commands in order, and continues after a rejection', async () => {
     const results = await db.exec([
       { type: 'CreateTenant', tenantId: 1, name: 'a' },
       { type: 'CreateTenant', tenantId: 1, name: 'a' },
@@ -223,7 +223,7 @@ describe('the SDK over real sockets', () => {
     ]);
   });
 
-  it('gives ints as asked for', async () => {
+  it('returns ints as numbers or bigints, by the ints option', async () => {
     const patients = await clinic();
     await patients.insert({ id: 2n ** 60n, name: 'big' });
     await patients.insert({ id: 7, name: 'small', born: 5 });
@@ -237,7 +237,7 @@ describe('the SDK over real sockets', () => {
     }
   });
 
-  it('sends again over a new connection when one breaks, and applies once', async () => {
+  it('resends a write after its connection breaks, and applies it once', async () => {
     const patients = await clinic();
     server.mute = true;
     const call = patients.insert({ id: 1, name: 'Ada' });
@@ -249,7 +249,7 @@ describe('the SDK over real sockets', () => {
     expect(server.connections).toBeGreaterThan(1);
   });
 
-  it('refuses options that make no sense, and goes on with the other calls', async () => {
+  it('rejects invalid options without affecting other calls', async () => {
     const patients = await clinic();
     const wrong = [{ consistency: 'strong' }, { consistency: { atLeast: -1 } }, { consistency: { atLeast: 0.5 } }];
     const others = [{ timeoutMs: Number.NaN }, { timeoutMs: -1 }, { timeoutMs: '5' }];
@@ -265,8 +265,8 @@ describe('the SDK over real sockets', () => {
     expect(await gone).toMatchObject({ code: 'Aborted', outcome: 'not-applied' });
   });
 
-  // From plain JavaScript: `connect` and a watch ended the process later on, where nobody could catch it.
-  it('tells who gives an AbortController that its signal is meant', async () => {
+  // Otherwise `connect` and a watch would throw later, where the caller cannot catch it.
+  it('rejects an AbortController as the signal, and names the fix', async () => {
     const patients = await clinic();
     const signal = new AbortController() as unknown as AbortSignal;
     await expect(connect({ endpoints: [server.endpoint], signal })).rejects.toThrow(/pass controller\.signal/);
@@ -276,7 +276,7 @@ describe('the SDK over real sockets', () => {
     }
   });
 
-  it('gets no row by what names none, where there is only one', async () => {
+  it('get rejects an empty or invalid key, even if the table has one row', async () => {
     const patients = await clinic();
     await patients.insert({ id: 7, name: 'Ada' });
     for (const key of [{}, 1, undefined] as { id: number }[]) {
@@ -284,8 +284,8 @@ describe('the SDK over real sockets', () => {
     }
   });
 
-  // The first took effect, and the others were told that the id was used before.
-  it('takes no idempotency key for a whole list', async () => {
+  // Only the first command would take effect.
+  it('rejects one idempotency key for a list of commands', async () => {
     const patients = await clinic();
     const insert = (id: number) =>
       ({ type: 'Insert', tenantId: 1, table: 'patients', row: { id, name: 'Ada' } }) as const;
@@ -294,8 +294,8 @@ describe('the SDK over real sockets', () => {
     expect((await patients.query()).rows).toEqual([]);
   });
 
-  // The signal fired before anybody listened: there was a client after all, which nobody closed.
-  it('does not connect for a caller who gives up in the same turn', async () => {
+  // Otherwise the caller would leak a connected client.
+  it('does not dial if the signal aborts right after connect is called', async () => {
     const controller = new AbortController();
     const { connections } = server;
     const gone = failureOf(connect({ endpoints: [server.endpoint], signal: controller.signal }));
@@ -304,7 +304,7 @@ describe('the SDK over real sockets', () => {
     expect(server.connections).toBe(connections);
   });
 
-  it('listens once to a signal that many calls share, and not at all afterwards', async () => {
+  it('adds one listener to a shared signal, and removes it afterwards', async () => {
     const patients = await clinic();
     const controller = new AbortController();
     const { signal } = controller;
@@ -319,7 +319,7 @@ describe('the SDK over real sockets', () => {
     expect(listeners()).toBe(0);
   });
 
-  it('honours timeouts and signals, and says what is known', async () => {
+  it('reports the right outcome after a timeout or an abort', async () => {
     const patients = await clinic();
     server.mute = true;
     expect(await failureOf(patients.insert({ id: 1, name: 'x' }, { timeoutMs: 500 }))).toMatchObject({
@@ -343,8 +343,8 @@ describe('the SDK over real sockets', () => {
     });
   });
 
-  // It resolved, and the index was given up a moment later: nothing was unique, and nobody was told.
-  it('says that an index is there when it is, also of a large table', async () => {
+  // A large table is indexed in the background, and that build can still fail.
+  it('createIndex on a large table waits for the build, and reports its failure', async () => {
     const patients = await clinic();
     const insert = (id: number) =>
       ({ type: 'Insert', tenantId: 1, table: 'patients', row: { id, name: `n${Math.min(id, 1_200)}` } }) as const;
@@ -362,8 +362,8 @@ describe('the SDK over real sockets', () => {
     });
   });
 
-  // The row was gone at once.
-  it('takes no milliseconds for the time at which a row expires', async () => {
+  // The row would expire at once.
+  it('rejects an expiresAt in milliseconds', async () => {
     const patients = await clinic();
     const expiresAt = Date.now() + 3_600_000;
     const rule = /expiresAt: must be in microseconds/;
@@ -376,8 +376,8 @@ describe('the SDK over real sockets', () => {
     expect(await patients.get({ id: 1 })).not.toBeNull();
   });
 
-  // Nobody had it, and nobody could take it until its time was over.
-  it('gives back a lock that was taken after the caller had given up', async () => {
+  // Otherwise no client could take the lock until its TTL has passed.
+  it('releases a lock that was acquired after its caller timed out', async () => {
     await clinic();
     const tenant = db.tenant(1);
     await (await tenant.lock('a')).release();
@@ -389,14 +389,14 @@ describe('the SDK over real sockets', () => {
     await (await tenant.lock('a', { timeoutMs: 5_000 })).release();
   });
 
-  it('reads weakly when asked to', async () => {
+  it('reads with the consistency levels atLeast and local', async () => {
     const patients = await clinic();
     const { position } = await patients.insert({ id: 1, name: 'Ada' });
     expect(await patients.query({}, { consistency: { atLeast: position } })).toMatchObject({ position });
     expect(await patients.query({}, { consistency: 'local' })).toMatchObject({ staleForUs: 0 });
   });
 
-  it('asks again for a time that is not quite over', async () => {
+  it('retries a read at a time that the cluster has not quite reached', async () => {
     const patients = await clinic();
     await patients.insert({ id: 1, name: 'Ada' });
     const soon = { timestamp: (server.op + 2) * 1000 };
@@ -407,8 +407,8 @@ describe('the SDK over real sockets', () => {
     await expect(patients.query({ at: later })).rejects.toThrow(/or retry later/);
   });
 
-  // After a restore the old cluster's may still run. It was shown as the new one's, and counted among those that work.
-  it('takes no node of another cluster for one of this', async () => {
+  // After a restore, nodes of the old cluster may still be running.
+  it('clusterStatus does not count a node of another cluster', async () => {
     const other = await OneNodeServer.start(await freePort());
     try {
       Object.assign(other, { cluster: 'd'.repeat(32), replica: 1 });
@@ -420,7 +420,7 @@ describe('the SDK over real sockets', () => {
     }
   });
 
-  it('tells the status of the cluster, those who do not answer included', async () => {
+  it('reports the status of every replica, including unreachable ones', async () => {
     const status = await db.status();
     expect(status).toMatchObject({ view: 0, primary: 0, canLose: 0, unanswered: [] });
     expect(status.replicas.map((row) => row.reachable)).toEqual([true, false, false]);
@@ -428,12 +428,12 @@ describe('the SDK over real sockets', () => {
       endpoint: 'ws://127.0.0.1:1',
       trouble: expect.stringContaining('ECONNREFUSED'),
     });
-    // No timer waits so long: it fired at once, and nobody was there.
+    // A timer with an infinite delay would fire at once.
     const patient = await db.status({ timeoutMs: Number.POSITIVE_INFINITY });
     expect(patient.replicas[0]?.reachable).toBe(true);
   });
 
-  it('fails what is pending when it is closed, and everything after', async () => {
+  it('fails pending and later calls with Closed after close', async () => {
     const patients = await clinic();
     server.mute = true;
     const call = failureOf(patients.insert({ id: 1, name: 'x' }));
@@ -445,12 +445,12 @@ describe('the SDK over real sockets', () => {
 });
 
 describe('connecting', () => {
-  it('a process that slept through the handshake reads the answer before it gives up', async () => {
+  it('reads the welcome after a stall during the handshake, instead of redialling', async () => {
     let dials = 0;
     const count = (): void => void dials++;
     subscribe('net.client.socket', count);
     const opening = connect({ endpoints: [server.endpoint] });
-    // Once it has dialled.
+    // Wait until it has dialled.
     await new Promise<void>((resolve) => process.nextTick(resolve));
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_100);
     const late = await opening;
@@ -459,15 +459,14 @@ describe('connecting', () => {
     await late.close();
   });
 
-  // Its time was over before anybody could have answered.
-  it('a process that stood still for longer than it may take connects all the same', async () => {
+  it('connects after a stall that exceeds connectTimeoutMs', async () => {
     const opening = connect({ endpoints: [server.endpoint], connectTimeoutMs: 800 });
     await new Promise<void>((resolve) => process.nextTick(resolve));
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_000);
     await (await opening).close();
   });
 
-  it('fails in bounded time when nobody answers, and says who was asked', async () => {
+  it('fails in time if no node answers, and names the endpoints', async () => {
     const endpoint = `ws://127.0.0.1:${await freePort()}`;
     const started = performance.now();
     const error = await failureOf(connect({ endpoints: [endpoint], connectTimeoutMs: 200 }));
@@ -484,13 +483,13 @@ describe('connecting', () => {
     await other.close();
   });
 
-  it('refuses endpoints that are none', async () => {
+  it('rejects missing or malformed endpoints', async () => {
     await expect(connect({ endpoints: [] })).rejects.toThrow(/endpoints/);
     await expect((connect as () => Promise<unknown>)()).rejects.toThrow(/give endpoints like/);
     await expect(connect({ endpoints: ['127.0.0.1:7001'] })).rejects.toThrow(/not a valid endpoint/);
   });
 
-  it('gives up when the caller does', async () => {
+  it('fails with Aborted when the signal fires', async () => {
     const endpoint = `ws://127.0.0.1:${await freePort()}`;
     const error = await failureOf(connect({ endpoints: [endpoint], signal: AbortSignal.timeout(50) }));
     expect(error.code).toBe('Aborted');

@@ -29,9 +29,9 @@ interface Entry {
 }
 
 /**
- * A cluster as a client sees it, by Table G, that treats its client as badly as the protocol allows: primaries
- * come and go, connections break, replies get lost, requests are refused, delayed or queued and forgotten,
- * sessions are evicted. Everything is drawn from one seed.
+ * A model cluster that follows the session rules (Table G of docs/internals/protocol.md) and is as unreliable as they
+ * allow: primaries change, connections break, replies are lost, requests are refused, delayed or forgotten, and
+ * sessions are evicted. One seed determines everything.
  */
 class Chaos {
   now = 0;
@@ -42,21 +42,21 @@ class Chaos {
   /** Call ids in the order in which their commands took effect. */
   readonly applied: number[] = [];
   readonly settled = new Map<number, CallResult>();
-  /** Of an answered query: how many commands had taken effect in the state it was answered from. */
+  /** For each answered query, how many commands had taken effect in the state that it read. */
   readonly seen = new Map<number, number>();
   readonly issuedAfter = new Map<number, number>();
   readonly random: RandomState;
   readonly session;
-  private readonly links = new Map<number, { replica: number; greeted: boolean }>();
-  /** Requests a primary took and has not applied; they may yet be, or be forgotten, or be refused. */
+  private readonly links = new Map<number, { replica: number; isWelcomed: boolean }>();
+  /** Requests that a primary has queued. Each may still be applied, forgotten or refused. */
   private queue: { request: Request; connection: number }[] = [];
   /** Messages on their way to the client. */
   private flying: { at: number; connection: number; messages: ServerMessage[] }[] = [];
   private calls = 0;
-  readonly badness: number;
+  readonly faultRate: number;
 
-  constructor(seed: number, badness: number) {
-    this.badness = badness;
+  constructor(seed: number, faultRate: number) {
+    this.faultRate = faultRate;
     this.random = seedRandom(seed);
     this.session = createClientSession({
       endpoints: ['ws://0', 'ws://1', 'ws://2'],
@@ -73,7 +73,7 @@ class Chaos {
   }
 
   private bad(weight = 1): boolean {
-    return randomChance(this.random, this.badness * weight);
+    return randomChance(this.random, this.faultRate * weight);
   }
 
   input(input: SessionInput): void {
@@ -82,13 +82,13 @@ class Chaos {
         expect(this.settled.has(output.call)).toBe(false);
         this.settled.set(output.call, output.result);
       } else if (output.type === 'connect') {
-        this.links.set(output.connection, { replica: Number(output.endpoint.slice(5)), greeted: false });
+        this.links.set(output.connection, { replica: Number(output.endpoint.slice(5)), isWelcomed: false });
       } else if (output.type === 'disconnect') this.links.delete(output.connection);
       else if (output.type === 'send') this.onFrame(output.connection, output.frame);
     }
   }
 
-  private tell(connection: number, message: ServerMessage): void {
+  private deliver(connection: number, message: ServerMessage): void {
     const at = this.now + (this.bad() ? randomInt(this.random, 1, 400) : 1);
     this.flying.push({ at, connection, messages: [message] });
   }
@@ -100,10 +100,10 @@ class Chaos {
     if (link === undefined) return;
     for (const message of messages.value) {
       if (message.type === 'hello') {
-        link.greeted = true;
+        link.isWelcomed = true;
         const members = [0, 1, 2].map((r) => ({ replica: r, endpoint: `ws://${r}`, adminUrl: null }));
         const primary = this.view % 3;
-        this.tell(connection, {
+        this.deliver(connection, {
           type: 'welcome',
           protocolVersion: 1,
           cluster: 'c'.repeat(32),
@@ -114,7 +114,7 @@ class Chaos {
         } as unknown as ServerMessage);
       } else if (message.type === 'request') this.onRequest(connection, link.replica, message.request);
       else if (message.type === 'query') this.onQuery(connection, link.replica, message.query);
-      else if (message.type === 'status') this.tell(connection, statusOf(0, ['ws://0', 'ws://1', 'ws://2']));
+      else if (message.type === 'status') this.deliver(connection, statusOf(0, ['ws://0', 'ws://1', 'ws://2']));
     }
   }
 
@@ -128,7 +128,7 @@ class Chaos {
     if (replica !== this.view % 3 || this.bad()) {
       const reason = replica !== this.view % 3 ? 'not-primary' : 'overloaded';
       const reply = { type: 'refused', session, number, refusal: this.refusal(reason) };
-      return this.tell(connection, { type: 'reply', reply: reply as unknown as Reply });
+      return this.deliver(connection, { type: 'reply', reply: reply as unknown as Reply });
     }
     this.queue.push({ request, connection });
     if (!this.bad()) this.drain();
@@ -146,10 +146,10 @@ class Chaos {
     }
   }
 
-  /** True when the request is done with: by Table G, with gaps waiting. */
+  /** Applies the session rules (Table G). Returns false if the request must wait for an earlier number. */
   private execute(request: Request, connection: number): boolean {
     const send = (reply: unknown): true => {
-      if (!this.bad()) this.tell(connection, { type: 'reply', reply: reply as Reply });
+      if (!this.bad()) this.deliver(connection, { type: 'reply', reply: reply as Reply });
       return true;
     };
     const { session, number } = request;
@@ -198,7 +198,7 @@ class Chaos {
         : evicted
           ? { type: 'evicted', session: query.session }
           : this.answer(query.query);
-    this.tell(connection, { type: 'reply', reply: reply as unknown as Reply });
+    this.deliver(connection, { type: 'reply', reply: reply as unknown as Reply });
   }
 
   private answer(query: number) {
@@ -215,7 +215,7 @@ class Chaos {
   }
   ask(): void {
     const call = ++this.calls;
-    // What was acknowledged before the question must be in the answer.
+    // The answer must include every write that was acknowledged before the query.
     this.issuedAfter.set(call, [...this.settled].filter(([id, r]) => r.type === 'outcome' && id < call).length);
     const packed = encodeQuery({ tenantId: 0, table: '$tenants' });
     this.input({ type: 'query', call, packed, level: { type: 'linearizable' } });
@@ -230,7 +230,7 @@ class Chaos {
     if (this.bad(0.2)) this.input({ type: 'abort', call: randomInt(random, 1, this.calls + 1) });
     if (!this.bad()) this.drain();
     for (const [connection, link] of [...this.links]) {
-      if (!link.greeted && !this.bad()) this.input({ type: 'connected', connection });
+      if (!link.isWelcomed && !this.bad()) this.input({ type: 'connected', connection });
     }
     const due = this.flying.filter(({ at }) => at <= this.now);
     this.flying = this.flying.filter(({ at }) => at > this.now);
@@ -246,11 +246,11 @@ class Chaos {
     for (const { request, connection } of this.queue.splice(0)) {
       const { session, number } = request;
       const reply = { type: 'refused', session, number, refusal: this.refusal('view-change') };
-      if (!this.bad()) this.tell(connection, { type: 'reply', reply: reply as unknown as Reply });
+      if (!this.bad()) this.deliver(connection, { type: 'reply', reply: reply as unknown as Reply });
     }
     for (const [connection, link] of this.links) {
       const primary = this.view % 3;
-      if (link.greeted && !this.bad()) this.tell(connection, { type: 'view', view: this.view, primary } as never);
+      if (link.isWelcomed && !this.bad()) this.deliver(connection, { type: 'view', view: this.view, primary } as never);
     }
   }
 
@@ -266,8 +266,8 @@ class Chaos {
   }
 }
 
-function run(seed: number, badness: number): Chaos {
-  const chaos = new Chaos(seed, badness);
+function run(seed: number, faultRate: number): Chaos {
+  const chaos = new Chaos(seed, faultRate);
   for (let step = 0; step < 250; step++) {
     for (let i = randomInt(chaos.random, 0, 3); i > 0; i--) {
       if (randomChance(chaos.random, 0.3)) chaos.ask();
@@ -303,24 +303,27 @@ function check(chaos: Chaos): void {
   }
 }
 
-describe('whatever happens between client and cluster', () => {
-  it.each([0, 0.05, 0.2, 0.4])('what it says about its calls is true (badness %d)', (badness) => {
-    let acknowledged = 0;
-    let unknown = 0;
-    for (let seed = 1; seed <= 30; seed++) {
-      const chaos = run(seed, badness);
-      try {
-        check(chaos);
-      } catch (error) {
-        throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
+describe('under random faults', () => {
+  it.each([0, 0.05, 0.2, 0.4])(
+    'calls apply at most once, in order, and as their outcomes report (fault rate %d)',
+    (faultRate) => {
+      let acknowledged = 0;
+      let unknown = 0;
+      for (let seed = 1; seed <= 30; seed++) {
+        const chaos = run(seed, faultRate);
+        try {
+          check(chaos);
+        } catch (error) {
+          throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
+        }
+        for (const result of chaos.settled.values()) {
+          if (result.type === 'outcome') acknowledged++;
+          else if (result.type === 'failure' && result.failure.outcome === 'unknown') unknown++;
+        }
       }
-      for (const result of chaos.settled.values()) {
-        if (result.type === 'outcome') acknowledged++;
-        else if (result.type === 'failure' && result.failure.outcome === 'unknown') unknown++;
-      }
-    }
-    expect(acknowledged).toBeGreaterThan(50);
-    if (badness === 0) expect(unknown).toBe(0);
-    if (badness >= 0.2) expect(unknown).toBeGreaterThan(0);
-  });
+      expect(acknowledged).toBeGreaterThan(50);
+      if (faultRate === 0) expect(unknown).toBe(0);
+      if (faultRate >= 0.2) expect(unknown).toBeGreaterThan(0);
+    },
+  );
 });

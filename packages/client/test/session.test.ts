@@ -18,7 +18,7 @@ describe('batches', () => {
     expect(bench.settled.get(calls[2] as number)).toMatchObject({ outcome: { position: 7 } });
   });
 
-  it('sends a single call at once, and gathers when enough requests are in flight', () => {
+  it('sends a single call at once, and batches calls once enough requests are in flight', () => {
     const bench = new Bench();
     bench.open();
     for (let i = 0; i < requestsGatheringMax + 5; i++) {
@@ -45,7 +45,7 @@ describe('batches', () => {
     for (const request of bench.requests) expect(request.body.length).toBeLessThanOrEqual(requestBodyBytesMax);
   });
 
-  it('a query comes after the commands before it, and before those behind it', () => {
+  it('orders a query between the commands issued before and after it', () => {
     const bench = new Bench();
     bench.open();
     bench.command('a');
@@ -65,7 +65,7 @@ describe('batches', () => {
   it('reads need no session', () => {
     const bench = new Bench();
     bench.flush();
-    bench.greet('ws://0');
+    bench.welcome('ws://0');
     const call = bench.ask();
     bench.flush();
     expect(bench.registrations).toEqual([]);
@@ -73,8 +73,8 @@ describe('batches', () => {
     expect(bench.fate(call)).toBe('ok');
   });
 
-  // Nothing took them out of the queue: an hour without the cluster filled the memory of a busy client.
-  it('keeps nothing of calls whose time was over while no node could be reached', () => {
+  // Otherwise a long outage would fill the memory of a busy client.
+  it('frees calls that timed out while no node was reachable', () => {
     const bench = new Bench();
     const failMany = (): number => {
       for (let i = 0; i < 2_000; i++) bench.command('x', 10);
@@ -86,7 +86,7 @@ describe('batches', () => {
     expect(failMany()).toBeLessThan(2 * once);
   });
 
-  it('refuses at once what is too large or too much', () => {
+  it('fails a call at once if it is too large or too many are pending', () => {
     const bench = new Bench();
     bench.flush();
     expect(bench.fate(bench.command('x'.repeat(requestBodyBytesMax)))).toBe('RequestTooLarge/not-applied');
@@ -116,8 +116,8 @@ describe('batches', () => {
   });
 });
 
-describe('lost replies (pitfalls 42 and 58)', () => {
-  it('sends the very same request again after a reconnect, and settles each call once', () => {
+describe('lost replies', () => {
+  it('resends the identical request after a reconnect, and settles each call once', () => {
     const bench = new Bench();
     bench.open();
     const [a, b] = [bench.command('a'), bench.command('b')];
@@ -153,20 +153,20 @@ describe('lost replies (pitfalls 42 and 58)', () => {
     ]);
   });
 
-  it('sends again on a connection that has answered something sent later', () => {
+  it('resends a request once a later status reply shows that it arrived', () => {
     const bench = new Bench();
     bench.open();
     bench.command('a');
     bench.flush();
     const first = bench.take();
     bench.tick(300);
-    bench.tellStatus(first.connection);
+    bench.deliverStatus(first.connection);
     bench.tick(350);
     const again = bench.take();
     expect(again).toMatchObject({ number: first.number, checksum: first.checksum });
   });
 
-  it('a reply that makes no sense leaves the outcome unknown', () => {
+  it('an undecodable reply leaves the outcome unknown', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.command('a');
@@ -177,7 +177,7 @@ describe('lost replies (pitfalls 42 and 58)', () => {
   });
 });
 
-describe('what may be said of a call that failed (pitfall 67)', () => {
+describe('the outcome of a failed call', () => {
   it('never sent: not applied', () => {
     const bench = new Bench();
     const call = bench.command('a', 200);
@@ -233,7 +233,7 @@ describe('what may be said of a call that failed (pitfall 67)', () => {
     expect(bench.requests.map((request) => bench.names(request))).toEqual([['a']]);
   });
 
-  it('closed: as if aborted', () => {
+  it('closed while queued: not applied; while in flight: unknown', () => {
     const bench = new Bench();
     bench.open();
     const sent = bench.command('a');
@@ -251,7 +251,7 @@ describe('what may be said of a call that failed (pitfall 67)', () => {
     expect(bench.session.tickInMs()).toBeNull();
   });
 
-  it('a query that failed changed nothing', () => {
+  it('a query: always not applied', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.ask(200);
@@ -262,7 +262,7 @@ describe('what may be said of a call that failed (pitfall 67)', () => {
 });
 
 describe('a primary whose disk is full', () => {
-  it('writes wait while another may take over, then fail at once, retryably; reads behind them are answered', () => {
+  it('writes wait for a takeover and then fail as retryable, and later reads are answered', () => {
     const bench = new Bench();
     bench.open();
     const first = bench.command('first');
@@ -289,7 +289,7 @@ describe('a primary whose disk is full', () => {
     expect(bench.fate(third)).toBe('ok');
   });
 
-  it('a command that an earlier transmission may have brought in is not called refused', () => {
+  it('the outcome is unknown if an earlier transmission may have been admitted', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.command('sent', 5000);
@@ -298,14 +298,14 @@ describe('a primary whose disk is full', () => {
     bench.open();
     for (let i = 0; i < 600 && bench.fate(call) === undefined; i++) {
       bench.tick(10);
-      for (const connection of bench.asked.splice(0)) bench.tellStatus(connection);
+      for (const connection of bench.asked.splice(0)) bench.deliverStatus(connection);
       for (const request of bench.requests.splice(0)) bench.refuse(request, 'disk-full', 0, 50);
     }
     expect(bench.fate(call)).toBe('DiskFull/unknown');
   });
 });
 
-describe('a disk that was full once', () => {
+describe('an hour after a disk-full refusal', () => {
   const refusedOnce = (): Bench => {
     const bench = new Bench();
     bench.open();
@@ -313,7 +313,7 @@ describe('a disk that was full once', () => {
     bench.flush();
     bench.refuse(bench.take(), 'disk-full', 0, 50);
     bench.input({ type: 'abort', call: write });
-    // Room was made, and this client only reads.
+    // Space was freed, and this client only reads.
     bench.now += 3_600_000;
     const read = bench.ask();
     bench.flush();
@@ -322,7 +322,7 @@ describe('a disk that was full once', () => {
     return bench;
   };
 
-  it('is no reason why a read fails an hour later', () => {
+  it('a read that times out reports Timeout', () => {
     const bench = refusedOnce();
     const late = bench.ask(100);
     bench.flush();
@@ -330,7 +330,7 @@ describe('a disk that was full once', () => {
     expect(bench.fate(late)).toBe('Timeout/not-applied');
   });
 
-  it('and the next write waits again for another replica to take over', () => {
+  it('the next refused write waits for a takeover again', () => {
     const bench = refusedOnce();
     const write = bench.command('x');
     bench.flush();
@@ -340,11 +340,11 @@ describe('a disk that was full once', () => {
   });
 });
 
-it('a local read is answered by any replica, also behind a write that waits for a primary', () => {
+it('any replica answers a local read, even after a write that waits for a primary', () => {
   const bench = new Bench();
   bench.flush();
   bench.cut('ws://0');
-  bench.greet('ws://1', 0);
+  bench.welcome('ws://1', 0);
   const write = bench.command('w');
   const strict = bench.ask();
   const local = bench.ask(5000, { type: 'local' });
@@ -353,7 +353,7 @@ it('a local read is answered by any replica, also behind a write that waits for 
   expect([write, strict, local].map((call) => bench.fate(call))).toEqual([undefined, undefined, 'ok']);
 });
 
-it('barriers do not wait for each other, nor queries for them; commands wait for all before them', () => {
+it('commands wait for every earlier barrier, and barriers do not wait for each other', () => {
   const bench = new Bench();
   bench.open();
   for (let i = 0; i < 3; i++) bench.ask(undefined, undefined, true);
@@ -372,7 +372,7 @@ it('barriers do not wait for each other, nor queries for them; commands wait for
   expect([write, read].map((call) => bench.fate(call))).toEqual(['ok', 'ok']);
 });
 
-it('commands behind a barrier wait for its answer, however often it has to be asked', () => {
+it('a command waits for an earlier barrier, however often that is resent', () => {
   const bench = new Bench();
   bench.open();
   const before = bench.command('before');
@@ -383,7 +383,7 @@ it('commands behind a barrier wait for its answer, however often it has to be as
   expect(bench.fate(before)).toBe('ok');
   for (let i = 0; i < 200; i++) {
     bench.tick(10);
-    for (const connection of bench.asked.splice(0)) bench.tellStatus(connection);
+    for (const connection of bench.asked.splice(0)) bench.deliverStatus(connection);
   }
   expect(bench.queries.length).toBeGreaterThan(1);
   expect(bench.requests).toEqual([]);
@@ -393,7 +393,7 @@ it('commands behind a barrier wait for its answer, however often it has to be as
   expect(bench.fate(behind)).toBe('ok');
 });
 
-it('a client that was idle for too long writes on: what was refused with the session certainly came to nothing', () => {
+it('requests that are refused in the frame of an eviction are resent in a new session', () => {
   const bench = new Bench();
   const connection = bench.open(10);
   const calls = ['a', 'b'].map((name) => {
@@ -409,25 +409,25 @@ it('a client that was idle for too long writes on: what was refused with the ses
       { type: 'reply', reply: { type: 'evicted', session } } as const,
     ]);
   expect(replies).toHaveLength(4);
-  bench.tell(connection, replies);
+  bench.deliver(connection, replies);
   bench.tick(10);
   bench.reply(connection, { type: 'registered', session: 11 });
   bench.accept(bench.take());
   expect(calls.map((call) => bench.fate(call))).toEqual(['ok', 'ok']);
 });
 
-it('of one position every notice is told, and none twice', () => {
+it('reports each notice of a position once', () => {
   const bench = new Bench();
   const connection = bench.open();
   const notice = (position: number, message: string) =>
     ({ type: 'notice', position, notice: 'quota', message }) as const;
-  bench.tell(connection, [notice(5, 'bytes'), notice(5, 'rows')]);
-  bench.tell(connection, [notice(4, 'old'), notice(5, 'bytes'), notice(6, 'bytes')]);
+  bench.deliver(connection, [notice(5, 'bytes'), notice(5, 'rows')]);
+  bench.deliver(connection, [notice(4, 'old'), notice(5, 'bytes'), notice(6, 'bytes')]);
   expect(bench.notices).toEqual(['bytes', 'rows', 'bytes']);
 });
 
-describe('numbers that were refused must be used up', () => {
-  it('goes on with the calls that are still wanted, under the same number', () => {
+describe('request numbers of refused or abandoned calls', () => {
+  it('resends the remaining calls under the same number', () => {
     const bench = new Bench();
     bench.open();
     const gone = bench.command('gone', 50);
@@ -468,7 +468,7 @@ describe('numbers that were refused must be used up', () => {
     expect([bench.fate(first), bench.fate(last)]).toEqual(['ok', 'ok']);
   });
 
-  it('at the low end the floor passes them', () => {
+  it('raises the floor past an abandoned lowest number', () => {
     const bench = new Bench();
     bench.open();
     bench.command('gone', 50);
@@ -480,7 +480,7 @@ describe('numbers that were refused must be used up', () => {
     expect(bench.take()).toMatchObject({ number: 3, floor: 3 });
   });
 
-  it('a query behind a number that was given up does not wait for it', () => {
+  it('a query does not wait for an abandoned request', () => {
     const bench = new Bench();
     bench.open();
     bench.command('gone', 50);
@@ -496,8 +496,8 @@ describe('numbers that were refused must be used up', () => {
   });
 });
 
-describe('evictions (pitfall 36)', () => {
-  it('leaves what is in flight unknown, and registers anew for later calls', () => {
+describe('session evictions', () => {
+  it('fails calls in flight as unknown, and registers again for later calls', () => {
     const bench = new Bench();
     const connection = bench.open();
     const sent = bench.command('a');
@@ -517,7 +517,7 @@ describe('evictions (pitfall 36)', () => {
     expect(bench.fate(later)).toBe('ok');
   });
 
-  it('starts over with what was certainly refused, in the order of issue', () => {
+  it('resends refused calls in the new session, in the order issued', () => {
     const bench = new Bench();
     const connection = bench.open();
     const refused = bench.command('refused');
@@ -533,7 +533,7 @@ describe('evictions (pitfall 36)', () => {
     expect([bench.fate(refused), bench.fate(waiting)]).toEqual(['ok', 'ok']);
   });
 
-  it('also repeats, in order, what was sent after a refused request', () => {
+  it('also resends, in order, the requests after a refused one', () => {
     const bench = new Bench();
     const connection = bench.open();
     const calls = ['first', 'second'].map((name) => {
@@ -551,7 +551,7 @@ describe('evictions (pitfall 36)', () => {
     expect(calls.map((call) => bench.fate(call))).toEqual(['ok', 'ok']);
   });
 
-  it('an eviction of an older session means nothing', () => {
+  it('ignores the eviction of an older session', () => {
     const bench = new Bench();
     const connection = bench.open();
     const call = bench.command('a');
@@ -575,12 +575,12 @@ describe('finding the primary', () => {
     expect(isLooking()).toBe(true);
   });
 
-  it('follows the welcome of a backup', () => {
+  it("dials the primary that a backup's welcome names", () => {
     const bench = new Bench();
     bench.flush();
-    bench.greet('ws://0', 4);
+    bench.welcome('ws://0', 4);
     bench.tick(10);
-    bench.greet('ws://1', 4);
+    bench.welcome('ws://1', 4);
     const call = bench.command('a');
     bench.flush();
     expect(bench.registrations).toEqual([bench.link('ws://1')]);
@@ -595,13 +595,13 @@ describe('finding the primary', () => {
     bench.flush();
     const first = bench.take();
     bench.refuse(first, 'not-primary', 1);
-    bench.greet('ws://1', 1);
+    bench.welcome('ws://1', 1);
     bench.tick(10);
     const second = bench.take();
     expect(second).toMatchObject({ number: first.number, connection: bench.link('ws://1') });
     expect(bench.links.has(old)).toBe(false);
-    bench.tell(second.connection, [{ type: 'view', view: 2 as never, primary: 2 as never }]);
-    bench.greet('ws://2', 2);
+    bench.deliver(second.connection, [{ type: 'view', view: 2 as never, primary: 2 as never }]);
+    bench.welcome('ws://2', 2);
     bench.tick(10);
     const third = bench.take();
     expect(third.connection).toBe(bench.link('ws://2'));
@@ -609,7 +609,7 @@ describe('finding the primary', () => {
     expect(bench.fate(call)).toBe('ok');
   });
 
-  it('after the primary dies, waits at a backup and moves within a tick of the news', () => {
+  it('after the primary dies, waits at a backup and resends as soon as it reports the new view', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.command('a');
@@ -617,17 +617,17 @@ describe('finding the primary', () => {
     bench.requests = [];
     bench.cut('ws://0');
     expect(bench.isLinked('ws://1')).toBe(true);
-    bench.greet('ws://1', 0);
+    bench.welcome('ws://1', 0);
     bench.tick(50);
     expect(bench.requests).toEqual([]);
-    bench.tell(bench.link('ws://1'), [{ type: 'view', view: 1 as never, primary: 1 as never }]);
+    bench.deliver(bench.link('ws://1'), [{ type: 'view', view: 1 as never, primary: 1 as never }]);
     const again = bench.take();
     expect(again.connection).toBe(bench.link('ws://1'));
     bench.accept(again);
     expect(bench.fate(call)).toBe('ok');
   });
 
-  it('asks somebody else when the primary goes quiet, without giving it up', () => {
+  it('probes another node when the primary is silent, and keeps the connection meanwhile', () => {
     const bench = new Bench();
     const quiet = bench.open();
     const call = bench.command('a');
@@ -638,85 +638,86 @@ describe('finding the primary', () => {
     const other = [...bench.links.values()].find((link) => link.endpoint !== 'ws://0');
     expect(other).toBeDefined();
     const endpoint = other?.endpoint ?? '';
-    bench.greet(endpoint, Number(endpoint.slice(5)));
+    bench.welcome(endpoint, Number(endpoint.slice(5)));
     const again = bench.take();
     expect(again.connection).toBe(bench.link(endpoint));
     bench.accept(again);
     expect(bench.fate(call)).toBe('ok');
   });
 
-  // What nobody waits for any more said nothing of its silence: a client with a short patience stayed with a paused node for ever.
+  // Abandoned calls count as unanswered too. Otherwise a client with a short timeout would never leave a stalled node.
   it.each([
     { timeoutMs: 50, view: 1, withinMs: 1_000 },
     { timeoutMs: 290, view: 1, withinMs: 1_000 },
-    // The primary is there, and a firewall has forgotten the connection.
+    // The primary is up, but a firewall has dropped the connection.
     { timeoutMs: 50, view: 0, withinMs: 3_500 },
     { timeoutMs: 290, view: 0, withinMs: 3_500 },
   ])('leaves a silent connection though no call waits longer than $timeoutMs ms', ({ timeoutMs, view, withinMs }) => {
     const bench = new Bench();
     const silent = bench.open();
     const beganMs = bench.now;
-    const isHeard = (): boolean => bench.requests.some(({ connection }) => connection !== silent);
-    while (!isHeard() && bench.now - beganMs < 10_000) {
+    const hasSwitched = (): boolean => bench.requests.some(({ connection }) => connection !== silent);
+    while (!hasSwitched() && bench.now - beganMs < 10_000) {
       bench.command('a', timeoutMs);
       bench.flush();
       for (let passedMs = 0; passedMs <= timeoutMs; passedMs += 10) {
         bench.tick(10);
-        for (const [connection, { open, endpoint }] of bench.links) if (!open) bench.greet(endpoint, view, connection);
+        for (const [connection, { open, endpoint }] of bench.links)
+          if (!open) bench.welcome(endpoint, view, connection);
       }
     }
     expect(bench.now - beganMs).toBeLessThan(withinMs);
   });
 
-  it('leaves a primary that tells its status and answers nothing else', () => {
+  it('leaves a primary that answers only status requests', () => {
     const bench = new Bench();
     const cutOff = bench.open();
     const beganMs = bench.now;
     while (bench.queries.every(({ connection }) => connection === cutOff) && bench.now < beganMs + 1_000) {
       bench.ask();
       bench.tick(50);
-      for (const connection of bench.asked.splice(0)) bench.tellStatus(connection);
-      for (const [connection, { open, endpoint }] of bench.links) if (!open) bench.greet(endpoint, 1, connection);
+      for (const connection of bench.asked.splice(0)) bench.deliverStatus(connection);
+      for (const [connection, { open, endpoint }] of bench.links) if (!open) bench.welcome(endpoint, 1, connection);
     }
     expect(bench.now - beganMs).toBeLessThan(500);
   });
 
-  it('a read that any replica may answer leaves a primary that stands still, and a backup that does', () => {
+  it('a local read moves on from a stalled primary and a stalled backup', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.ask(10_000, { type: 'local' });
     const write = bench.command('a');
     while (bench.fate(call) === undefined) {
-      // Of the others only one is awake.
+      // Only one of the backups responds.
       for (const [connection, { endpoint, open }] of bench.links) {
-        if (!open && endpoint === 'ws://2') bench.greet(endpoint, 0, connection);
+        if (!open && endpoint === 'ws://2') bench.welcome(endpoint, 0, connection);
       }
-      const heard = bench.queries.find(({ connection }) => bench.links.get(connection)?.endpoint === 'ws://2');
-      if (heard !== undefined) bench.answer(heard);
+      const received = bench.queries.find(({ connection }) => bench.links.get(connection)?.endpoint === 'ws://2');
+      if (received !== undefined) bench.answer(received);
       bench.tick(10);
     }
     expect(bench.fate(call)).toBe('ok');
     expect(bench.fate(write)).toBeUndefined();
-    // Once it goes on it is the primary as before.
+    // When it resumes, it is still the primary.
     bench.requests = [];
     while (bench.requests.length === 0) {
-      for (const [connection, { endpoint, open }] of bench.links) if (!open) bench.greet(endpoint, 0, connection);
+      for (const [connection, { endpoint, open }] of bench.links) if (!open) bench.welcome(endpoint, 0, connection);
       bench.tick(10);
     }
     bench.accept(bench.take());
     expect(bench.fate(write)).toBe('ok');
   });
 
-  // A megabyte at two megabits: until all of it is there nothing is heard, and every two seconds it began anew.
+  // A large reply on a slow network looks like silence until it is complete.
   it.each([
     { endpoints: ['ws://0'], takesMs: 3_500 },
     { endpoints: ['ws://0'], takesMs: 9_000 },
-    // The same node under the name that was given and the one that the members tell.
+    // One node under two names: the given one and the advertised one.
     { endpoints: ['ws://0', 'ws://00', 'ws://1'], takesMs: 1_800 },
-  ])('waits for an answer that is $takesMs ms on its way, from $endpoints', ({ endpoints, takesMs }) => {
+  ])('waits for a reply that takes $takesMs ms to arrive, from $endpoints', ({ endpoints, takesMs }) => {
     const bench = new Bench({}, endpoints);
     bench.flush();
-    bench.greet('ws://0');
+    bench.welcome('ws://0');
     const call = bench.ask();
     bench.flush();
     const onTheWay = new Map<number, { atMs: number; query: (typeof bench.queries)[number] }>();
@@ -725,7 +726,7 @@ describe('finding the primary', () => {
         if (!onTheWay.has(query.connection)) onTheWay.set(query.connection, { atMs: bench.now + takesMs, query });
       }
       bench.queries = [];
-      for (const [connection, { endpoint, open }] of bench.links) if (!open) bench.greet(endpoint, 0, connection);
+      for (const [connection, { endpoint, open }] of bench.links) if (!open) bench.welcome(endpoint, 0, connection);
       for (const [connection, { atMs, query }] of onTheWay) {
         if (bench.now >= atMs && bench.links.has(connection)) bench.answer(query);
       }
@@ -734,13 +735,13 @@ describe('finding the primary', () => {
     expect(bench.fate(call)).toBe('ok');
   });
 
-  it.each([0, 1])('dials the only node there is again when its connection is silent, after %i reconnects', (cuts) => {
+  it.each([0, 1])('redials the only node when its connection is silent, after %i reconnects', (cuts) => {
     const bench = new Bench({}, ['ws://0']);
     bench.open();
     for (let i = 0; i < cuts; i++) {
       bench.cut('ws://0');
       bench.tick(100);
-      bench.greet('ws://0');
+      bench.welcome('ws://0');
     }
     const silent = bench.link('ws://0');
     const call = bench.command('a');
@@ -748,10 +749,10 @@ describe('finding the primary', () => {
     bench.requests = [];
     bench.tick(2_100);
     const fresh = [...bench.links.keys()].find((number) => number !== silent);
-    if (fresh === undefined) throw new Error('the silent connection is believed in for ever');
-    // What was sent again on the silent one is lost.
+    if (fresh === undefined) throw new Error('the silent connection was never replaced');
+    // The resends on the silent connection are lost.
     bench.requests = [];
-    bench.greet('ws://0', 0, fresh);
+    bench.welcome('ws://0', 0, fresh);
     bench.tick(10);
     const again = bench.take();
     expect(again.connection).toBe(fresh);
@@ -760,34 +761,34 @@ describe('finding the primary', () => {
     expect(bench.links.has(silent)).toBe(false);
   });
 
-  it('ignores older views, and the view a node that is still starting makes up', () => {
+  it('ignores older views, and the placeholder view of a starting node', () => {
     const bench = new Bench();
     bench.flush();
-    bench.greet('ws://0', 0);
+    bench.welcome('ws://0', 0);
     const connection = bench.link('ws://0');
     expect(bench.session.look()).toMatchObject({ view: 0, primary: 0 });
-    bench.tell(connection, [{ type: 'view', view: 3 as never, primary: 0 as never }]);
-    bench.tell(connection, [{ type: 'view', view: 2 as never, primary: 2 as never }]);
+    bench.deliver(connection, [{ type: 'view', view: 3 as never, primary: 0 as never }]);
+    bench.deliver(connection, [{ type: 'view', view: 2 as never, primary: 2 as never }]);
     expect(bench.session.look()).toMatchObject({ view: 3, primary: 0 });
     const starting = new Bench();
     starting.flush();
     const made = starting.link('ws://0');
     starting.input({ type: 'connected', connection: made });
-    starting.greet('ws://0', 1);
+    starting.welcome('ws://0', 1);
     expect(starting.session.look()).toMatchObject({ view: 1, primary: 1 });
   });
 
-  it('asks for members that came while it was connected, and finds them when the only node it knew is gone', () => {
+  it('requests the member list after a new epoch, and uses it when its only node fails', () => {
     const bench = new Bench({}, ['ws://0']);
     const connection = bench.open();
-    const tellView = (view: number): void => {
-      bench.tell(connection, [{ type: 'view', view: view as View, primary: 0 as ReplicaId }]);
+    const deliverView = (view: number): void => {
+      bench.deliver(connection, [{ type: 'view', view: view as View, primary: 0 as ReplicaId }]);
     };
-    tellView(2);
+    deliverView(2);
     expect(bench.asked).toEqual([]);
-    tellView(viewsPerEpoch + 1);
+    deliverView(viewsPerEpoch + 1);
     expect(bench.asked).toEqual([connection]);
-    bench.tell(connection, [statusOf(1, ['ws://0', 'ws://1'])]);
+    bench.deliver(connection, [statusOf(1, ['ws://0', 'ws://1'])]);
     bench.tick(1_000);
     expect(bench.asked).toEqual([connection]);
     bench.cut('ws://0');
@@ -796,35 +797,35 @@ describe('finding the primary', () => {
     expect(bench.isLinked('ws://1')).toBe(true);
   });
 
-  // A node lets clients in before it has met the others.
-  it('asks the only node it was given until that has met the primary', () => {
+  // A node accepts clients before it has connected to its peers.
+  it("polls its only node until that knows the primary's endpoint", () => {
     const bench = new Bench({}, [null, 'ws://1', null]);
     bench.flush();
-    bench.greet('ws://1');
+    bench.welcome('ws://1');
     const connection = bench.link('ws://1');
     for (const primary of [null, 'ws://0']) {
       bench.tick(500);
       expect(bench.asked.splice(0)).toContain(connection);
-      bench.tell(connection, [statusOf(0, [primary, 'ws://1', null])]);
+      bench.deliver(connection, [statusOf(0, [primary, 'ws://1', null])]);
     }
     bench.command('a');
     bench.tick(10);
     expect(bench.isLinked('ws://0')).toBe(true);
   });
 
-  it('knows where else to go when the only node it was given had met nobody at first, and is gone', () => {
+  it('fails over to a member that its only node did not know at first', () => {
     const bench = new Bench({}, ['ws://0', null, null]);
     const connection = bench.open();
     bench.tick(5_000);
     expect(bench.asked).toContain(connection);
-    bench.tell(connection, [statusOf(0, ['ws://0', 'ws://1', null])]);
+    bench.deliver(connection, [statusOf(0, ['ws://0', 'ws://1', null])]);
     bench.cut('ws://0');
     bench.command('a');
     bench.tick(100);
     expect(bench.isLinked('ws://1')).toBe(true);
   });
 
-  it('backs off from endpoints that do not answer, and says what they said', () => {
+  it('backs off from failing endpoints, and reports their errors', () => {
     const bench = new Bench();
     bench.flush();
     for (let i = 0; i < 200; i++) {
@@ -836,21 +837,21 @@ describe('finding the primary', () => {
     expect(bench.session.look().troubles).toEqual(['ws://0: reset', 'ws://1: reset', 'ws://2: reset']);
   });
 
-  it('gives up on a node that never greets', () => {
+  it('tries another node if one sends no welcome', () => {
     const bench = new Bench();
     bench.flush();
     bench.tick(1100);
     expect(new Set(bench.dials).size).toBeGreaterThan(1);
   });
 
-  it('reaches the primary over a line on which every connection takes longer than that', () => {
+  it('reaches the primary when every handshake exceeds the handshake timeout', () => {
     const bench = new Bench();
     bench.flush();
     const dialled = new Map<number, number>();
     for (let waited = 0; waited < 8_000 && bench.session.look().connectedTo !== 'ws://1'; waited += 10) {
       for (const [connection, { endpoint, open }] of bench.links) {
         if (!dialled.has(connection)) dialled.set(connection, bench.now);
-        if (!open && bench.now - (dialled.get(connection) ?? 0) > 2_500) bench.greet(endpoint, 1, connection);
+        if (!open && bench.now - (dialled.get(connection) ?? 0) > 2_500) bench.welcome(endpoint, 1, connection);
       }
       bench.tick(10);
     }
@@ -859,7 +860,7 @@ describe('finding the primary', () => {
     expect(bench.links.size).toBe(1);
   });
 
-  it('time in which the process itself was held up is not held against who was dialled', () => {
+  it('does not count a stall of its own process towards the handshake timeout', () => {
     const bench = new Bench();
     bench.flush();
     bench.now += 5_000;
@@ -870,7 +871,7 @@ describe('finding the primary', () => {
     expect(bench.dials.length).toBeGreaterThan(1);
   });
 
-  it('a connection that has opened has its own time for the welcome', () => {
+  it('restarts the handshake timeout when the socket opens', () => {
     const bench = new Bench();
     bench.flush();
     bench.tick(900);
@@ -881,7 +882,7 @@ describe('finding the primary', () => {
     expect(bench.dials.length).toBeGreaterThan(1);
   });
 
-  it('leaves a connection that sends nonsense', () => {
+  it('drops a connection that sends an invalid frame', () => {
     const bench = new Bench();
     const connection = bench.open();
     bench.input({ type: 'frame', connection, frame: new Uint8Array(40) });
@@ -889,7 +890,7 @@ describe('finding the primary', () => {
     expect(bench.session.look().troubles.join()).toContain('not a Kimberlite frame');
   });
 
-  it('is quiet when there is nothing to do', () => {
+  it('needs no ticks while idle', () => {
     const bench = new Bench();
     bench.open();
     expect(bench.session.tickInMs()).toBeNull();
@@ -897,7 +898,7 @@ describe('finding the primary', () => {
 });
 
 describe('refusals', () => {
-  it('an invalid request fails its calls, and its number is passed', () => {
+  it('an invalid request fails its calls, and the floor passes its number', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.command('a');
@@ -909,7 +910,7 @@ describe('refusals', () => {
     expect(bench.take()).toMatchObject({ number: 3, floor: 3 });
   });
 
-  it('overload is met with longer and longer pauses', () => {
+  it('backs off exponentially from an overloaded primary', () => {
     const bench = new Bench();
     bench.open();
     bench.command('a');
@@ -927,7 +928,7 @@ describe('refusals', () => {
     expect(gaps.at(-1)).toBeGreaterThan(4 * (gaps[0] ?? 0));
   });
 
-  it('a refused query is asked again', () => {
+  it('resends a refused query', () => {
     const bench = new Bench();
     bench.open();
     const call = bench.ask();
@@ -943,8 +944,8 @@ describe('refusals', () => {
   });
 });
 
-// A closed laptop, a paused container, a long computation: the answers came in time, and lie in the socket.
-it('a call that was answered while the process stood still has its answer, and one that was not sent is not sent late', () => {
+// After a suspended host or a long computation, replies that arrived in time are waiting in the socket.
+it('after a stall, answered calls succeed, and expired queued calls are not sent', () => {
   const bench = new Bench();
   bench.open();
   const sent = ['a', 'b'].map((name) => {
@@ -964,11 +965,10 @@ it('a call that was answered while the process stood still has its answer, and o
   expect(bench.requests).toEqual([]);
 });
 
-// Only commands asked which barriers were over: what serves watches alone kept every one it ever began.
-it('a client that begins one watch after the other, and writes nothing, remembers none', () => {
+it('a client that starts many watches and never writes forgets their barriers', () => {
   const bench = new Bench();
   bench.flush();
-  bench.greet('ws://0');
+  bench.welcome('ws://0');
   const sizeAfter = (watches: number): number => {
     for (let i = 0; i < watches; i++) {
       bench.ask(undefined, undefined, true);
@@ -981,8 +981,8 @@ it('a client that begins one watch after the other, and writes nothing, remember
   expect(sizeAfter(2_000)).toBeLessThan(1.1 * before);
 });
 
-// Each one given up made room for the next: after ten minutes without the network, ten minutes of writes came to the cluster.
-it('nothing more is put into a connection that answers nothing, however many calls are given up', () => {
+// Otherwise every write that timed out during an outage would reach the cluster afterwards.
+it('abandoned requests still count towards the limits of a silent connection', () => {
   const bench = new Bench();
   bench.open();
   const calls: number[] = [];
@@ -999,7 +999,7 @@ it('nothing more is put into a connection that answers nothing, however many cal
   expect(sent).toBeLessThanOrEqual(requestsGatheringMax * commandsPerRequestMax);
 });
 
-it('a crowd that is given up behind a refusal holds up no later write', () => {
+it('many calls aborted after a refusal do not block a later write', () => {
   const bench = new Bench();
   bench.open();
   const given = Array.from({ length: 40 }, () => {

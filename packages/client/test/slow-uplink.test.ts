@@ -3,8 +3,8 @@ import { Bench } from './scripted-server.ts';
 
 const commitMs = 100;
 
-/** The only node there is, behind a line that all connections to it share. Each keeps the order of what it carries. */
-class SlowLine {
+/** A single node behind a slow link that all connections share. Each connection preserves order. */
+class SlowLink {
   private readonly bench = new Bench({}, ['ws://0']);
   private readonly bytesPerTick: number;
   private readonly underWay = new Map<number, { bytes: number; readonly arrive: () => void }[]>();
@@ -16,7 +16,7 @@ class SlowLine {
     this.bench.open();
   }
 
-  /** Seconds until a command of a megabyte is answered. */
+  /** Writes a megabyte, and returns the seconds until the reply. */
   write(): number {
     const { bench } = this;
     const beganMs = bench.now;
@@ -27,7 +27,7 @@ class SlowLine {
     return Math.round((bench.now - beganMs) / 1000);
   }
 
-  /** How many of so many writes of a megabyte are carried out, though nobody waits for them longer than five seconds. */
+  /** Issues writes of a megabyte that time out after five seconds, and returns how many commit. */
   hurry(times: number): number {
     const { bench } = this;
     for (let i = 0; i < times; i++) {
@@ -41,7 +41,7 @@ class SlowLine {
 
   private pass(): void {
     const { bench } = this;
-    for (const [connection, { open }] of bench.links) if (!open) bench.greet('ws://0', 0, connection);
+    for (const [connection, { open }] of bench.links) if (!open) bench.welcome('ws://0', 0, connection);
     this.load();
     this.carry();
     while ((this.commits[0]?.atMs ?? Number.POSITIVE_INFINITY) <= bench.now) {
@@ -57,12 +57,12 @@ class SlowLine {
       this.underWay.set(connection, [...(this.underWay.get(connection) ?? []), { bytes, arrive }]);
     };
     for (const request of bench.requests.splice(0)) {
-      // A client is answered where it was greeted last.
+      // A node replies on the client's newest connection.
       const answer = (): void => bench.accept({ ...request, connection: Math.max(...bench.links.keys()) });
       const arrive = (): void => void this.commits.push({ atMs: bench.now + commitMs, answer });
       put(request.connection, request.body.length, arrive);
     }
-    for (const connection of bench.asked.splice(0)) put(connection, 50, () => bench.tellStatus(connection));
+    for (const connection of bench.asked.splice(0)) put(connection, 50, () => bench.deliverStatus(connection));
   }
 
   private carry(): void {
@@ -76,28 +76,28 @@ class SlowLine {
   }
 }
 
-// Copies of the request filled the line, on the same connection and on new ones. Now the first write finds out how slow it is,
-// the second waits for copies of it, and then each takes what the line needs.
+// Resent copies compete for the link. The first write discovers how slow it is, the second waits for the first one's
+// copies, and later ones take only their transfer time.
 it.each([
   { megabits: 4, seconds: [2, 2, 2] },
   { megabits: 1, seconds: [14, 13, 8] },
   { megabits: 0.5, seconds: [30, 25, 16] },
-])('writes of a megabyte get through a line of $megabits Mbit/s', ({ megabits, seconds }) => {
-  const line = new SlowLine(megabits * 125_000);
-  expect(seconds.map(() => line.write())).toEqual(seconds);
+])('writes of a megabyte succeed over a link of $megabits Mbit/s', ({ megabits, seconds }) => {
+  const link = new SlowLink(megabits * 125_000);
+  expect(seconds.map(() => link.write())).toEqual(seconds);
 });
 
-it('a write of a megabyte gets through a slow line though its caller has given up', () => {
-  expect(new SlowLine(125_000).hurry(8)).toBeGreaterThan(4);
+it('a write of a megabyte commits over a slow link although its caller timed out', () => {
+  expect(new SlowLink(125_000).hurry(8)).toBeGreaterThan(4);
 });
 
-it('leaves a connection that is dead, also when large writes follow each other and none is waited for that long', () => {
+it('leaves a dead connection although large writes keep timing out on it', () => {
   const bench = new Bench({}, ['ws://0']);
   const dead = bench.open();
   for (let i = 0; i < 120; i++) {
     if (i % 30 === 0) bench.command('x'.repeat(1_000_000), 3_000);
     bench.tick(100);
-    for (const [connection, { open }] of bench.links) if (!open) bench.greet('ws://0', 0, connection);
+    for (const [connection, { open }] of bench.links) if (!open) bench.welcome('ws://0', 0, connection);
   }
   expect(bench.requests.at(-1)?.connection).toBeGreaterThan(dead);
 });

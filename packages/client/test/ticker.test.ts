@@ -5,14 +5,14 @@ import { Ticker } from '../src/transport/ticker.ts';
 
 const sleep = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
-test('what arrived while the process slept is handled before the tick that is late', async () => {
+test('I/O that completed during a stall is handled before the overdue tick', async () => {
   const order: string[] = [];
   await new Promise<void>((resolve) => {
     const ticker = new Ticker(setImmediate, () => {
       order.push('tick');
       resolve();
     });
-    // Answers come as those of sockets do: in the part of the event loop's turn that follows the timers.
+    // Like socket events, this callback runs after the timers of an event-loop iteration.
     stat('.', () => order.push('arrived'));
     ticker.set(5);
     sleep(100);
@@ -20,11 +20,11 @@ test('what arrived while the process slept is handled before the tick that is la
   expect(order).toEqual(['arrived', 'tick']);
 });
 
-test('one tick at a time, and none after the stop, also if it was due', async () => {
+test('schedules one tick at a time, and none after stop, even if it was due', async () => {
   const due: (() => void)[] = [];
   let ticks = 0;
   const ticker = new Ticker(
-    (turn) => void due.push(turn),
+    (work) => void due.push(work),
     () => ticks++,
   );
   ticker.set(1);
@@ -38,8 +38,8 @@ test('one tick at a time, and none after the stop, also if it was due', async ()
   expect(ticks).toBe(0);
 });
 
-// A client that only looks for a member looks every second: its next call had that second to spare, whatever its `timeoutMs`.
-test('what is due sooner does not wait for what is due later', async () => {
+// An idle client may tick only once a second, which must not delay the timeout of its next call.
+test('a shorter delay replaces a pending longer one', async () => {
   const ticked = new Promise((resolve) => {
     const ticker = new Ticker(setImmediate, () => resolve('ticked'));
     ticker.set(3_000);

@@ -13,7 +13,7 @@ test('a refresh holds back new calls and reconnects only after the replies in fl
   bench.tick(50);
   expect([bench.link('ws://0'), bench.requests]).toEqual([old, []]);
   bench.answer(bench.queries[0]);
-  bench.greet('ws://0');
+  bench.welcome('ws://0');
   expect(bench.take()).toMatchObject({ connection: old + 1, session: 10 });
   expect(bench.queries).toHaveLength(1);
 });

@@ -42,7 +42,7 @@ afterAll(async () => {
 });
 
 describe('a table with a type', () => {
-  it('takes rows without the columns that may be null, and no others', async () => {
+  it('makes only nullable columns optional, and rejects unknown ones', async () => {
     await patients.upsert({ id: 2, name: 'Grace' });
     await patients.update({ id: 2 }, { ward: null });
     // @ts-expect-error: a name is needed
@@ -51,7 +51,7 @@ describe('a table with a type', () => {
     await expect(patients.update({ id: 2 }, { nmae: 'G' })).rejects.toThrow('nmae');
   });
 
-  it('gives whole rows, or what was selected', async () => {
+  it('types results as full rows, or as the selected columns', async () => {
     const patient = await patients.get({ id: 1 });
     expectTypeOf(patient).toEqualTypeOf<Patient | null>();
     const seen = await patients.get({ id: 1 }, { select: ['ward', '$version'] });
@@ -65,7 +65,7 @@ describe('a table with a type', () => {
     expectTypeOf(wards.rows).toEqualTypeOf<readonly Row[]>();
   });
 
-  it('knows no columns where the query is only known later, and takes no option that is none', async () => {
+  it('returns untyped rows for a query that is not a literal, and flags unknown options', async () => {
     const query: TableQuery = { select: ['id'] };
     expectTypeOf((await patients.query(query)).rows).toEqualTypeOf<readonly Row[]>();
     // @ts-expect-error: misspelt
@@ -81,7 +81,7 @@ describe('a table with a type', () => {
     expectTypeOf<{ id: 1; kind: 'b'; y: 'z' }>().toExtend<RowInput<Event>>();
   });
 
-  it('pages with the cursor of the answer before, from none on', async () => {
+  it('pages with a cursor that starts as undefined', async () => {
     const names: string[] = [];
     let cursor: string | undefined;
     do {
@@ -92,20 +92,20 @@ describe('a table with a type', () => {
     expect(names).toEqual(['Ada', 'Grace']);
   });
 
-  it('shows its changes as such rows', () => {
+  it('types the rows of its watch', () => {
     expectTypeOf(patients.watch).returns.toEqualTypeOf<Watch<Patient>>();
     expectTypeOf<RowChange<Patient>['after']>().toEqualTypeOf<Patient | null>();
   });
 
-  it('is one of records where no type was given', async () => {
+  it('returns untyped rows if no type was given', async () => {
     expectTypeOf(await clinic.table('patients').get({ id: 1 })).toEqualTypeOf<Row | null>();
   });
 });
 
-describe('a guard that says nothing', () => {
+describe('an undefined guard', () => {
   const nothing = { ifVersion: undefined } as unknown as { ifVersion: number };
 
-  it('is refused, since the write would go over any row', async () => {
+  it('is rejected, because the write would be unguarded', async () => {
     await expect(patients.update({ id: 1 }, { ward: 3 }, nothing)).rejects.toThrow('ifVersion: is undefined');
     await expect(patients.delete({ id: 1 }, nothing)).rejects.toThrow('ifVersion: is undefined');
     const within = clinic.transaction((tx) => void tx.table('patients').delete({ id: 1 }, nothing));

@@ -11,9 +11,9 @@ const toTheEnd = async (changes: AsyncIterable<unknown>): Promise<string> => {
   return count === 0 ? 'ended' : 'changed';
 };
 
-// The position it begins at is answered in the same frame as the query, and then the client is closed.
+// The watch's start position arrives in the same frame as the query's answer, and then the client is closed.
 test.each(['the watch first', 'the query first'])(
-  'a watch that was only beginning ends with its client: %s',
+  'closing the client ends a watch that is still starting: %s',
   async (order) => {
     const server = await OneNodeServer.start(await freePort());
     const db = await connect({ endpoints: [server.endpoint] });
@@ -33,9 +33,9 @@ test.each(['the watch first', 'the query first'])(
   },
 );
 
-// Such as the answer to a browser that listens for changes, and goes: while nothing changed, the watch stayed for ever.
+// For example, a response stream to a browser that disconnects while nothing changes.
 test.each([undefined, new Error('the browser has gone')])(
-  'a stream of changes that is destroyed ends its watch: %s',
+  'destroying a stream of changes ends its watch: %s',
   async (why) => {
     const server = await OneNodeServer.start(await freePort());
     const db = await connect({ endpoints: [server.endpoint] });
@@ -54,7 +54,7 @@ test.each([undefined, new Error('the browser has gone')])(
   },
 );
 
-test('of two loops over one watch none is left waiting', async () => {
+test('closing the client ends both loops over one watch', async () => {
   const server = await OneNodeServer.start(await freePort());
   const db = await connect({ endpoints: [server.endpoint] });
   await db.createTenant({ tenantId: 1, name: 'one' });

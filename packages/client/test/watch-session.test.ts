@@ -37,7 +37,7 @@ const welcomeOf = (codec: Codec, replica: number, members: readonly (string | nu
 const sessionWith = (codec: Codec, endpoints: readonly string[]): WatchSession =>
   new WatchSession({ codec, endpoints, client: 'c'.repeat(32) as ClientId, cluster: null, random: seedRandom(1) });
 
-it('speaks the version that it and the node have in common', () => {
+it('uses the negotiated protocol version', () => {
   const older = createCodec();
   const newer = createCodec({ versions: { oldest: older.versions.oldest, newest: older.versions.newest + 1 } });
   const session = sessionWith(newer, ['ws://a:1']);
@@ -49,7 +49,7 @@ it('speaks the version that it and the node have in common', () => {
 });
 
 it.each([0, 7])(
-  'asks everybody before it believes that there is nothing to watch behind %i: a replica may lag',
+  'tries every replica before it fails a watch after %i for a missing tenant, because one may lag',
   (after) => {
     const codec = createCodec();
     const session = sessionWith(codec, ['ws://a:1', 'ws://b:1', 'ws://c:1']);
@@ -62,13 +62,12 @@ it.each([0, 7])(
       outputs.push(...session.step({ type: 'frame', connection, frame: welcomeOf(codec, connection - 1) }, 2));
       outputs.push(...session.step({ type: 'frame', connection, frame: gone }, 3));
     }
-    const told = outputs.map(({ type }) => type).filter((type) => type === 'connect' || type === 'watch-failed');
-    expect(told).toEqual(['connect', 'connect', 'connect', 'watch-failed']);
+    const reported = outputs.map(({ type }) => type).filter((type) => type === 'connect' || type === 'watch-failed');
+    expect(reported).toEqual(['connect', 'connect', 'connect', 'watch-failed']);
   },
 );
 
-// They were counted over the whole life of a watch: the third restart of a node ended it.
-it('goes on however often a replica lagged, when others had something to tell in between', () => {
+it('resets its count of lagging replicas when changes arrive', () => {
   const codec = createCodec();
   const session = sessionWith(codec, ['ws://a:1', 'ws://b:1']);
   const gone = codec.encodeServerFrame([
@@ -87,7 +86,7 @@ it('goes on however often a replica lagged, when others had something to tell in
   }
 });
 
-it('time in which the process itself was held up is not held against the connection, silence is', () => {
+it('drops a silent connection, but does not count a stall of its own process as silence', () => {
   const codec = createCodec();
   const session = sessionWith(codec, ['ws://a:1', 'ws://b:1']);
   session.step({ type: 'watch', watch: 1, body: new Uint8Array(0), after: 0 }, 0);
@@ -95,7 +94,7 @@ it('time in which the process itself was held up is not held against the connect
   session.step({ type: 'frame', connection: 1, frame: welcomeOf(codec, 0) }, 2);
   const dropped = (outputs: ReturnType<typeof session.step>): boolean =>
     outputs.some(({ type }) => type === 'disconnect');
-  // A reader that took long over a batch comes back before the sockets are read.
+  // A consumer that took long over a batch returns before the sockets are read.
   let nowMs = 60_000;
   expect(dropped(session.step({ type: 'taken', watch: 1 }, nowMs))).toBe(false);
   const silentFromMs = nowMs;
@@ -106,7 +105,7 @@ it('time in which the process itself was held up is not held against the connect
   expect(nowMs - silentFromMs).toBeGreaterThan(3_000);
 });
 
-it('is welcomed over a line on which every connection takes two and a half seconds', () => {
+it('completes a handshake when every connection takes 2.5 seconds to open', () => {
   const codec = createCodec();
   const session = sessionWith(codec, ['ws://a:1', 'ws://b:1']);
   let dial = { connection: 0, atMs: 0 };
@@ -118,43 +117,43 @@ it('is welcomed over a line on which every connection takes two and a half secon
     return outputs.map(({ type }) => type);
   };
   step({ type: 'watch', watch: 1, body: new Uint8Array(0), after: 0 }, 0);
-  let isGreeted = false;
-  for (let nowMs = 100; nowMs < 10_000 && !isGreeted; nowMs += 100) {
+  let hasSentHello = false;
+  for (let nowMs = 100; nowMs < 10_000 && !hasSentHello; nowMs += 100) {
     step({ type: 'tick' }, nowMs);
-    isGreeted =
+    hasSentHello =
       nowMs - dial.atMs > 2_500 && step({ type: 'connected', connection: dial.connection }, nowMs).includes('send');
   }
-  expect(isGreeted).toBe(true);
+  expect(hasSentHello).toBe(true);
 });
 
-it.each([7, 15])('waits for changes that take %i seconds to arrive, instead of beginning anew for ever', (seconds) => {
+it.each([7, 15])('waits for changes that take %i seconds to arrive, instead of reconnecting forever', (seconds) => {
   const codec = createCodec();
   const session = sessionWith(codec, ['ws://a:1', 'ws://b:1']);
   const news = codec.encodeServerFrame([{ type: 'changes', watch: 1, through: 7, body: new Uint8Array(0) }]);
   const status = codec.encodeServerFrame([statusOf(0, [])]);
   const inputs: { atMs: number; input: Parameters<typeof session.step>[0] }[] = [];
-  const told: string[] = [];
+  const reported: string[] = [];
   const step = (input: Parameters<typeof session.step>[0], nowMs: number): void => {
     for (const output of session.step(input, nowMs)) {
-      told.push(output.type);
+      reported.push(output.type);
       if (output.type !== 'connect') continue;
       const { connection } = output;
       inputs.push({ atMs: nowMs + 10, input: { type: 'connected', connection } });
       inputs.push({ atMs: nowMs + 20, input: { type: 'frame', connection, frame: welcomeOf(codec, 0) } });
-      // Something small comes through each time, and says nothing of what is behind it.
+      // A small message arrives on each connection, which must not reset the timeout's backoff.
       inputs.push({ atMs: nowMs + 30, input: { type: 'frame', connection, frame: status } });
       inputs.push({ atMs: nowMs + seconds * 1_000, input: { type: 'frame', connection, frame: news } });
     }
   };
   step({ type: 'watch', watch: 1, body: new Uint8Array(0), after: 0 }, 0);
-  for (let nowMs = 0; nowMs < 120_000 && !told.includes('changes'); nowMs += 10) {
+  for (let nowMs = 0; nowMs < 120_000 && !reported.includes('changes'); nowMs += 10) {
     for (const { atMs, input } of inputs) if (atMs === nowMs) step(input, nowMs);
     if (nowMs % 100 === 0) step({ type: 'tick' }, nowMs);
   }
-  expect(told).toContain('changes');
+  expect(reported).toContain('changes');
 });
 
-it('goes on at a member that came while it was connected', () => {
+it('resumes on a member that joined while it was connected', () => {
   const codec = createCodec();
   const session = sessionWith(codec, ['ws://a:1']);
   session.step({ type: 'watch', watch: 1, body: new Uint8Array(0), after: 0 }, 0);
@@ -165,13 +164,13 @@ it('goes on at a member that came while it was connected', () => {
   const asked = session.step({ type: 'frame', connection: 1, frame: news }, 3);
   const frames = asked.flatMap((output) => (output.type === 'send' ? [codec.decodeClientFrame(output.frame)] : []));
   expect(frames).toEqual([{ ok: true, value: [{ type: 'status' }] }]);
-  const told = codec.encodeServerFrame([statusOf(1, ['ws://a:1', 'ws://b:1'])]);
-  session.step({ type: 'frame', connection: 1, frame: told }, 4);
+  const reported = codec.encodeServerFrame([statusOf(1, ['ws://a:1', 'ws://b:1'])]);
+  session.step({ type: 'frame', connection: 1, frame: reported }, 4);
   const next = session.step({ type: 'disconnected', connection: 1, reason: 'reset' }, 5);
   expect(next).toMatchObject([{ type: 'connect', endpoint: 'ws://b:1' }]);
 });
 
-it('goes on at a member that the only node it was given had not met at first', () => {
+it('resumes on a member that its only node did not know at first', () => {
   const codec = createCodec();
   const session = sessionWith(codec, ['ws://a:1']);
   session.step({ type: 'watch', watch: 1, body: new Uint8Array(0), after: 0 }, 0);
@@ -179,14 +178,14 @@ it('goes on at a member that the only node it was given had not met at first', (
   const asked = session.step({ type: 'frame', connection: 1, frame: welcomeOf(codec, 0, ['ws://a:1', null]) }, 2);
   const frames = asked.flatMap((output) => (output.type === 'send' ? [codec.decodeClientFrame(output.frame)] : []));
   expect(frames).toMatchObject([{ ok: true, value: [{ type: 'watch' }, { type: 'status' }] }]);
-  const told = codec.encodeServerFrame([statusOf(0, ['ws://a:1', 'ws://b:1'])]);
-  session.step({ type: 'frame', connection: 1, frame: told }, 3);
+  const reported = codec.encodeServerFrame([statusOf(0, ['ws://a:1', 'ws://b:1'])]);
+  session.step({ type: 'frame', connection: 1, frame: reported }, 3);
   const next = session.step({ type: 'disconnected', connection: 1, reason: 'reset' }, 4);
   expect(next).toMatchObject([{ type: 'connect', endpoint: 'ws://b:1' }]);
 });
 
-// Slices of 1024 changes end within a transaction of 255 nearly always: a quarter of a million changes came at once.
-it('gives out whole positions as they come, though every message ends within one', () => {
+// Slices of 1,024 changes almost always end within a transaction of 255, and their changes must not pile up.
+it('delivers complete positions as they arrive, although every message ends within one', () => {
   const machine = createKernelStateMachine();
   const rows = Array.from({ length: 255 }, (_, id) => id);
   const transaction = (from: number) =>
@@ -232,7 +231,7 @@ it('gives out whole positions as they come, though every message ends within one
     }
   }
   expect(batches.flatMap(({ ids }) => ids)).toEqual(Array.from({ length: 20 * rows.length }, (_, id) => id));
-  // Commands 3 to 22 are the transactions; four of them are whole in each of the first slices.
+  // Commands 3 to 22 are the transactions. Each of the first slices completes four of them.
   expect(batches.map(({ through }) => through)).toEqual([6, 10, 14, 18, 22]);
   for (const { ids } of batches) expect(ids.length % rows.length).toBe(0);
 });

@@ -17,7 +17,7 @@ afterEach(async () => {
   await server.stop();
 });
 
-it('an option that its command has no place for is refused, not left out', async () => {
+it('an option that does not apply to the command is rejected, not ignored', async () => {
   const tenant = db.tenant(1);
   const table = tenant.table('t');
   const { position } = await table.insert({ id: 1, n: 1 });
@@ -53,12 +53,9 @@ it.each([
   ['DiskFull', true],
   ['Overloaded', true],
   ['Closed', false],
-] as const)(
-  'with an idempotency key a command whose outcome is unknown may be tried again after %s: %s',
-  async (code, retryable) => {
-    const command = async () => ({ type: 'failure', failure: failure(code, 'unknown', '') });
-    const scripted = new Database({ command } as never, 'auto');
-    const insert = scripted.tenant(1).table('t').insert({ id: 1 }, { idempotencyKey: 'k' });
-    await expect(insert).rejects.toMatchObject({ code, outcome: 'unknown', retryable });
-  },
-);
+] as const)('with an idempotency key, an unknown outcome after %s has retryable: %s', async (code, retryable) => {
+  const command = async () => ({ type: 'failure', failure: failure(code, 'unknown', '') });
+  const scripted = new Database({ command } as never, 'auto');
+  const insert = scripted.tenant(1).table('t').insert({ id: 1 }, { idempotencyKey: 'k' });
+  await expect(insert).rejects.toMatchObject({ code, outcome: 'unknown', retryable });
+});
