@@ -1,15 +1,15 @@
 import { redactTokens } from '@kimberlite/base';
 import type { Nulls } from '@kimberlite/kernel';
-import { type AccessOptions, openAccess } from './access/access.ts';
-import type { BigintDatabase } from './api/bigint-client.ts';
-import { Database } from './api/database.ts';
-import type { Known, Only } from './calls/typed-rows.ts';
-import { durationRule, isDuration, isSignal, signalRule } from './driver/call-options.ts';
-import { Driver } from './driver/driver.ts';
 import { failure, KimberliteError } from './session/failure.ts';
 import type { ClientTiming } from './session/limits.ts';
 import type { Notice } from './session/session-types.ts';
 import { awaitsDnsText, lookupWaitMaxMs } from './transport/socket.ts';
+import { type AccessOptions, openAccess } from './access/access.ts';
+import { durationRule, isDuration, isSignal, signalRule } from './driver/call-options.ts';
+import { Driver } from './driver/driver.ts';
+import type { Known, Only } from './calls/typed-rows.ts';
+import type { BigintDatabase } from './api/bigint-client.ts';
+import { Database } from './api/database.ts';
 
 /** Options for {@link connect}. */
 export interface ConnectOptions extends AccessOptions {

@@ -39,7 +39,6 @@ const columns = { name: 'text', holder: 'text' } as const;
 const ttlMsDefault = 10_000;
 /** A shorter TTL would not outlast a failover. */
 const ttlMsMin = 1_000;
-const ttlMsMax = timerMsMax;
 const timeoutMsDefault = 30_000;
 /**
  * For a release in the background. It outlasts a failover whatever the client's timeout, because other clients wait for
@@ -185,8 +184,8 @@ const codeOf = (error: unknown): string | null => (error instanceof KimberliteEr
 /** Waits until the lock is free, and takes it. */
 export async function acquireLock(tenant: LockTenant, name: string, options: LockOptions): Promise<Lock> {
   const { ttlMs = ttlMsDefault, timeoutMs = timeoutMsDefault, signal } = options;
-  if (!Number.isSafeInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > ttlMsMax) {
-    const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${ttlMsMax}, not ${String(ttlMs)}`;
+  if (!Number.isSafeInteger(ttlMs) || ttlMs < ttlMsMin || ttlMs > timerMsMax) {
+    const rule = `must be a whole number of milliseconds from ${ttlMsMin} to ${timerMsMax}, not ${String(ttlMs)}`;
     throw new KimberliteError(invalidOption(`ttlMs: ${rule}`));
   }
   if (!isDuration(timeoutMs)) throw new KimberliteError(invalidOption(`timeoutMs: ${durationRule}`));

@@ -434,13 +434,6 @@ export class Connections {
   private open(endpoint: string, nowMs: number): Link | null {
     if (this.options.credentials?.current() === null) return null;
     const number = this.nextNumber++;
-    const times = {
-      sinceMs: nowMs,
-      receivedMs: nowMs,
-      repliedMs: nowMs,
-      unansweredMs: Number.POSITIVE_INFINITY,
-      askedMs: nowMs,
-    };
     const isForwarded = this.policy.viaOf(endpoint) !== null;
     this.emit({ type: 'connect', connection: number, endpoint });
     const { known } = this;
@@ -453,7 +446,11 @@ export class Connections {
       replica: null,
       version: 0,
       isAsked: false,
-      ...times,
+      sinceMs: nowMs,
+      receivedMs: nowMs,
+      repliedMs: nowMs,
+      unansweredMs: Number.POSITIVE_INFINITY,
+      askedMs: nowMs,
     };
   }
 }

@@ -9,14 +9,6 @@ import type { SessionOptions, SessionOutput } from './session-types.ts';
 
 export const noSession: SessionNumber = sessionNumber(0);
 
-export interface SenderOptions {
-  readonly session: SessionOptions;
-  readonly links: Connections;
-  readonly calls: PendingCalls;
-  readonly flight: RequestsInFlight;
-  readonly resendMs: number;
-}
-
 /**
  * Sends, in this order: a registration, the requests and queries that need resending, and calls from the queue. Owns
  * the session number under which they are sent.
@@ -35,8 +27,14 @@ export class Sender {
   private readonly flight: RequestsInFlight;
   private readonly resendMs: number;
 
-  constructor({ session, links, calls, flight, resendMs }: SenderOptions) {
-    this.options = session;
+  constructor(
+    options: SessionOptions,
+    links: Connections,
+    calls: PendingCalls,
+    flight: RequestsInFlight,
+    resendMs: number,
+  ) {
+    this.options = options;
     this.links = links;
     this.calls = calls;
     this.flight = flight;

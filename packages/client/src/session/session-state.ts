@@ -45,7 +45,7 @@ export function createSessionState(options: SessionOptions, emit: SessionState['
     links,
     calls,
     flight,
-    sender: new Sender({ session: options, links, calls, flight, resendMs: timing.resendMs }),
+    sender: new Sender(options, links, calls, flight, timing.resendMs),
     refusals: new Refusals(timing, random),
     version: new VersionInForce(),
     welcomed: false,

@@ -26,7 +26,6 @@ const olderWatchesMax = 1_024;
 interface Link {
   readonly number: ConnectionNumber;
   readonly endpoint: string;
-  readonly sinceMs: number;
   receivedMs: number;
   isReady: boolean;
   /** The negotiated protocol version. A node may run an older release than this client. */
@@ -204,7 +203,7 @@ export class WatchSession {
   private open(endpoint: string, nowMs: number): void {
     const number = this.nextNumber++;
     const version = this.options.codec.versions.newest;
-    this.link = { number, endpoint, sinceMs: nowMs, receivedMs: nowMs, isReady: false, version, isProbed: false };
+    this.link = { number, endpoint, receivedMs: nowMs, isReady: false, version, isProbed: false };
     this.outputs.push({ type: 'connect', connection: number, endpoint });
   }
 
