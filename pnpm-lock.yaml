@@ -115,12 +115,6 @@ importers:
       '@kimberlite/kernel':
         specifier: workspace:*
         version: link:../kernel
-      '@kimberlite/log':
-        specifier: workspace:*
-        version: link:../log
-      '@kimberlite/machine':
-        specifier: workspace:*
-        version: link:../machine
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../node
@@ -133,9 +127,6 @@ importers:
       '@kimberlite/tooling':
         specifier: workspace:*
         version: link:../tooling
-      '@kimberlite/vsr':
-        specifier: workspace:*
-        version: link:../vsr
       '@kimberlite/wire':
         specifier: workspace:*
         version: link:../wire
@@ -152,6 +143,12 @@ importers:
         specifier: ^4.2.3
         version: 4.2.3
     devDependencies:
+      '@kimberlite/log':
+        specifier: workspace:*
+        version: link:../log
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
       csv-parse:
         specifier: ^7.0.3
         version: 7.0.3
