@@ -186,12 +186,16 @@ export type CommandWith<Facts> = CommandOf<
   }[LoggedCommand['type']]
 >;
 
-/** Whether a command's definition has this fact. */
-export const hasFact = <Name extends keyof CommandDefinition, const Fact extends CommandDefinition[Name]>(
+export const isTransactionPart = (command: LoggedCommand): command is CommandWith<{ inTransaction: true }> =>
+  commandDefinitions[command.type].inTransaction;
+
+export const takesIdempotencyId = (
   command: LoggedCommand,
-  name: Name,
-  fact: Fact,
-): command is CommandWith<Record<Name, Fact>> => commandDefinitions[command.type][name] === fact;
+): command is CommandWith<{ idempotency: 'cluster' | 'tenant' }> =>
+  commandDefinitions[command.type].idempotency !== 'none';
+
+export const usesTenantWindow = (command: LoggedCommand): command is CommandWith<{ idempotency: 'tenant' }> =>
+  commandDefinitions[command.type].idempotency === 'tenant';
 
 /** Whether the command can grow the state. */
 export function addsData(command: LoggedCommand): boolean {

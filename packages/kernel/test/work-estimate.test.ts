@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { hasFact } from '../src/command-definitions.ts';
+import { commandDefinitions } from '../src/command-definitions.ts';
 import { applyCommitted, initialState, stateHash, WorkEstimate } from '../src/index.ts';
 import { accept, commands, committed, seeding } from './arbitrary.ts';
 
@@ -16,7 +16,7 @@ test('any valid command has an estimate, which leaves the state as it is', () =>
     fc.property(commands(60), (list) => {
       for (const command of list) {
         const estimate = new WorkEstimate(state);
-        if (!hasFact(command, 'access', 'internal')) estimate.add(command);
+        if (commandDefinitions[command.type].access !== 'internal') estimate.add(command);
         expect(Number.isFinite(estimate.work)).toBe(true);
         if (estimate.isBulk) searches++;
       }

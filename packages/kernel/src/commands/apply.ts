@@ -3,7 +3,7 @@ import { alertOfBudget, alertOfUse, alertOfWork, isBudgetNearlyUsed, noteUse } f
 import { continueIndex } from './apply-index.ts';
 import { continueProjection } from './apply-projection.ts';
 import type { ClientCommand, LoggedCommand } from '../command.ts';
-import { addsData, hasFact } from '../command-definitions.ts';
+import { addsData, takesIdempotencyId } from '../command-definitions.ts';
 import { Draft } from '../state/draft.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
@@ -125,7 +125,7 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
 }
 
 function run(draft: Draft, { command, idempotencyId, version }: CommittedCommand): Outcome {
-  if (hasFact(command, 'idempotency', 'none')) return runFirst(draft, command);
+  if (!takesIdempotencyId(command)) return runFirst(draft, command);
   const id = idempotencyId ?? command.idempotencyId;
   return id === undefined ? runFirst(draft, command) : runOnce(draft, command, id, version);
 }

@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { hasFact } from '../command-definitions.ts';
+import { isTransactionPart } from '../command-definitions.ts';
 import type { ClaimKey, CommandOf, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { query } from '../query/query.ts';
@@ -82,6 +82,6 @@ const handlers: { readonly [Type in StandaloneType]: Handler<CommandOf<Type>> } 
 
 /** Applies one command, or returns its rejection and changes nothing. */
 export function execute(draft: Draft, command: LoggedCommand): KernelError | undefined {
-  if (hasFact(command, 'inTransaction', true)) return applyAlone(draft, command);
+  if (isTransactionPart(command)) return applyAlone(draft, command);
   return (handlers[command.type] as Handler<typeof command>)(draft, command);
 }

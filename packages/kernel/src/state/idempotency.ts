@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { hasFact } from '../command-definitions.ts';
+import { usesTenantWindow } from '../command-definitions.ts';
 import type { ClientCommand, LoggedCommand } from '../command.ts';
 import { type PlainRecord, scratch } from '../codec/packed.ts';
 import {
@@ -27,8 +27,7 @@ import type { KernelState, TenantState } from './state.ts';
 // position order. It cannot be LRU, because a retry must not change the state.
 
 /** The tenant whose window remembers the command. It is 0 for the cluster's window, and if no window does. */
-export const windowTenant = (command: LoggedCommand): number =>
-  hasFact(command, 'idempotency', 'tenant') ? command.tenantId : 0;
+export const windowTenant = (command: LoggedCommand): number => (usesTenantWindow(command) ? command.tenantId : 0);
 
 /** Identifies a command by its canonical form, without the idempotency id itself. */
 export function commandHash(command: ClientCommand): Digest {
