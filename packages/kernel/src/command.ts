@@ -29,7 +29,7 @@ export interface Quotas {
   readonly quotaTables?: number;
   /** Maximum commands applied per second of cluster time. Each command in a transaction counts. */
   readonly quotaCommandsPerSecond?: number;
-  /** Maximum idempotency ids remembered, each for up to a day. Needs protocol version 2. @default 1000000 */
+  /** Maximum idempotency keys remembered, each for up to a day. Needs protocol version 2. @default 1000000 */
   readonly idempotencyWindow?: number;
 }
 
@@ -314,11 +314,11 @@ export interface Transaction<F = Row> extends Idempotent {
   readonly type: 'Transaction';
   readonly tenantId: number;
   readonly if: readonly Precondition[];
-  /** At least one command, all for this tenant and without their own idempotency ids. */
+  /** At least one command, all for this tenant and without their own idempotency keys. */
   readonly commands: readonly TransactionPart<F>[];
 }
 
-/** A read that goes through the log. Takes no idempotency id: it changes nothing. */
+/** A read that goes through the log. Takes no idempotency key: it changes nothing. */
 export interface QueryCommand {
   readonly type: 'Query';
   readonly query: Query;
@@ -369,7 +369,7 @@ export interface RevokeTokens extends Idempotent {
 }
 
 /**
- * Takes an idempotency id for a list of commands, and changes nothing else. Like any command, it is rejected if the id
+ * Takes an idempotency key for a list of commands, and changes nothing else. Like any command, it is rejected if the id
  * was used for something different. The HTTP API sends it before an array with an `Idempotency-Key`.
  */
 export interface ClaimKey {

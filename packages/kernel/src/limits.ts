@@ -4,7 +4,7 @@ import { assert, nestingMax, replyBytesMax, requestBodyBytesMax } from '@kimberl
 
 /** Characters of a tenant's, table's, column's or index's name. */
 export const nameLengthMax = 64;
-/** UTF-8 bytes of an idempotency id. */
+/** UTF-8 bytes of an idempotency key. */
 export const idempotencyIdBytesMax = 128;
 /** Tenants in the cluster; bounds what `$tenants` builds for one answer. */
 export const tenantsMax = 10_000;

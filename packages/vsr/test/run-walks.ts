@@ -1,6 +1,6 @@
 import { optionsFor, Walk } from './walk.ts';
 
-// By hand: npx tsx is not needed; vitest runs it with WALK_FROM and WALK_COUNT (see walk.slow.test.ts).
+// walk.slow.test.ts takes other seeds from WALK_FROM and WALK_COUNT.
 export function runWalks(
   from: number,
   count: number,

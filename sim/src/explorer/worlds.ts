@@ -5,7 +5,7 @@ import type { World } from './world.ts';
 export interface KnownWorld {
   readonly world: World;
   readonly expects: readonly SometimesProperty[];
-  /** Small enough for every run of the tests. */
+  /** Small enough to explore in seconds. */
   readonly quick: boolean;
 }
 

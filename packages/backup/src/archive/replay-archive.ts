@@ -71,7 +71,7 @@ async function warnOfEnd({ path, catalog, tornBytes }: Archive, reporter: Report
   if (open !== undefined) reporter.note(`Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
   if (await isDirectoryLocked(path)) {
     reporter.note(
-      'Warning: a follower is extending this archive. Stop it or use --at, so that all copies get the same state.',
+      'Warning: an archiver is extending this archive. Stop it or use --at, so that all copies get the same state.',
     );
   } else if (tornBytes > 0) {
     reporter.note(`Warning: omitted ${tornBytes} bytes of an unfinished write at the end of the archive.`);

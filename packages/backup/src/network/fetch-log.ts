@@ -55,7 +55,7 @@ async function fetchStream({ writer, signal }: Fetching, node: SourceNode, event
 export function doubtAbout(catalog: Catalog, { firstOp }: backupProtocol.Offer): string | null {
   if (firstOp === null || catalog.firstOp === null) return "its or the archive's first op is unknown";
   if (firstOp !== catalog.firstOp) return 'it began with another first op';
-  return catalog.hasMetOtherLog ? 'an earlier follower has met another log under this cluster id' : null;
+  return catalog.hasMetOtherLog ? 'an earlier archiver has met another log under this cluster id' : null;
 }
 
 /** Asks for a start at or after `op`, from a node about which there is no `doubt`. */

@@ -85,11 +85,11 @@ function printVerdict(terminal: Terminal, d: VerifyDocument): void {
 
 function printArchiveVerdict({ out, colors }: Terminal, verdict: ArchiveVerdict): void {
   const { cluster, running, stateHash, stateHashOp, position, tornBytes, ranges, gaps, problems } = verdict;
-  line(out, `archive of cluster ${cluster}${running ? ' (a follower is running on it)' : ''}`);
+  line(out, `archive of cluster ${cluster}${running ? ' (an archiver is running on it)' : ''}`);
   for (const range of ranges) line(out, describeRange(range));
   if (stateHash !== '') line(out, `replayed to op ${stateHashOp} (position ${position}), state hash ${stateHash}`);
   if (tornBytes > 0 && !running)
-    line(out, `${tornBytes} bytes of an unfinished write at the end; a follower clears them`);
+    line(out, `${tornBytes} bytes of an unfinished write at the end; an archiver clears them`);
   for (const gap of gaps) line(out, colors.yellow(`! ${describeGap(gap)}: no restore can reach the states in between`));
   for (const { file, offset, message } of problems) line(out, `${colors.red('✗')} ${file} at ${offset}: ${message}`);
   if (verdict.ok) line(out, colors.green('✓ No damage found.'));

@@ -85,7 +85,7 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
     : { ok: true, position, op, timestamp, isReplay: false, result };
 }
 
-/** Runs a command once per idempotency id. A repeat gets the first outcome and changes nothing. */
+/** Runs a command once per idempotency key. A repeat gets the first outcome and changes nothing. */
 function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1): Outcome {
   const tenantId = windowTenant(command);
   const idKey = utf8Key(id);

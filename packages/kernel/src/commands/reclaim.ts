@@ -6,7 +6,7 @@ import { changeWindow } from '../state/idempotency.ts';
 import { guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
 import { effectiveBudgetBytes, reclaimableBytes, spentIn } from '../state/state.ts';
 
-// From protocol version 2, history and idempotency ids may use whatever part of the budget the rows leave free. They give it
+// From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
 // back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
 
 function largest<V>(map: OrderedMap<V>, bytesOf: (value: V) => number): V {

@@ -73,7 +73,7 @@ function rowGrowthBytes(state: KernelState, command: WriteCommand<Fields>): numb
 }
 
 /**
- * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency id does, and so
+ * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency key does, and so
  * does an update to values that are no larger, such as a lock renewal.
  */
 export function keepsSize(state: KernelState, command: ClientCommand): boolean {

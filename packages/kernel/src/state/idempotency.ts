@@ -29,7 +29,7 @@ import type { KernelState, TenantState } from './state.ts';
 /** The tenant whose window remembers the command. It is 0 for the cluster's window, and if no window does. */
 export const windowTenant = (command: LoggedCommand): number => (usesTenantWindow(command) ? command.tenantId : 0);
 
-/** Identifies a command by its canonical form, without the idempotency id itself. */
+/** Identifies a command by its canonical form, without the idempotency key itself. */
 export function commandHash(command: ClientCommand): Digest {
   assert(command.type !== 'Query', 'a query takes no idempotency id');
   const hash = new Digest();

@@ -12,7 +12,7 @@ import { digestEntity, outcomePlain, outcomeSeed, part } from './entry-digest.ts
 import type { RememberedOutcome } from './state.ts';
 
 // A remembered outcome is a hashed record whose key is its position. The value is
-//   u8 form · i64 timestamp · command hash · u8 length + idempotency id · content
+//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content
 // From protocol version 2, checkpoints and the state hash use this value as it is.
 
 const forms = {

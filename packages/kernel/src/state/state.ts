@@ -44,7 +44,7 @@ export interface TenantState {
   quotaBytes: number | null;
   quotaRows: number | null;
   quotaTables: number | null;
-  /** The number of idempotency ids to remember; null selects the default. */
+  /** The number of idempotency keys to remember; null selects the default. */
   idempotencyWindow: number | null;
   rate: Rate | null;
   pause: Pause | null;
@@ -177,7 +177,7 @@ export interface KernelState {
   readonly accounting: Accounting;
   /** Derived: bytes counted against the budget, without those that can be reclaimed. */
   readonly usedBytes: number;
-  /** Derived: bytes of the idempotency ids that can be reclaimed. */
+  /** Derived: bytes of the idempotency keys that can be reclaimed. */
   readonly spareOutcomeBytes: number;
   readonly tenants: OrderedMap<TenantState>;
   readonly tables: OrderedMap<TableState>;
@@ -216,7 +216,7 @@ export const effectiveBudgetBytes = ({
 }: Pick<KernelState, 'accounting' | 'budgetBytes'>): number =>
   accounting === 1 ? budgetBytes : Math.min(budgetBytes, budgetBytesMax);
 
-/** The part of the budget that history and idempotency ids use beyond `usedBytes`. */
+/** The part of the budget that history and idempotency keys use beyond `usedBytes`. */
 export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spareOutcomeBytes'>): number =>
   state.spareOutcomeBytes + Math.max(0, state.changeBytes - changeBytesMax);
 

@@ -22,7 +22,7 @@ const help: Readonly<Record<string, string>> = {
   cluster_can_lose: 'on the primary, how many more voters may fail while writes go on; 0 on other replicas',
   warning: '1 for each warning that `kimberlite status` shows for this replica',
   state_bytes: 'size of the state that counts against the budget, without what can be reclaimed',
-  state_reclaimable_bytes: 'history and idempotency ids that use free budget, and give it back when rows need it',
+  state_reclaimable_bytes: 'history and idempotency keys that use free budget, and give it back when rows need it',
   state_budget_bytes: 'size of the state at which writes that enlarge it are rejected',
   request_duration_seconds: 'time from the arrival of a request to its reply, without refused requests',
   disk_sync_duration_seconds: 'time for a write to the log to become durable',

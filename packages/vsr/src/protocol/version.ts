@@ -32,7 +32,7 @@ export const features = {
   'weighted-heartbeats': 2,
   /** Tenants take turns at due work, and one cannot use up an op's limits for another (the kernel's `fairSharesVersion`). */
   'fair-shares': 3,
-  /** ClaimKey takes an idempotency id for a list of commands (the kernel's `claimsVersion`). */
+  /** ClaimKey takes an idempotency key for a list of commands (the kernel's `claimsVersion`). */
   'claimed-keys': 3,
   /** A chained command is rejected if the one before it met a shared limit, so that both can be sent again in order. */
   'chained-commands': 3,

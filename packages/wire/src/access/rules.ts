@@ -68,7 +68,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
     need(grant, command.type, isLockTable(command) ? 'write' : 'admin', command.tenantId, command.table),
   CreateProjection: (grant, { type, tenantId, table, projection }) =>
     need(grant, type, 'admin', tenantId, table) ?? need(grant, type, 'admin', tenantId, projection),
-  // Any writer of a tenant can take its idempotency ids.
+  // Any writer of a tenant can take its idempotency keys.
   ClaimKey: (grant, { type, tenantId }) =>
     tenantId === 0
       ? clusterDenial(grant, type, 'admin')

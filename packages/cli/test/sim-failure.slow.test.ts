@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { viewBeforeDurable } from '../../../sim/test/plants.ts';
 import { run } from './harness.ts';
 
-// A bug that any seed meets within its first hundred events, so that everything after it is quick.
+// Every seed hits this bug within a hundred events, which keeps the tests quick.
 const sick: Execute = (seed, options) => runSeed(seed, { ...options, plants: viewBeforeDurable }, nodeHasher);
 const sound: Execute = (seed, options) => runSeed(seed, options, nodeHasher);
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-failure-'));
@@ -45,7 +45,7 @@ describe('a failed run', () => {
     for (const name of ['.json', '.txt', '.html', '-original.html']) expect(text).toContain(`${base}${name} (`);
   });
 
-  test('leaves a smaller run behind, which fails in the same way', () => {
+  test('writes a smaller run that fails in the same way', () => {
     const read = parseRunSchedule(readFileSync(`${base}.json`, 'utf8'));
     expect(read).toMatchObject({ ok: true, value: { failure: { kind: 'persistence' }, original: { seed: 7 } } });
     if (!read.ok) return;
@@ -55,7 +55,7 @@ describe('a failed run', () => {
     expect(size.events).toBeLessThan(original.size.events);
   });
 
-  test('leaves the whole trace and pages that name the command', () => {
+  test('writes the whole trace, and pages that name the replay command', () => {
     expect(readdirSync(join(directory, 'left'))).toHaveLength(4);
     const trace = readFileSync(`${base}.txt`, 'utf8').trimEnd().split('\n');
     expect(trace.filter((line) => !/^\d+\.\d{6} [a-z-]+ ./.test(line))).toEqual([]);
@@ -63,14 +63,14 @@ describe('a failed run', () => {
     expect(readFileSync(`${base}-original.html`, 'utf8')).toContain(`<code>${replay}</code>`);
   });
 
-  test('is run again from its file, event for event', () => {
+  test('replays from its file with the same trace', () => {
     const again = replayFailure(collecting().reporter, `${base}.json`, sick, { directory, out: 'again' });
     expect(again.failed).toBe(true);
     expect(again.verdict.join('\n')).toMatch(/^✗ persistence: .*\ntrace [0-9a-f]{16}, the same as in the file$/);
     expect(readdirSync(join(directory, 'again'))).toEqual([expect.stringMatching(/^seed-\d+-persistence\.html$/)]);
   });
 
-  test('passes without the bug, and the file says what it had', () => {
+  test('passes without the bug, and the verdict names the expected failure', () => {
     const fixed = replayFailure(collecting().reporter, `${base}.json`, sound, { directory });
     expect(fixed.failed).toBe(false);
     expect(fixed.verdict.join('\n')).toMatch(
@@ -79,14 +79,14 @@ describe('a failed run', () => {
   });
 });
 
-test('a run that passes the second time says so', async () => {
+test('a failure that does not repeat is reported as nondeterministic', async () => {
   const { reporter, err } = collecting();
   const failing = { seed: 1, options: { nodes: 3, seconds: 1, faults: [] }, execute: sound, replay: '' };
   await reportFailure(reporter, failing, { directory, out: 'none' });
   expect(err()).toContain('seed 1 passed when repeated');
 });
 
-test('a failure that only the seed shows is told as it was, not as the run that its list of faults gives', async () => {
+test('a failure that its schedule does not reproduce is reported with the original trace', async () => {
   const { reporter, err } = collecting();
   const onlyDrawn: Execute = (seed, options) => (options.script === undefined ? sick : sound)(seed, options);
   const failing = { seed: 7, options: { nodes: 3, seconds: 1, faults: [] }, execute: onlyDrawn, replay: '' };
