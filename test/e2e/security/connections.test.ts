@@ -2,17 +2,15 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { randomId } from '../../support/nodes.ts';
 import { RawClient, request } from '../../support/raw-client.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 
-trackConcurrentTests();
-
 const insert = (tenantId, id) => ({ type: 'Insert', tenantId, table: 'notes', row: { id } });
 
+// These two suites mostly wait for timeouts, so they run side by side.
 describe.concurrent('an authenticated connection', () => {
   let cluster;
   let db;
@@ -107,54 +105,6 @@ describe.concurrent('an authenticated connection', () => {
   });
 });
 
-it.concurrent('a revocation ends watches on every node before the next change, and survives a restart', async () => {
-  const cluster = await SecureCluster.start(3);
-  cleanUp(() => cluster.close());
-  const db = await cluster.connect();
-  const { position } = await (await createNotes(db, 1)).insert({ id: 1 });
-  const token = await cluster.token({ role: 'read', tenantId: 1 });
-  const more = [
-    {
-      type: 'watch',
-      watch: 1,
-      after: position - 1,
-      credit: 8,
-      body: encodeChangeFilter({ tenantId: 1, table: 'notes' }),
-    },
-  ];
-  const loginEverywhere = () => Promise.all(cluster.replicas.map((replica) => cluster.hello(token, { replica, more })));
-  const watchers = await loginEverywhere();
-  for (const raw of watchers) await raw.next('changes');
-  await Promise.all([
-    db.exec({ type: 'RevokeTokens', tokenId: readUnverifiedToken(token).tokenId }),
-    db.exec(insert(1, 2)),
-  ]);
-  for (const raw of watchers) {
-    expect((await raw.next('error')).message).toContain('revoked');
-    await raw.closed;
-    expect(raw.received.filter(({ type }) => type === 'changes')).toEqual([]);
-  }
-  for (const replica of cluster.replicas) await cluster.restart(replica);
-  for (const raw of await loginEverywhere()) expect((await raw.next('error')).message).toContain('revoked');
-});
-
-it.concurrent('neither a backup without the key nor tunnels without a token keep a client out', async () => {
-  const cluster = await SecureCluster.start(3, { clientsMax: '8' });
-  cleanUp(() => cluster.close());
-  const { primary } = await cluster.status();
-  const [stale, gateway] = cluster.replicas.filter((replica) => replica !== primary);
-  const tunnel = () => RawClient.open(`${cluster.endpoint(gateway)}/?replica=${primary}`, {}, { ca: cluster.ca });
-  cluster.clients.push(...(await Promise.all(Array.from({ length: 12 }, tunnel))));
-  cluster.write('stale.pem', generateSigningKey().publicKey);
-  await cluster.restart(stale, { authKeys: cluster.path('stale.pem') });
-  await expect(cluster.connect({ endpoints: [cluster.endpoint(stale)] })).rejects.toMatchObject({
-    code: 'Unauthenticated',
-  });
-  await expect(
-    cluster.connect({ endpoints: [cluster.endpoint(stale), cluster.endpoint(gateway)] }),
-  ).resolves.toBeDefined();
-});
-
 describe.concurrent('connections that have not logged in', () => {
   let cluster;
   beforeAll(async () => {
@@ -187,4 +137,52 @@ describe.concurrent('connections that have not logged in', () => {
     expect(await (await cluster.connect()).createTenant({ tenantId: 1, name: 'one' })).toHaveProperty('position');
     await Promise.all([...closed, silent.closed]);
   });
+});
+
+it('a revocation ends watches on every node before the next change, and survives a restart', async () => {
+  const cluster = await SecureCluster.start(3);
+  onTestFinished(() => cluster.close());
+  const db = await cluster.connect();
+  const { position } = await (await createNotes(db, 1)).insert({ id: 1 });
+  const token = await cluster.token({ role: 'read', tenantId: 1 });
+  const more = [
+    {
+      type: 'watch',
+      watch: 1,
+      after: position - 1,
+      credit: 8,
+      body: encodeChangeFilter({ tenantId: 1, table: 'notes' }),
+    },
+  ];
+  const loginEverywhere = () => Promise.all(cluster.replicas.map((replica) => cluster.hello(token, { replica, more })));
+  const watchers = await loginEverywhere();
+  for (const raw of watchers) await raw.next('changes');
+  await Promise.all([
+    db.exec({ type: 'RevokeTokens', tokenId: readUnverifiedToken(token).tokenId }),
+    db.exec(insert(1, 2)),
+  ]);
+  for (const raw of watchers) {
+    expect((await raw.next('error')).message).toContain('revoked');
+    await raw.closed;
+    expect(raw.received.filter(({ type }) => type === 'changes')).toEqual([]);
+  }
+  for (const replica of cluster.replicas) await cluster.restart(replica);
+  for (const raw of await loginEverywhere()) expect((await raw.next('error')).message).toContain('revoked');
+});
+
+it('neither a backup without the key nor tunnels without a token keep a client out', async () => {
+  const cluster = await SecureCluster.start(3, { clientsMax: '8' });
+  onTestFinished(() => cluster.close());
+  const { primary } = await cluster.status();
+  const [stale, gateway] = cluster.replicas.filter((replica) => replica !== primary);
+  const tunnel = () => RawClient.open(`${cluster.endpoint(gateway)}/?replica=${primary}`, {}, { ca: cluster.ca });
+  cluster.clients.push(...(await Promise.all(Array.from({ length: 12 }, tunnel))));
+  cluster.write('stale.pem', generateSigningKey().publicKey);
+  await cluster.restart(stale, { authKeys: cluster.path('stale.pem') });
+  await expect(cluster.connect({ endpoints: [cluster.endpoint(stale)] })).rejects.toMatchObject({
+    code: 'Unauthenticated',
+  });
+  await expect(
+    cluster.connect({ endpoints: [cluster.endpoint(stale), cluster.endpoint(gateway)] }),
+  ).resolves.toBeDefined();
 });

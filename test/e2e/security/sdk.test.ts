@@ -76,7 +76,7 @@ test('denied calls leave their neighbours and the issue order intact', async () 
   expect(results).toEqual(['ok', no, no, 'ok', 'b', no, 'b', no, 'ok', 'c', no]);
 });
 
-test.concurrent('one-second tokens lose no write, change or lock under load', async () => {
+test('one-second tokens lose no write, change or lock under load', async () => {
   const token = vi.fn(() => cluster.token({ role: 'write', tenantId: 2, ttlMs: 1000 }));
   const { db, notes } = await notesWith(2, token);
   const lock = await db.tenant(2).lock('leader');
