@@ -3,10 +3,7 @@ import { expect, test } from 'vitest';
 import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
 import { readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
 import { prune } from '../../../packages/backup/src/archive/retention.ts';
-import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { restoreOne, singleNode, startArchiver, statusOf, workspace } from './fixture.ts';
-
-trackConcurrentTests();
 
 const flipped = (bytes: Buffer, at: number): Buffer => Buffer.from(bytes).fill(bytes.readUInt8(at) ^ 1, at, at + 1);
 
@@ -17,7 +14,7 @@ function damagesOf(bytes: Buffer): (Buffer | null)[] {
   return [...places.map((at) => flipped(bytes, at)), ...cuts, bytes.subarray(0, -2), null];
 }
 
-test.concurrent('verify finds damage in every file, and no restore yields another state', async () => {
+test('verify finds damage in every file, and no restore yields another state', async () => {
   const space = workspace();
   const node = await singleNode(space);
   await node.insert(2);
@@ -79,7 +76,7 @@ test.concurrent('verify finds damage in every file, and no restore yields anothe
   ]);
 });
 
-test.concurrent('an interrupted backup cannot be restored, and a backup overwrites no other files', async () => {
+test('an interrupted backup cannot be restored, and a backup overwrites no other files', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const backup = (name: string) => space.json('backup', name, '--endpoints', node.endpoint);

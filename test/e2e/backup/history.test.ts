@@ -1,12 +1,9 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { clientOf, type PlannedNode, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
-import { eraseLog, followHere, singleNode, statusOf, type Workspace, workspace } from './fixture.ts';
-
-trackConcurrentTests();
+import { eraseLog, followHere, singleNode, statusOf, workspace, type Workspace } from './fixture.ts';
 
 const dataOf = ({ path }: Workspace) =>
   readdirSync(path('archive'))
@@ -25,7 +22,7 @@ async function expectRefusal(space: Workspace, node: PlannedNode, reason: string
   expect(dataOf(space)).toEqual(before);
 }
 
-test.concurrent('the archiver neither extends nor prunes its archive for a cluster that was formatted again', async () => {
+test('the archiver neither extends nor prunes its archive for a cluster that was formatted again', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const first = followHere(space, node, { retainMs: 60_000, baseEveryMs: 100 });
@@ -40,7 +37,7 @@ test.concurrent('the archiver neither extends nor prunes its archive for a clust
   await expectRefusal(space, twin, 'another first op');
 });
 
-test.concurrent('the archiver keeps refusing a rolled-back cluster, and continues with the original', async () => {
+test('the archiver keeps refusing a rolled-back cluster, and continues with the original', async () => {
   const space = workspace();
   const node = await singleNode(space);
   const { dataDir } = node.config;

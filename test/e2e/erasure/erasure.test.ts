@@ -5,12 +5,9 @@ import { formatNode } from '@kimberlite/node';
 import { expect, test, vi } from 'vitest';
 import { Fixtures, unpackDirectory } from '../../compat/release/fixtures.ts';
 import { releases } from '../../compat/release/releases.ts';
-import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { createTable } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 import { cliJson, filesHolding, planErasure } from './fixture.ts';
-
-trackConcurrentTests();
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 120_000 });
 
@@ -42,7 +39,7 @@ async function eraseInOneBatch(db: Database): Promise<number> {
   return last.op;
 }
 
-test.concurrent('a single node that stops after Compact gives a clean backup, and erases after its restart', async () => {
+test('a single node that stops after Compact gives a clean backup, and erases after its restart', async () => {
   const { nodes, db } = await nodesWithSecret(1);
   const op = await eraseInOneBatch(db);
   await nodes.stop(0);
@@ -56,7 +53,7 @@ test.concurrent('a single node that stops after Compact gives a clean backup, an
   expect(await cliJson('verify', nodes.dataDir(0))).toMatchObject({ stateHash });
 });
 
-test.concurrent('three nodes erase while another tenant writes, and one that was down erases when it returns', async () => {
+test('three nodes erase while another tenant writes, and one that was down erases when it returns', async () => {
   const { nodes, db } = await nodesWithSecret(3);
   const table = await createTable(await nodes.client());
   await nodes.stop(2);
@@ -76,7 +73,7 @@ test.concurrent('three nodes erase while another tenant writes, and one that was
   expect((await db.query({ tenantId: 1, table: 't', aggregates: { n: 'count' } })).rows).toEqual([{ n: load.rows }]);
 });
 
-test.concurrent('five idle voters and a standby erase', async () => {
+test('five idle voters and a standby erase', async () => {
   const { nodes, db } = await nodesWithSecret(5);
   const standby = await nodes.addStandby();
   const ids = [...nodes.ids, standby];
@@ -86,7 +83,7 @@ test.concurrent('five idle voters and a standby erase', async () => {
   expect(ids.flatMap((id) => filesHolding(nodes.dataDir(id), secret))).toEqual([]);
 });
 
-test.concurrent('data written by release 7291178 is erased, including a tenant that it deleted', async () => {
+test('data written by release 7291178 is erased, including a tenant that it deleted', async () => {
   const nodes = await planErasure(1);
   const directory = nodes.dataDir(0);
   unpackDirectory(new Fixtures(releases[0]).text('directory.txt'), directory);
