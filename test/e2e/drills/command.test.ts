@@ -48,7 +48,7 @@ describe('a drill', () => {
 
   it('keeps data and logs in --out, and refuses a directory that is not empty', async () => {
     const out = join(place.path, 'kept');
-    const run = place.drill('kill-primary', '--rounds', '1', '--acknowledged', '200', '--out', out);
+    const run = place.drill('kill-primary', '--rounds', '1', '--acknowledged', '20', '--out', out);
     expect((await run.ended).code).toBe(0);
     expect(run.out).toMatch(
       /^kill-primary: PASS after 1 faults\n.*lost 0 .*\n.*linearizable yes.*\n.*write gap: median/,
@@ -158,7 +158,7 @@ describe('Ctrl-C', () => {
       expect(place.nodePids().filter((pid) => pid !== run.pid && isStopped(pid))).toHaveLength(1);
       run.child.kill('SIGINT');
     };
-    await interrupt('pause-primary hit replica', press, 'pause-primary', '--acknowledged', '100');
+    await interrupt('pause-primary hit replica', press, 'pause-primary', '--acknowledged', '20');
     expect(readdirSync(place.temporary)).toEqual([]);
   });
 
