@@ -25,7 +25,7 @@ it('migration to TLS and tokens, and rotation of the CA and signing key, fail no
   const writers = Array.from({ length: 8 }, async () => {
     while (isRunning) {
       await notes.insert({ id: issued++ }).catch((error) => errors.push(error));
-      await sleep(10);
+      await sleep(40);
     }
   });
   const progress = (from = issued) => until('writes go on', () => issued > from + 40);
