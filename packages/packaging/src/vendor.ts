@@ -1,5 +1,5 @@
 import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { readManifest, writeManifest } from './manifest.ts';
 
 /** The parts of a workspace package that ship. Source maps point into `src`. */
@@ -57,13 +57,23 @@ function copyPackage(source: string, target: string): void {
   const { dependencies, devDependencies, ...manifest } = readManifest(source);
   if (!manifest.name.startsWith('@kimberlite/')) return copy(source, target);
   for (const path of shippedPaths) {
-    if (existsSync(join(source, path))) copy(join(source, path), join(target, path));
+    if (existsSync(join(source, path)))
+      copy(join(source, path), join(target, path), (file) => isStaleOutput(source, file));
   }
   // `main` and `types` serve resolvers that ignore `exports`.
   writeManifest(target, { ...manifest, main: './dist/index.js', types: './dist/index.d.ts' });
 }
 
-function copy(from: string, to: string): void {
-  const filter = (path: string): boolean => basename(path) !== 'node_modules' && !path.endsWith('.tsbuildinfo');
+/** The compiler keeps the output of a source file that was moved or deleted. Bundles have no declaration file. */
+function isStaleOutput(packageDirectory: string, file: string): boolean {
+  const [, name] = /^dist[\\/](.+)\.(?:js|d\.ts)(?:\.map)?$/.exec(relative(packageDirectory, file)) ?? [];
+  if (name === undefined) return false;
+  const has = (path: string): boolean => existsSync(join(packageDirectory, path));
+  return has(`dist/${name}.d.ts`) && !has(`src/${name}.ts`) && !has(`src/${name}.tsx`);
+}
+
+function copy(from: string, to: string, isLeftOver = (_path: string): boolean => false): void {
+  const filter = (path: string): boolean =>
+    basename(path) !== 'node_modules' && !path.endsWith('.tsbuildinfo') && !isLeftOver(path);
   cpSync(from, to, { recursive: true, dereference: true, filter });
 }

@@ -1,4 +1,4 @@
-import { lstatSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -33,6 +33,17 @@ test('each vendored package loads the versions it was installed with', () => {
   vendor([join(root, 'app')], join(root, 'out'));
   const loaded = createRequire(join(root, 'out/main.js'))('app');
   expect(loaded).toEqual(['app', ['a1', ['b2', ['c2']], ['c2']], ['b1'], ['c1']]);
+});
+
+test('the output of a deleted source file is left out, and bundles are kept', () => {
+  const own = join(root, 'own');
+  for (const directory of ['src', 'dist']) mkdirSync(join(own, directory), { recursive: true });
+  writeManifest(own, { name: '@kimberlite/own', version: '1' });
+  const kept = ['bundle.js', 'kept.d.ts', 'kept.js', 'kept.js.map'];
+  for (const file of [...kept, 'gone.d.ts', 'gone.d.ts.map', 'gone.js']) writeFileSync(join(own, 'dist', file), '');
+  writeFileSync(join(own, 'src/kept.ts'), '');
+  vendor([own], join(root, 'out'));
+  expect(readdirSync(join(root, 'out/node_modules/@kimberlite/own/dist')).sort()).toEqual(kept);
 });
 
 test('a missing dependency stops the packaging', () => {
