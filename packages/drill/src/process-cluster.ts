@@ -223,7 +223,7 @@ export class ProcessCluster implements StruckCluster {
       const rows = await this.statuses();
       return rows[primaryAmong(rows) ?? -1]?.replica;
     };
-    return waitFor('a primary in normal status', find, this.patience(timeoutMs));
+    return waitFor('a primary in normal status', find, this.waitOptions(timeoutMs));
   }
 
   /**
@@ -239,7 +239,7 @@ export class ProcessCluster implements StruckCluster {
           last = await this.statuses();
           return compareHashes(last);
         },
-        this.patience(timeoutMs),
+        this.waitOptions(timeoutMs),
       );
     } catch (error) {
       this.options.signal?.throwIfAborted();
@@ -272,7 +272,7 @@ export class ProcessCluster implements StruckCluster {
     this.waker.close();
   }
 
-  private patience(timeoutMs: number): { timeoutMs: number; signal?: AbortSignal } {
+  private waitOptions(timeoutMs: number): { timeoutMs: number; signal?: AbortSignal } {
     const { signal } = this.options;
     return signal === undefined ? { timeoutMs } : { timeoutMs, signal };
   }

@@ -92,11 +92,11 @@ export class RunningCluster implements StruckCluster {
   }
 
   primary(timeoutMs = 30_000): Promise<number> {
-    return awaitPrimary(this, this.patience(timeoutMs));
+    return awaitPrimary(this, this.waitOptions(timeoutMs));
   }
 
   settled(timeoutMs = 60_000): Promise<HashesAtOp> {
-    return awaitSettled(this, this.patience(timeoutMs));
+    return awaitSettled(this, this.waitOptions(timeoutMs));
   }
 
   async close(): Promise<void> {
@@ -112,10 +112,10 @@ export class RunningCluster implements StruckCluster {
       return row === undefined || row.pid === node.pid ? undefined : row.pid;
     };
     const what = `node ${node.replica} to be restarted by its supervisor or by you`;
-    node.pid = await waitFor(what, again, this.patience(restartMsMax));
+    node.pid = await waitFor(what, again, this.waitOptions(restartMsMax));
   }
 
-  private patience(timeoutMs: number): { timeoutMs: number; signal?: AbortSignal } {
+  private waitOptions(timeoutMs: number): { timeoutMs: number; signal?: AbortSignal } {
     return this.abort === undefined ? { timeoutMs } : { timeoutMs, signal: this.abort };
   }
 
@@ -127,7 +127,7 @@ export class RunningCluster implements StruckCluster {
 }
 
 type Surveyed = Pick<StruckCluster, 'statuses'>;
-type Patience = Parameters<typeof waitFor>[2];
+type WaitOptions = Parameters<typeof waitFor>[2];
 
 /** Finds the voters through client endpoints. Rejects unless there are `nodesMin` and all are in normal status. */
 export async function findVoters({
@@ -158,16 +158,16 @@ export async function findVoters({
   return { voters, access };
 }
 
-export function awaitPrimary(cluster: Surveyed, patience: Patience): Promise<number> {
+export function awaitPrimary(cluster: Surveyed, options: WaitOptions): Promise<number> {
   const find = async (): Promise<number | undefined> => {
     const rows = await cluster.statuses();
     return rows[primaryAmong(rows) ?? -1]?.replica;
   };
-  return waitFor('a primary in normal status', find, patience);
+  return waitFor('a primary in normal status', find, options);
 }
 
 /** Waits until every node is normal and has caught up. Returns no hashes if other clients keep writing. */
-export async function awaitSettled(cluster: Surveyed, patience: Patience): Promise<HashesAtOp> {
+export async function awaitSettled(cluster: Surveyed, options: WaitOptions): Promise<HashesAtOp> {
   const before = await cluster.statuses();
   const committed = Math.max(...before.map((row) => row?.commit ?? 0));
   let caughtUpAt: number | null = null;
@@ -179,7 +179,7 @@ export async function awaitSettled(cluster: Surveyed, patience: Patience): Promi
     caughtUpAt ??= performance.now();
     return performance.now() - caughtUpAt < othersWriteMs ? undefined : { op: committed, hashes: [] };
   };
-  return waitFor('all nodes to be normal and caught up', look, patience);
+  return waitFor('all nodes to be normal and caught up', look, options);
 }
 
 const refused = (code: ErrorCode, message: string): KimberliteError =>

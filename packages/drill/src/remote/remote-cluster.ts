@@ -45,7 +45,7 @@ export class RemoteCluster implements StruckCluster {
   }
 
   primary(timeoutMs = 30_000): Promise<number> {
-    return awaitPrimary(this, this.patience(timeoutMs));
+    return awaitPrimary(this, this.waitOptions(timeoutMs));
   }
 
   settled(timeoutMs = settleMsMax): Promise<HashesAtOp> {
@@ -54,7 +54,7 @@ export class RemoteCluster implements StruckCluster {
       const answered = rows.filter((row) => row !== undefined);
       return this.options.mayLoseNodes === true && answered.length > 0 ? answered : rows;
     };
-    return awaitSettled({ statuses }, this.patience(Math.min(timeoutMs, settleMsMax)));
+    return awaitSettled({ statuses }, this.waitOptions(Math.min(timeoutMs, settleMsMax)));
   }
 
   async signal(): Promise<void> {
@@ -69,7 +69,7 @@ export class RemoteCluster implements StruckCluster {
   async close(): Promise<void> {}
 
   /** Each survey opens a connection to every node, so it is repeated less often than on a local cluster. */
-  private patience(timeoutMs: number): { timeoutMs: number; everyMs: number; signal?: AbortSignal } {
+  private waitOptions(timeoutMs: number): { timeoutMs: number; everyMs: number; signal?: AbortSignal } {
     const { signal } = this.options;
     return { timeoutMs, everyMs: 100, ...(signal && { signal }) };
   }

@@ -23,8 +23,8 @@ export function transferScenario(handOver: HandOver, takeOverMsMax = takeOverMsD
       const row = rows[primaryAmong(rows) ?? -1];
       return row?.replica === from ? undefined : row;
     };
-    const patience = { timeoutMs: takeOverMsMax, everyMs: 100, ...(signal && { signal }) };
-    const { replica, view } = await waitFor(`a primary other than node ${from}`, successor, patience);
+    const waiting = { timeoutMs: takeOverMsMax, everyMs: 100, ...(signal && { signal }) };
+    const { replica, view } = await waitFor(`a primary other than node ${from}`, successor, waiting);
     const evidence = `the primary role moved from node ${from} to node ${replica}, in ${formatView(view)}`;
     return { kind: 'transfer', replicas: [from], at, repair: async () => {}, evidence: async () => evidence };
   };

@@ -99,15 +99,15 @@ export function noteReports<S>(
   // A new report for the same op replaces the old one, because the sender has rebuilt its state.
   const kept = known.reports.filter(({ op }) => !news.some((report) => report.op === op));
   const keptMarks = known.marks.filter(({ op }) => !newMarks.some((mark) => mark.op === op));
-  const testimony: PeerReports = {
+  const reported: PeerReports = {
     reports: thinned([...news, ...kept].sort((a, b) => b.op - a.op)),
     marks: [...newMarks, ...keptMarks].sort((a, b) => b.op - a.op).slice(0, marksKept),
   };
-  setReports(r, from, testimony);
+  setReports(r, from, reported);
 }
 
-function setReports<S>(r: Replica<S>, from: number, testimony: PeerReports): void {
-  const testimonies = r.divergence.testimonies.map((known, replica) => (replica === from ? testimony : known));
+function setReports<S>(r: Replica<S>, from: number, reported: PeerReports): void {
+  const testimonies = r.divergence.testimonies.map((known, replica) => (replica === from ? reported : known));
   r.divergence = { ...r.divergence, testimonies, isFresh: true };
 }
 

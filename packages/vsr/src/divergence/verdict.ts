@@ -29,7 +29,7 @@ interface Finding {
 /** The verdict for the newest op that has one. Any earlier divergence is either repaired or visible there too. */
 function newestVerdict<S, T extends { readonly op: Op }>(
   r: Replica<S>,
-  of: (testimony: PeerReports) => readonly T[],
+  of: (reports: PeerReports) => readonly T[],
   text: (said: T) => string,
 ): Finding | null {
   const { testimonies } = r.divergence;
