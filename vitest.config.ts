@@ -7,7 +7,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
-// A test's file name says how it runs; CONTRIBUTING.md has the table.
+// A test's file name says how it runs; test/README.md has the table.
 const named = (kind: 'slow' | 'mock' | 'alone' | 'long'): string => `{packages,sim,test}/**/*.${kind}.test.ts`;
 
 /** Tests of these subjects start first, so that no worker idles while the last one finishes. */
@@ -72,6 +72,8 @@ export default defineConfig({
       project('unit', {
         include: ['packages/*/test/**/*.test.ts'],
         exclude: [named('slow'), named('long'), named('mock'), named('alone')],
+        // Most of these files take less time to run than to load the packages again.
+        isolate: false,
       }),
       // Replacing a module works only on source that Vitest loads itself.
       project('mocking', { include: [named('mock')] }, true),
