@@ -77,7 +77,7 @@ describe('usage', () => {
     [['status', '--endpoints', 'ws://127.0.0.1:7001/db'], /must not contain credentials, a path/],
     [['fork', 'backup', '--at', 'position 4711'], /--at must be a position such as 4711.*not "position 4711"/],
     [['bench', '--clients', 'many'], /--clients must be a whole number/],
-    [['bench', '--mode', 'fast'], /write, read or mixed/],
+    [['bench', '--mode', 'fast'], /write, read, mixed or transfer/],
     [['bench', '--warm-up', 'long'], /--warm-up must be a whole number from 0/],
     [['bench', '--clients', '1', '--connections', '2'], /--connections 2 exceeds --clients 1/],
     [['dev', '--nodes', '4'], /--nodes must be 3 or 5/],

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Database, KimberliteError, Table } from '@kimberlite/client';
+import { Database, KimberliteError, Table, Tenant } from '@kimberlite/client';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { freePort } from '../../../test/support/ports.ts';
 import { OneNodeServer } from '../../client/test/one-node-server.ts';
@@ -130,5 +130,33 @@ describe('bench', () => {
   it('fails when it cannot delete its tenant', async () => {
     vi.spyOn(Database.prototype, 'deleteTenant').mockRejectedValueOnce(refusal);
     expect(await bench('0')).toMatchObject({ code: 1, err: expect.stringContaining('DeleteTenant') });
+  });
+
+  describe('in transfer mode', { timeout: 30_000 }, () => {
+    const transfers = () => cli('bench --mode transfer --seconds 1 --clients 2 --warm-up 0 --json'.split(' '));
+    const tenants = async () =>
+      JSON.parse((await cli(['query', '{"tenantId":0,"table":"$tenants"}', '--json'])).out).rows;
+
+    it('counts each transaction as one write and deletes its tenant', async () => {
+      const transaction = vi.spyOn(Tenant.prototype, 'transaction');
+      const { code, out, err } = await transfers();
+      const writes = transaction.mock.calls.length;
+      expect({ code, err, ...JSON.parse(out) }).toMatchObject({ code: 0, err: '', mode: 'transfer', writes, reads: 0 });
+      expect(await tenants()).toMatchObject([{ tenantId: 1 }]);
+    });
+
+    it('fails and deletes its tenant when the total changes', async () => {
+      vi.spyOn(Tenant.prototype, 'transaction').mockImplementationOnce(function (this: Tenant) {
+        return this.transaction((tx) => void tx.table('accounts').increment({ id: 0 }, { balance: -1 }));
+      });
+      const changed = expect.stringContaining('changed from 100000000000000 to 99999999999999');
+      expect(await transfers()).toMatchObject({ code: 1, err: changed });
+      expect(await tenants()).toMatchObject([{ tenantId: 1 }]);
+    });
+
+    it('fails when it cannot read the total', async () => {
+      vi.spyOn(Table.prototype, 'query').mockRejectedValueOnce(refusal);
+      expect(await transfers()).toMatchObject({ code: 1, err: expect.stringContaining('could not be checked') });
+    });
   });
 });

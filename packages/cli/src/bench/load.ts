@@ -1,8 +1,9 @@
-import { randomBytes, randomInt } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import type { Database, Table } from '@kimberlite/client';
+import type { Database } from '@kimberlite/client';
 import { connectTo, type Endpoints, graceAfter, isAccessCode, reportOf } from '@kimberlite/tooling';
 import { type BenchDocument, type BenchMode, Measure } from './measure.ts';
+import { prepareWorkload, type Workload } from './workloads.ts';
 
 export interface BenchOptions {
   readonly endpoints: Endpoints;
@@ -16,19 +17,17 @@ export interface BenchOptions {
   readonly mode: BenchMode;
   /** Called every `progressMs`. */
   readonly onProgress: (measure: Measure, elapsedMs: number) => void;
-  /** Reports a failed call that the result does not count. */
+  /** Reports a failed check, or a failed call that the result does not count. */
   readonly onTrouble: (text: string) => void;
   /** Ends the measurement early. The result covers the time until then. */
   readonly signal: AbortSignal;
 }
 
-/** Rows in the table: enough to spread the writes, and few enough to fill quickly. */
-const keys = 10_000;
 /** Keeps a benchmark's tenant id away from ids that users choose. */
 const tenantIdMin = 1_000_000_000;
-const tableName = 'load';
 const progressMs = 250;
 const deleteMsMax = 5_000;
+const checkMsMax = 10_000;
 /** A lane waits this long after an error, so that it does not spin while the cluster is unreachable. */
 const pauseAfterErrorMs = 20;
 
@@ -78,13 +77,9 @@ async function loadTenant(
   clients: readonly Database[],
   { tenantId, deadline }: { readonly tenantId: number; readonly deadline: AbortSignal },
 ): Promise<BenchDocument> {
-  const values = Array.from({ length: 64 }, () => new Uint8Array(randomBytes(options.valueBytes)));
-  const valueAt = (i: number): Uint8Array => values[i % values.length] ?? new Uint8Array(0);
-  const [first] = clients;
-  const schema = { columns: { id: 'int', value: 'bytes' }, primaryKey: ['id'] } as const;
-  await first?.tenant(tenantId).createTable(tableName, schema, { signal: deadline });
-  const tables = clients.map((client) => client.tenant(tenantId).table(tableName));
-  if (options.mode !== 'write') await fill(tables, valueAt, { over: options.signal, deadline });
+  const { mode, connections, valueBytes, signal: interrupt } = options;
+  const tenants = clients.map((client) => client.tenant(tenantId));
+  const workload = await prepareWorkload({ mode, valueBytes, tenants, interrupt, signal: deadline });
   const measure = new Measure();
   const warmUp = new Measure();
   const startMs = performance.now() + options.warmUpSeconds * 1000;
@@ -96,11 +91,9 @@ async function loadTenant(
     options.onProgress(measureAt(nowMs), nowMs - startMs);
   }, progressMs);
   try {
-    const lanes = Array.from({ length: options.clients }, (_, lane) => {
-      const table = tables[lane % tables.length];
-      return table && runLane({ table, lane, signal: deadline, mode: options.mode, measureAt, running, valueAt });
-    });
-    await Promise.all(lanes);
+    await Promise.all(
+      Array.from({ length: options.clients }, (_, lane) => runLane({ workload, lane, measureAt, running })),
+    );
   } finally {
     clearInterval(progress);
   }
@@ -108,51 +101,36 @@ async function loadTenant(
   if (warmUp.errors > 0) {
     options.onTrouble(`Calls failed during the warm-up: ${JSON.stringify(Object.fromEntries(warmUp.errorCodes))}`);
   }
-  const { mode, connections, valueBytes } = options;
-  return measure.document({ mode, clients: options.clients, connections, valueBytes, elapsedMs });
+  await checkData(workload, options.onTrouble);
+  return measure.document({ mode, clients: options.clients, connections, valueBytes: workload.valueBytes, elapsedMs });
 }
 
-/** Writes every key once, so that each read finds a row. */
-async function fill(
-  tables: readonly Table[],
-  valueAt: (i: number) => Uint8Array,
-  { over, deadline }: { readonly over: AbortSignal; readonly deadline: AbortSignal },
-): Promise<void> {
-  let next = 0;
-  const lane = async (table: Table): Promise<void> => {
-    while (next < keys && !over.aborted) {
-      const id = next++;
-      await table.upsert({ id, value: valueAt(id) }, { signal: deadline });
-    }
-  };
-  await Promise.all(tables.flatMap((table) => Array.from({ length: 256 }, () => lane(table))));
+/** Has a timeout of its own, because it also runs after an interrupt. */
+async function checkData(workload: Workload, onTrouble: (text: string) => void): Promise<void> {
+  const problem = await workload
+    .check?.(AbortSignal.timeout(checkMsMax))
+    .catch((error: unknown) => `The benchmark's data could not be checked: ${reportOf(error).message}`);
+  if (typeof problem === 'string') onTrouble(problem);
 }
 
 interface Lane {
-  readonly table: Table;
+  readonly workload: Workload;
   readonly lane: number;
-  readonly mode: BenchMode;
   /** The measure that counts a call made at this time. */
   readonly measureAt: (atMs: number) => Measure;
   readonly running: (atMs: number) => boolean;
-  /** Aborts calls in flight. */
-  readonly signal: AbortSignal;
-  readonly valueAt: (i: number) => Uint8Array;
 }
 
-/** Makes one call at a time. A multiplier that is coprime to the number of keys scatters them. */
-async function runLane({ table, lane, mode, measureAt, running, signal, valueAt }: Lane): Promise<void> {
+/** Makes one call at a time. */
+async function runLane({ workload, lane, measureAt, running }: Lane): Promise<void> {
   // One clock reading ends a call and starts the next.
   let sinceMs = performance.now();
-  for (let turn = 0; running(sinceMs); turn++) {
-    const id = (lane * 7919 + turn * 104_729) % keys;
-    const kind = mode === 'mixed' ? ((turn + lane) % 2 === 0 ? 'read' : 'write') : mode;
+  for (let step = 0; running(sinceMs); step++) {
     const measure = measureAt(sinceMs);
     try {
-      if (kind === 'read') await table.get({ id }, { signal });
-      else await table.upsert({ id, value: valueAt(turn + lane) }, { signal });
+      await workload.call(lane, step);
       const nowMs = performance.now();
-      measure.acknowledged(kind, nowMs - sinceMs);
+      measure.acknowledged(workload.kindOf(lane, step), nowMs - sinceMs);
       sinceMs = nowMs;
     } catch (error) {
       const { code } = reportOf(error);

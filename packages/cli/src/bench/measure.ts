@@ -1,6 +1,7 @@
 import { createHistogram } from 'node:perf_hooks';
 
-export type BenchMode = 'write' | 'read' | 'mixed';
+export type BenchMode = 'write' | 'read' | 'mixed' | 'transfer';
+export type CallKind = 'read' | 'write';
 
 export interface BenchDocument {
   readonly mode: BenchMode;
@@ -34,7 +35,7 @@ export class Measure {
   readonly errorCodes = new Map<string, number>();
   private readonly latencies = createHistogram();
 
-  acknowledged(kind: 'read' | 'write', latencyMs: number): void {
+  acknowledged(kind: CallKind, latencyMs: number): void {
     if (kind === 'read') this.reads += 1;
     else this.writes += 1;
     // The histogram takes whole numbers from 1.

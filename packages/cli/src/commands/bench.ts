@@ -23,8 +23,8 @@ interface Flags extends ClusterOptions {
 }
 
 function benchMode(text: string): BenchMode {
-  if (text === 'write' || text === 'read' || text === 'mixed') return text;
-  throw new UsageFailure(`--mode must be write, read or mixed, not "${text}".`);
+  if (text === 'write' || text === 'read' || text === 'mixed' || text === 'transfer') return text;
+  throw new UsageFailure(`--mode must be write, read, mixed or transfer, not "${text}".`);
 }
 
 export function addBench(program: Command, context: Context): void {
@@ -33,8 +33,9 @@ export function addBench(program: Command, context: Context): void {
     .description(
       'Measure throughput and latency in a temporary tenant, which is deleted afterwards.\n' +
         'Writes are upserts and count once they are durable on a quorum. Reads are linearizable.\n' +
+        'A transfer is a transaction of two increments between random accounts, the first guarded by the balance.\n' +
         'Percentiles cover acknowledged calls. The warm-up is excluded, because processes are slower at startup.\n' +
-        'The exit code is 1 if any call failed.',
+        'The exit code is 1 if any call failed, or if transfers changed the total of all balances.',
     )
     .option('--clients <n>', 'keep this many calls in flight', wholeNumber('--clients', 1, 100_000), 100)
     .option(
@@ -50,8 +51,18 @@ export function addBench(program: Command, context: Context): void {
       wholeNumber('--warm-up', 0, 3600),
       1,
     )
-    .option('--value-bytes <b>', 'store this many bytes in each row', wholeNumber('--value-bytes', 0, 65_536), 100)
-    .option('--mode <mode>', 'select the workload: write, read or mixed (half of each)', benchMode, 'write' as const)
+    .option(
+      '--value-bytes <b>',
+      'store this many bytes in each row, except in transfer mode',
+      wholeNumber('--value-bytes', 0, 65_536),
+      100,
+    )
+    .option(
+      '--mode <mode>',
+      'select the workload: write, read, mixed (half of each) or transfer',
+      benchMode,
+      'write' as const,
+    )
     .action(async (flags: Flags) => {
       if (flags.connections > flags.clients) {
         throw new UsageFailure(
@@ -63,6 +74,7 @@ export function addBench(program: Command, context: Context): void {
   examples(command, [
     ['run 100 writers for ten seconds', 'kimberlite bench'],
     ['measure the latency of a single reader', 'kimberlite bench --mode read --clients 1'],
+    ['measure transactions', 'kimberlite bench --mode transfer --clients 1000 --connections 10'],
     ['keep 1000 calls in flight over ten connections', 'kimberlite bench --clients 1000 --connections 10 --json'],
   ]);
 }
